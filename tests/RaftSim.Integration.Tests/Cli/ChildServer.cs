@@ -41,7 +41,7 @@ internal sealed class ChildServer : IAsyncDisposable
     /// <summary>The standard input.</summary>
     public StreamWriter In => _process.StandardInput;
 
-    /// <summary>The number of the process.</summary>
+    /// <summary>The process id.</summary>
     public int Id => _process.Id;
 
     /// <summary>The maximum memory that the process has used, in bytes.</summary>

@@ -26,7 +26,7 @@ internal sealed record FakeServer(string Name)
 
     public string LastContact { get; init; } = "39.140016ms";
 
-    /// <summary>Whether its figures stand still, as those of a server that has just died do.</summary>
+    /// <summary>Whether its stats stay the same between polls, as those of a server that has just died do.</summary>
     public bool IsFrozen { get; init; }
 
     public string Build { get; init; } = "1.11.3";

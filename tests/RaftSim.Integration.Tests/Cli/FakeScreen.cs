@@ -68,20 +68,20 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
     }
 
     /// <summary>Waits until the screen meets a condition, and returns its text.</summary>
-    public async Task<string> WaitForAsync(Func<string, bool> isWished)
+    public async Task<string> WaitForAsync(Func<string, bool> condition)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (true)
         {
             string text = Text;
-            if (isWished(text))
+            if (condition(text))
             {
                 return text;
             }
 
             try
             {
-                await _changes.Reader.ReadAsync(net.Token);
+                await _changes.Reader.ReadAsync(timeout.Token);
             }
             catch (OperationCanceledException e)
             {

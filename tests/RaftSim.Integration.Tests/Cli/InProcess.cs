@@ -17,7 +17,8 @@ internal sealed class InProcess : IAsyncDisposable
         Func<Terminal, Terminal>? with = null)
     {
         _limit = Computes(args) ? Timeout.InfiniteTimeSpan : Quick.SafetyNet;
-        (Out, Error) = (new() { Limit = _limit }, new() { Limit = _limit });
+        Out = new() { Limit = _limit };
+        Error = new() { Limit = _limit };
         Terminal terminal = new()
         {
             Out = Out,

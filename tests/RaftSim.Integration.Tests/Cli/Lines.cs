@@ -50,12 +50,12 @@ internal sealed class Lines : TextWriter
     /// <summary>Waits for the next line that contains a text, and skips earlier lines.</summary>
     public async Task<string> WaitForAsync(string text)
     {
-        using CancellationTokenSource net = new(Limit);
+        using CancellationTokenSource timeout = new(Limit);
         try
         {
             while (true)
             {
-                string line = await _arriving.Reader.ReadAsync(net.Token);
+                string line = await _arriving.Reader.ReadAsync(timeout.Token);
                 if (line.Contains(text, StringComparison.Ordinal))
                 {
                     return line;

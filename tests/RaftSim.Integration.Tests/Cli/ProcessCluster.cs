@@ -64,10 +64,10 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
         HealthAsync(through, static health => health is { Status: HttpStatusCode.OK, Voters.Count: 3 });
 
     /// <summary>Reads the health as often as autopilot computes it, until it meets a condition.</summary>
-    public async Task<Health> HealthAsync(int through, Func<Health, bool> isWished)
+    public async Task<Health> HealthAsync(int through, Func<Health, bool> condition)
     {
         using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (true)
         {
             (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
@@ -76,12 +76,12 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
             Dictionary<int, string> voters = servers.Where(static server => (bool)server!["Voter"]!).ToDictionary(
                 server => All.Single(one => AddressOf(one) == (string?)server!["Address"]), static server => $"{server!["ID"]}");
             Health health = new(status, (int)body["FailureTolerance"]!, $"{body["Leader"]}", servers.Count, voters);
-            if (isWished(health))
+            if (condition(health))
             {
                 return health;
             }
 
-            await states.WaitForNextTickAsync(net.Token);
+            await states.WaitForNextTickAsync(timeout.Token);
         }
     }
 
@@ -96,15 +96,15 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
     private async Task<(HttpStatusCode Status, string Text)> AskLeaderAsync(int through, string path, string? body = null)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (true)
         {
             using HttpRequestMessage request = new(
                 body is null ? HttpMethod.Get : HttpMethod.Put,
                 $"http://127.0.0.1:{_ports[through]}/v1/operator/autopilot/{path}");
             request.Content = body is null ? null : new StringContent(body);
-            using HttpResponseMessage reply = await _client.SendAsync(request, net.Token);
-            string text = await reply.Content.ReadAsStringAsync(net.Token);
+            using HttpResponseMessage reply = await _client.SendAsync(request, timeout.Token);
+            string text = await reply.Content.ReadAsStringAsync(timeout.Token);
             if (!ChildServer.LacksLeader(text))
             {
                 Assert.True(reply.StatusCode is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, text);

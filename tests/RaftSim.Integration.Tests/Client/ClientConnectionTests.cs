@@ -258,7 +258,11 @@ public sealed class ClientConnectionTests
                     length = header.Split(": ") is ["Content-Length", var number] ? int.Parse(number, null) : length;
                 }
 
-                _ = length > 0 ? await reader.ReadBlockAsync(new char[length]) : 0;
+                if (length > 0)
+                {
+                    await reader.ReadBlockAsync(new char[length]);
+                }
+
                 if ((request.Contains("/ui/lab", StringComparison.Ordinal) ? "404 " : respond(request)) is not { } reply)
                 {
                     return;

@@ -13,8 +13,8 @@ public sealed class ClientRetryTests
     private const string Missing = "404 variable not found";
     private const string NoLeader = "500 No cluster leader";
 
-    // The kind of an error says whether a write may have happened. Equal items prove nothing: two callers that count
-    // write the same.
+    // The kind of an error says whether a write may have happened. Reading back equal items proves nothing: two clients that
+    // increment a counter write the same value.
     [Theory]
     [InlineData(ClusterErrorKind.Unavailable, NoLeader, "429 slow down")]
     [InlineData(ClusterErrorKind.Conflict, "429 slow down", "409 {}")]
@@ -64,7 +64,7 @@ public sealed class ClientRetryTests
     }
 
     [Fact]
-    public async Task Settings_arrive_after_an_outage_and_a_mistake()
+    public async Task Settings_arrive_after_an_outage_and_an_invalid_variable()
     {
         TaskCompletionSource seen = new();
         Queue<string> replies = new([NoLeader, NoLeader, """200 {"Items":{"k":"1","K":"2"}}""", """200 {"Items":{"k":"3"}}"""]);

@@ -66,7 +66,10 @@ public sealed class LiveClientTests : IDisposable
     private static async Task RequireConflictAsync(Task write)
     {
         ClusterException refusal = await Assert.ThrowsAsync<ClusterException>(() => write);
-        _ = refusal.Kind is ClusterErrorKind.Conflict ? refusal : throw refusal;
+        if (refusal.Kind is not ClusterErrorKind.Conflict)
+        {
+            throw refusal;
+        }
     }
 
     // A leader that is lost during a check-and-set leaves its outcome unknown. The steps then begin again, with other paths.
@@ -122,7 +125,11 @@ public sealed class LiveClientTests : IDisposable
     private async Task CompeteAsync(ClusterClient client, string path)
     {
         await using ServiceProvider services = new ServiceCollection()
-            .AddClusterClient(options => (options.Address, options.RetryTime) = (client.Servers.Options.Address, Quick.SafetyNet))
+            .AddClusterClient(options =>
+            {
+                options.Address = client.Servers.Options.Address;
+                options.RetryTime = Quick.SafetyNet;
+            })
             .BuildServiceProvider();
         IDistributedLock standard = services.GetRequiredService<IDistributedLockProvider>().CreateLock(path);
         int holders = 0;

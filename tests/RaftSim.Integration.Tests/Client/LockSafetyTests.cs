@@ -111,7 +111,10 @@ public sealed class LockSafetyTests
             void Deliver(bool isAnswered)
             {
                 HttpResponseMessage reply = nomad.Apply(request.Method, request.RequestUri!.Query, body);
-                _ = isAnswered && time.GetUtcNow() >= CutUntil && response.TrySetResult(reply);
+                if (isAnswered && time.GetUtcNow() >= CutUntil)
+                {
+                    response.TrySetResult(reply);
+                }
             }
         }
 

@@ -55,7 +55,8 @@ internal sealed class RedirectingServer : IAsyncDisposable
         HttpRequest request = context.Request;
         if (request.Path != "/target")
         {
-            (context.Response.StatusCode, context.Response.Headers.Location) = (Status, Origin + "/target");
+            context.Response.StatusCode = Status;
+            context.Response.Headers.Location = Origin + "/target";
             return;
         }
 

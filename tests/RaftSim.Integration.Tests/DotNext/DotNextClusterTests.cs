@@ -6,7 +6,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>What DotNext alone does not promise, and servers on it do. Lost writes: <see cref="Faults.ScheduleTests"/>.</summary>
+/// <summary>Tests the guarantees that RaftSim adds to DotNext. Lost writes: <see cref="Faults.ScheduleTests"/>.</summary>
 public sealed class DotNextClusterTests : IDisposable
 {
     private readonly TemporaryFolder _folder = new();
@@ -98,7 +98,7 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
     }
 
-    // A server that has lost one of its files does not take part, and the way out that it names works.
+    // A server that has lost one of its files does not take part, and the recovery steps in its error work.
     [Theory]
     [InlineData("members")]
     [InlineData("log/checkpoint")]

@@ -67,7 +67,7 @@ public sealed class LogDirectoryTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(5)]
-    public async Task Other_damage_is_refused_with_recovery_advice(int index)
+    public async Task Other_corruption_is_refused_with_recovery_advice(int index)
     {
         await ReplaceAsync(2, 3);
         byte[] data = await File.ReadAllBytesAsync(At("before", "data", "0"));
@@ -83,7 +83,7 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
-    public async Task Damage_after_a_replacement_is_refused()
+    public async Task Corruption_after_a_replacement_is_refused()
     {
         await ReplaceAsync(2, 3);
         byte[] data = await File.ReadAllBytesAsync(At("after", "data", "0"));

@@ -9,7 +9,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests what a leader's rounds send to members that are slow or fail, and when the leader steps down.</summary>
+/// <summary>Tests what heartbeat rounds send to members that are slow or fail, and when the leader steps down.</summary>
 public sealed class MemberReplicationTests
 {
     // DotNext alone queues 16 rounds for a member, and counts further ones as failures.
@@ -73,7 +73,13 @@ public sealed class MemberReplicationTests
         await using SteppedCluster cluster = new();
         await cluster.StartAsync(2);
         int failures = 3;
-        cluster[2].Node.Log.OnLeaderContact += () => _ = --failures < 0 ? 0 : throw new IOException("closes the connection");
+        cluster[2].Node.Log.OnLeaderContact += () =>
+        {
+            if (--failures >= 0)
+            {
+                throw new IOException("closes the connection");
+            }
+        };
 
         await cluster.CommitAsync(cluster.Propose());
 

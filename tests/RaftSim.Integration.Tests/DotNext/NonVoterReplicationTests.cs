@@ -65,7 +65,10 @@ public sealed class NonVoterReplicationTests
         log.OnLeaderContact += () =>
         {
             lastIndexes.Enqueue(log.LastEntryIndex);
-            _ = lastIndexes.Count > 1 ? 0 : throw new IOException("closes the connection");
+            if (lastIndexes.Count <= 1)
+            {
+                throw new IOException("closes the connection");
+            }
         };
 
         cluster.OpenGates();

@@ -40,7 +40,8 @@ public sealed class NonVoterTests
         await old.KillAsync();
         old.Options.Engine = new DotNextEngine();
         await old.StartAsync();
-        await Quick.HealthAsync(cluster, old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
+        await Quick.HealthAsync(
+            cluster, old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
 
         Task ReportedAsync(string text) =>
             Quick.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));

@@ -47,7 +47,8 @@ public sealed class SlowNetworkTests
     {
         await using LocalCluster cluster = await StartAsync(options =>
             options.Meta[ServerTraits.NonVoterTag] = isReplica && options.Name is "s3" ? "1" : "");
-        await Quick.HealthAsync(cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == (isReplica ? 2 : 3));
+        await Quick.HealthAsync(
+            cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == (isReplica ? 2 : 3));
         LocalServer slow = cluster.Servers[2];
         await slow.KillAsync();
         LogIndex last = default;

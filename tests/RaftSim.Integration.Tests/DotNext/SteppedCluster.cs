@@ -161,10 +161,10 @@ internal sealed class SteppedCluster : IAsyncDisposable
     public async Task WithoutStepsUntilAsync(Func<bool> holds)
     {
         await using Timer idle = new(_ => _wakes.Writer.TryWrite(true), null, _idleStep, _idleStep);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (!holds())
         {
-            await _wakes.Reader.ReadAsync(net.Token);
+            await _wakes.Reader.ReadAsync(timeout.Token);
         }
     }
 

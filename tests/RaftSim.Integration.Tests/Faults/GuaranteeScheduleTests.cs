@@ -63,23 +63,25 @@ public sealed class GuaranteeScheduleTests
     [Theory]
     [MemberData(nameof(Targets))]
     public Task The_reported_failure_tolerance_is_true(string target) => CheckAsync(target, schedule =>
-        NewTest(target, Quick.KeepDeadServers).RunAsync(Rewrite(schedule, [.. schedule.Steps, new("SpendTolerance()", async run =>
-        {
-            int[] dead = [.. Enumerable.Range(0, schedule.Servers).Where(server => !run.Cluster.IsRunning(server))];
-            dead = [.. dead.Take((schedule.Servers - 1) / 2)];
-            await new ConvergenceCheck(run).ConvergeAsync();
-            await Task.WhenAll(dead.Select(run.CrashAsync));
-            AutopilotState? health = null;
-            await run.RequireAsync("autopilot did not report the dead servers", async () =>
-                (health = await run.GetHealthAsync()) is not null && Enumerable.Range(0, schedule.Servers).All(server =>
-                    health.Find(run.Cluster.StateOf(server).Id)?.Health.Healthy == run.Cluster.IsRunning(server)));
+        NewTest(target, Quick.KeepDeadServers).RunAsync(
+            Rewrite(schedule, [.. schedule.Steps, new("SpendTolerance()", async run =>
+            {
+                int[] dead = [.. Enumerable.Range(0, schedule.Servers).Where(server => !run.Cluster.IsRunning(server))];
+                dead = [.. dead.Take((schedule.Servers - 1) / 2)];
+                await new ConvergenceCheck(run).ConvergeAsync();
+                await Task.WhenAll(dead.Select(run.CrashAsync));
+                AutopilotState? health = null;
+                await run.RequireAsync("autopilot did not report the dead servers", async () =>
+                    (health = await run.GetHealthAsync()) is not null && Enumerable.Range(0, schedule.Servers).All(server =>
+                        health.Find(run.Cluster.StateOf(server).Id)?.Health.Healthy == run.Cluster.IsRunning(server)));
 
-            await Task.WhenAll(run.Members[..health!.FailureTolerance].Select(run.CrashAsync));
-            await run.RequireAsync(
-                "the tolerated failures stopped the cluster", () => run.IsServingAsync(run.Resolve(FaultStep.Leader)));
-            await run.CrashAsync(run.Members[0]);
-            Assert.False(await run.IsServingAsync(run.Resolve(FaultStep.Leader)), "one more failure was tolerated than reported");
-        })])));
+                await Task.WhenAll(run.Members[..health!.FailureTolerance].Select(run.CrashAsync));
+                await run.RequireAsync(
+                    "the tolerated failures stopped the cluster", () => run.IsServingAsync(run.Resolve(FaultStep.Leader)));
+                await run.CrashAsync(run.Members[0]);
+                Assert.False(
+                    await run.IsServingAsync(run.Resolve(FaultStep.Leader)), "one more failure was tolerated than reported");
+            })])));
 
     [Theory]
     [MemberData(nameof(Targets))]

@@ -48,7 +48,13 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     public override async Task StartAsync()
     {
         await base.StartAsync();
-        Nodes.Subscribe((server, raised) => _ = raised.Code.Action == EventAction.Lead && _led.TryAdd(server, true));
+        Nodes.Subscribe((server, raised) =>
+        {
+            if (raised.Code.Action == EventAction.Lead)
+            {
+                _led.TryAdd(server, true);
+            }
+        });
     }
 
     public override async Task CrashAsync(int server)

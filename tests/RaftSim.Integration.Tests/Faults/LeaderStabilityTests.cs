@@ -100,8 +100,10 @@ public sealed class LeaderStabilityTests
             Configure = options =>
             {
                 RaftServerOptions defaults = new();
-                (options.ElectionTimeout, options.HeartbeatInterval) = (defaults.ElectionTimeout, defaults.HeartbeatInterval);
-                (options.RequestTimeout, options.FailureTimeout) = (defaults.RequestTimeout, defaults.FailureTimeout);
+                options.ElectionTimeout = defaults.ElectionTimeout;
+                options.HeartbeatInterval = defaults.HeartbeatInterval;
+                options.RequestTimeout = defaults.RequestTimeout;
+                options.FailureTimeout = defaults.FailureTimeout;
 
                 // A snapshot adds several syncs, and a built-in leader steps down if its disk is an election timeout behind.
                 options.SnapshotEntries = defaults.SnapshotEntries;

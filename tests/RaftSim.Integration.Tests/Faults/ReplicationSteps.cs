@@ -38,7 +38,8 @@ internal static class ReplicationSteps
     });
 
     /// <summary>
-    /// A follower gets a snapshot while one other hears the leader. Then those two, which alone have all, crash.
+    /// A follower gets a snapshot while only one other hears from the leader. That one and the leader, which alone have all
+    /// entries, then crash.
     /// </summary>
     public static FaultStep LoseMinority(int follower) => WithLaggingFollower(
         $"LoseMinority({follower})", follower, static async (context, leader, behind, others) =>

@@ -147,7 +147,7 @@ public sealed class CallLimitTests : IDisposable
     [Theory]
     [InlineData("Apply")]
     [InlineData("Pipeline")]
-    public async Task A_damaged_message_is_an_invalid_argument(string method)
+    public async Task A_corrupt_message_is_an_invalid_argument(string method)
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo);
         Assert.Equal(StatusCode.InvalidArgument, await CallAsync(port, method, "", Framed([0x0A, 0x7F]), isComplete: true));

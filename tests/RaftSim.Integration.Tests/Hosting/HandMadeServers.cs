@@ -59,11 +59,12 @@ internal sealed class HandMadeServers(string engine) : IAsyncDisposable
     /// <summary>Checks a condition after every event, and as often as autopilot computes a state.</summary>
     public async Task UntilAsync(Func<Task<bool>> holds)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (!await holds())
         {
             Assert.False(
-                net.IsCancellationRequested, string.Join('\n', _events.Select(seen => $"{seen.Host.Name}: {seen.Event.Text}")));
+                timeout.IsCancellationRequested,
+                string.Join('\n', _events.Select(seen => $"{seen.Host.Name}: {seen.Event.Text}")));
             await _raised.WaitAsync(Quick.StateInterval, CancellationToken.None);
         }
     }

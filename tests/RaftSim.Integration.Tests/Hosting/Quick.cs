@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Code that the hosting tests share: short timings, and waiting for events instead of for a time.</summary>
+/// <summary>Starts servers and clusters with short timings, and waits for their events instead of sleeping.</summary>
 internal static class Quick
 {
     /// <summary>Much longer than any operation takes. It only prevents a broken test from hanging.</summary>
@@ -35,14 +35,17 @@ internal static class Quick
     }
 
     /// <summary>Returns what gives a server an engine and <see cref="RunningTime"/>, and leaves the default timings.</summary>
-    public static Action<RaftServerOptions> Defaults(string engine) =>
-        options => (options.Engine, options.SystemTime) = (Engines.Of(engine), RunningTime.Clock);
+    public static Action<RaftServerOptions> Defaults(string engine) => options =>
+    {
+        options.Engine = Engines.Of(engine);
+        options.SystemTime = RunningTime.Clock;
+    };
 
     /// <summary>Keeps autopilot from removing a server that a test has stopped, however long the test takes to go on.</summary>
     public static void KeepDeadServers(RaftServerOptions options) =>
         options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
 
-    /// <summary>For tests that queue so many requests that the last one waits for the machine's speed.</summary>
+    /// <summary>For tests that queue so many requests that the last one could time out on a slow machine.</summary>
     public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
 
     /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
@@ -113,11 +116,11 @@ internal static class Quick
     /// <typeparam name="T">The type of the result.</typeparam>
     public static async Task<T> RetryAsync<T>(Func<Task<T>> attempt, Func<T, bool> isTransient)
     {
-        using CancellationTokenSource net = new(SafetyNet);
+        using CancellationTokenSource timeout = new(SafetyNet);
         while (true)
         {
             T result = await attempt();
-            if (!isTransient(result) || net.IsCancellationRequested)
+            if (!isTransient(result) || timeout.IsCancellationRequested)
             {
                 return result;
             }
@@ -132,7 +135,7 @@ internal static class Quick
         Channel<bool> events = Channel.CreateUnbounded<bool>();
         using IDisposable subscription = cluster.Subscribe((_, _) => events.Writer.TryWrite(true));
         await using Timer states = new(_ => events.Writer.TryWrite(true), null, StateInterval, StateInterval);
-        using CancellationTokenSource net = new(SafetyNet);
+        using CancellationTokenSource timeout = new(SafetyNet);
         while (true)
         {
             if (await look() is { } found)
@@ -140,7 +143,7 @@ internal static class Quick
                 return found;
             }
 
-            await events.Reader.ReadAsync(net.Token);
+            await events.Reader.ReadAsync(timeout.Token);
         }
     }
 
@@ -148,10 +151,10 @@ internal static class Quick
     public static async Task UntilAsync(Func<bool> holds)
     {
         using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(10));
-        using CancellationTokenSource net = new(SafetyNet);
+        using CancellationTokenSource timeout = new(SafetyNet);
         while (!holds())
         {
-            await poll.WaitForNextTickAsync(net.Token);
+            await poll.WaitForNextTickAsync(timeout.Token);
         }
     }
 
@@ -174,8 +177,8 @@ internal static class Quick
 
     /// <summary>Requests the health until it meets the condition.</summary>
     public static Task<AutopilotState> HealthAsync(
-        LocalCluster cluster, IOperator through, Func<AutopilotState, bool> isWished) =>
+        LocalCluster cluster, IOperator through, Func<AutopilotState, bool> condition) =>
         UntilAsync(cluster, async () =>
             await through.RequestAsync(new GetAutopilotHealthRequest()) is AutopilotHealthReply { State: { } state }
-            && isWished(state) ? state : null);
+            && condition(state) ? state : null);
 }

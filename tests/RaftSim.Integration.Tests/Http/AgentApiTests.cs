@@ -126,7 +126,7 @@ public sealed class AgentApiTests
     }
 
     // The metrics are up to date, as JSON and in the Prometheus format, and have the names that dashboards expect.
-    // A server that leads no longer shows no figures of autopilot.
+    // A former leader reports no autopilot metrics.
     [Fact]
     public async Task Metrics_follow_the_cluster()
     {

@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>
-/// Gives damaged archives to the code that restores and inspects them. Each layer is damaged inside intact outer ones, because
+/// Gives mutated archives to the code that restores and inspects them. Each layer is mutated inside intact outer ones, because
 /// their checksums would stop nearly everything.
 /// </summary>
 [Deterministic]
@@ -66,7 +66,7 @@ public sealed class ArchiveFuzzTests
         RequireCheapRefusal(Of(state), 2 << 20);
     }
 
-    // A small archive that expands to millions of empty records, answers or sessions is refused before they are parsed.
+    // A small archive that expands to millions of empty ACL records, results or sessions is refused before they are parsed.
     [Theory]
     [InlineData("records")]
     [InlineData("answers")]
@@ -122,7 +122,7 @@ public sealed class ArchiveFuzzTests
         }
     }
 
-    // Mends the checksum of everything that looks like a header.
+    // Recomputes the checksum of everything that looks like a header.
     private static byte[] WithChecksums(byte[] damaged)
     {
         byte[] tar = [.. damaged];

@@ -49,7 +49,8 @@ internal static class Archives
                 TarEntry entry = format == TarEntryFormat.Pax
                     ? new PaxTarEntry(TarEntryType.RegularFile, name, [new("comment", "repacked")])
                     : new UstarTarEntry(TarEntryType.RegularFile, name);
-                (entry.DataStream, entry.ModificationTime) = (new MemoryStream(content), DateTimeOffset.UnixEpoch);
+                entry.DataStream = new MemoryStream(content);
+                entry.ModificationTime = DateTimeOffset.UnixEpoch;
                 tar.WriteEntry(entry);
             }
         }

@@ -55,13 +55,15 @@ public sealed class AutopilotApiClusterTests
             await UntilGrownAsync(api, "state", servers => servers[id]);
         }
 
-        Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) => Quick.UntilAsync(cluster, async () =>
-        {
-            Reply reply = await api.SendAsync("GET", Prefix + path);
-            JsonNode? found = reply.Status != 500 && JsonNode.Parse(reply.Text)!["Servers"] is { } servers ? find(servers) : null;
-            return Duration.TryParse($"{found?["LastContact"]}", out Duration age, out _) && age > Duration.Seconds(1)
-                ? found
-                : null;
-        });
+        Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) =>
+            Quick.UntilAsync(cluster, async () =>
+            {
+                Reply reply = await api.SendAsync("GET", Prefix + path);
+                JsonNode? found =
+                    reply.Status != 500 && JsonNode.Parse(reply.Text)!["Servers"] is { } servers ? find(servers) : null;
+                return Duration.TryParse($"{found?["LastContact"]}", out Duration age, out _) && age > Duration.Seconds(1)
+                    ? found
+                    : null;
+            });
     }
 }

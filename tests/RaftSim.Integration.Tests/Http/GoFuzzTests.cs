@@ -7,7 +7,7 @@ using RaftSim.Http.Bodies;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Gives damaged input to the readers of Go's formats.</summary>
+/// <summary>Gives mutated input to the readers of Go's formats.</summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]
 public sealed class GoFuzzTests

@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary><c>/ui/lab</c>: what the live page does to the servers of a cluster in one process.</summary>
+/// <summary>Tests <c>/ui/lab</c>, through which the live page injects faults into a local cluster.</summary>
 public sealed class LabTests
 {
     private const string Path = "/ui/lab";
@@ -97,9 +97,9 @@ public sealed class LabTests
         Assert.Equal(LocalServerState.Running, server.State);
     }
 
-    // Ordinary servers have no lab; the page knows that by the 404.
+    // Ordinary servers offer no fault injection, which the page detects by the 404.
     [Fact]
-    public async Task An_ordinary_server_has_no_lab()
+    public async Task An_ordinary_server_offers_no_fault_injection()
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Assert.Equal(404, (await api.SendAsync("GET", Path)).Status);

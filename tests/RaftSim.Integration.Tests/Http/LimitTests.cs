@@ -20,7 +20,7 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Tests the limits for callers, and the replies when a caller exceeds them.</summary>
+/// <summary>Tests the limits for clients, and the replies when a client exceeds them.</summary>
 public sealed class LimitTests
 {
     private const string Regions = "GET /v1/regions HTTP/1.1\r\nHost: test\r\n";
@@ -99,9 +99,9 @@ public sealed class LimitTests
         Assert.All(replies, static reply => Assert.StartsWith("HTTP/1.1 200", reply, StringComparison.Ordinal));
     }
 
-    // A caller that is never silent gets its reply, and then leaves its place to one that waits.
+    // A connection that is never idle gets its reply, and is then closed in favour of a waiting one.
     [Fact]
-    public async Task A_busy_connection_makes_way()
+    public async Task A_busy_connection_is_closed_for_a_waiting_one()
     {
         await using WebApplication app = await StartAsync(Connections(1));
         using TcpClient busy = await ConnectAsync(app);
@@ -113,7 +113,7 @@ public sealed class LimitTests
     }
 
     [Fact]
-    public async Task Slow_queries_leave_room()
+    public async Task Slow_queries_do_not_starve_other_requests()
     {
         await using ServerHost host = await VariableApiTests.AloneAsync();
         TaskCompletionSource answered = new();
@@ -143,7 +143,7 @@ public sealed class LimitTests
     // Reads without a token may wait on half of the connections, and all reads and live pages on most. Further ones get a
     // status, and other requests get through.
     [Fact]
-    public async Task Waiting_reads_leave_room()
+    public async Task Blocking_queries_do_not_starve_other_requests()
     {
         const string Token = GuardedApi.Manager;
         await using ServerHost host = await VariableApiTests.AloneAsync();
@@ -221,8 +221,11 @@ public sealed class LimitTests
         Assert.Null((await ReadAsync(bodies, Whole(100_000))).Failure);
     }
 
-    private static Action<HttpLimits> Connections(int count) =>
-        limits => (limits.ConnectionsMax, limits.RequestTimeout) = (count, Duration.Seconds(3_600));
+    private static Action<HttpLimits> Connections(int count) => limits =>
+    {
+        limits.ConnectionsMax = count;
+        limits.RequestTimeout = Duration.Seconds(3_600);
+    };
 
     private static PipeReader Whole(int length) => PipeReader.Create(new ReadOnlySequence<byte>(new byte[length]));
 

@@ -7,8 +7,8 @@ namespace RaftSim.Integration.Tests.Http;
 [Vetted]
 public sealed class MembershipTests
 {
-    // A server can also be given up by its name when autopilot has removed it already. A member goes before a former one
-    // of the same name.
+    // Force-leave also accepts the name of a server that autopilot has removed already. A current member takes precedence over a
+    // former one of the same name.
     [Theory]
     [InlineData("s1", "id 1")]
     [InlineData("s2.global", "id 2")]

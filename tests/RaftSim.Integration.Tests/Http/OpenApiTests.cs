@@ -60,7 +60,7 @@ public sealed class OpenApiTests
     [InlineData(true)]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(3, null, new LoopbackHub(), _ => new VariableStore(), options =>
+        await using LocalCluster cluster = await Quick.StartAsync(3, null, hub: new(), _ => new VariableStore(), options =>
         {
             if (hasZones)
             {

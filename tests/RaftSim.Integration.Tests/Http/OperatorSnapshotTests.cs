@@ -48,7 +48,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     [Theory]
     [InlineData(ServerErrorKind.NotFound)]
     [InlineData(ServerErrorKind.Refused)]
-    public async Task A_save_that_breaks_off_leaves_no_half(ServerErrorKind kind)
+    public async Task An_interrupted_save_leaves_no_partial_archive(ServerErrorKind kind)
     {
         byte[] state = StateOf(BlobMachine.Noise(Part));
         int copies = 0;
@@ -81,7 +81,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task Damaged_frames_are_noticed()
+    public async Task Corrupt_frames_are_detected()
     {
         await using MemoryStream body = new();
         SnapshotFrames frames = new(body);
@@ -102,7 +102,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task Parts_that_overtake_are_sent_again()
+    public async Task Parts_that_arrive_out_of_order_are_sent_again()
     {
         byte[] state = StateOf(BlobMachine.Noise(7 * Part));
         await using MemoryStream written = new();
@@ -129,7 +129,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     }
 
     [Fact]
-    public async Task Damage_after_the_check_abandons_the_restore()
+    public async Task Corruption_after_the_check_abandons_the_restore()
     {
         byte[] archive = await SaveAsync(StateOf(BlobMachine.Noise(Part)));
         FakeOperator cluster = new();

@@ -115,7 +115,7 @@ public sealed class PayloadTests
     [InlineData("{\"LastContactThreshold\":\"1d\"}", "time: unknown unit \"d\" in duration \"1d\"")]
     [InlineData("{\"LastContactThreshold\":\" 1s\"}", "time: invalid duration \" 1s\"")]
     [InlineData("{\"ServerStabilizationTime\":\"y\",\"LastContactThreshold\":\"x\"}", "time: invalid duration \"x\"")]
-    public Task Other_mistakes_are_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
+    public Task Other_invalid_bodies_are_refused_with_the_error_text_of_Go(string body, string reason) => Refuses(body, reason);
 
     // Everything that Go's decoder tolerates is accepted.
     [Theory]

@@ -137,7 +137,7 @@ public sealed class QueryTests
     [Theory]
     [InlineData("GET", Raft + "?region=eu&index=x", IndexText)]
     [InlineData("PUT", ConfigPath + "?region=eu&cas=x", "Error parsing autopilot config: Request body is empty")]
-    public async Task Other_mistakes_are_reported_before_the_region(string method, string path, string text)
+    public async Task Other_errors_are_reported_before_the_region(string method, string path, string text)
     {
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         Reply reply = await api.SendAsync(method, path);

@@ -17,7 +17,7 @@ using RaftSim.Variables;
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>
-/// Sends damaged requests to every route of a real server. Its network is in memory, so no address in a request is dialed or
+/// Sends mutated requests to every route of a real server. Its network is in memory, so no address in a request is dialed or
 /// resolved. The memory of the whole process is counted, so no other test may run meanwhile.
 /// </summary>
 [TestGroup(TestGroup.Exclusive)]
@@ -59,7 +59,7 @@ public sealed class RouteFuzzTests
     [InlineData(false, null)]
     [InlineData(true, null)]
     [InlineData(true, Secret)]
-    public async Task Every_route_survives_damaged_requests(bool needsTokens, string? token)
+    public async Task Every_route_survives_malformed_requests(bool needsTokens, string? token)
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             1, null, new LoopbackHub(), _ => new VariableStore(), options => options.RpcHoldTimeout = Duration.Milliseconds(20));

@@ -8,7 +8,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Callers that ask the same question at the same time share a request, but never an older reply.</summary>
+/// <summary>Tests that concurrent identical reads share a request, but never an older reply.</summary>
 public sealed class SharedReadTests
 {
     private readonly FakeTimeProvider _time = new();

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Tests archives of the replicated state. A damaged or foreign archive must not reach any server.</summary>
+/// <summary>Tests archives of the replicated state. A corrupted or foreign archive must not reach any server.</summary>
 public sealed class SnapshotArchiveTests
 {
     private const string Path = "/v1/operator/snapshot";
@@ -18,7 +18,7 @@ public sealed class SnapshotArchiveTests
     // A single wrong bit is detected before any server is asked for a change. Compression leaves a few bits
     // unused; if one of those is wrong, the restored state is still correct.
     [Fact]
-    public async Task A_damaged_archive_changes_nothing()
+    public async Task A_corrupt_archive_changes_nothing()
     {
         FakeOperator cluster = new();
         await using ApiServer api = await ApiServer.StartAsync(cluster);

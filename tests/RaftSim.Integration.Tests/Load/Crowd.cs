@@ -4,7 +4,7 @@ using System.Text;
 
 namespace RaftSim.Integration.Tests.Load;
 
-/// <summary>Many simultaneous callers, each with its own connection.</summary>
+/// <summary>Many concurrent clients, each with its own connection.</summary>
 internal static class Crowd
 {
     // If more callers connect than a port can queue, the system repeats some attempts after longer and longer pauses,

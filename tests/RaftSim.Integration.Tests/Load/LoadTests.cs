@@ -55,10 +55,10 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         _folder.Dispose();
     }
 
-    // Ten thousand simultaneous requests, as many slow callers, and garbage on every port cause no election, and
-    // the use of memory stays limited. The cluster accepts writes before and after each crowd.
+    // Ten thousand simultaneous requests, as many slow clients, and garbage on every port cause no election, and the use of
+    // memory stays limited. The cluster accepts writes before and after each burst.
     [Fact]
-    public async Task Many_callers_cause_no_election()
+    public async Task Many_clients_cause_no_election()
     {
         long start = Stopwatch.GetTimestamp();
         await StartAsync();
@@ -97,7 +97,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     private async Task<SortedDictionary<string, int>> MeasureAsync(
         string what, IReadOnlyList<IPEndPoint> addresses, Func<int, byte[]> request)
     {
-        // An operator with a connection from before the crowd uses every server.
+        // An operator with a connection from before the burst uses every server.
         for (int i = 0; i < _http.Length; i++)
         {
             Assert.Equal("true", await Quick.RetryAsync(() => WriteAsync(i), ChildServer.LacksLeader));

@@ -19,7 +19,7 @@ public sealed class TidySurfaceTests
     public void No_type_joins_the_hidden_ones() => Assert.Equal(HiddenTypes, PublicTypes().Count(static type => type.IsHidden));
 
     [Fact]
-    public void Rule_finds_each_kind_of_mistake()
+    public void Rule_finds_each_kind_of_violation()
     {
         PublicType[] types =
         [

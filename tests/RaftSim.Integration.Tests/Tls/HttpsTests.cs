@@ -70,8 +70,8 @@ public sealed class HttpsTests : IDisposable
         options.VerifyHttpsClient = true;
         using TlsCertificates certificates = TlsCertificates.Open(options);
         await using WebApplication web = await StartAsync(certificates);
-        using HttpClient stranger = NewClient();
-        await Assert.ThrowsAsync<HttpRequestException>(() => stranger.GetAsync(web.Urls.Single() + Path));
+        using HttpClient anonymous = NewClient();
+        await Assert.ThrowsAsync<HttpRequestException>(() => anonymous.GetAsync(web.Urls.Single() + Path));
         Assert.EndsWith(": it has no certificate", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
 
         TlsOptions cli = _authority.Issue("cli.global.nomad");

@@ -37,7 +37,7 @@ public sealed class TlsCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Mistakes_change_nothing()
+    public async Task Invalid_commands_change_nothing()
     {
         Assert.StartsWith("error: --ca nomad-agent-ca.pem: ", await FailAsync("cert", "create", "-server"));
         await RunAsync("ca", "create");

@@ -74,7 +74,7 @@ public sealed class TlsFileTests : IDisposable
     }
 
     [Fact]
-    public void Mistakes_are_reported()
+    public void Invalid_files_are_reported()
     {
         TlsOptions good = _authority.Issue();
         File.WriteAllText(_authority.PathOf("empty.pem"), "");

@@ -108,9 +108,9 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task An_incomplete_handshake_times_out()
     {
-        using RawPeer stranger = await RawPeer.ConnectAsync(_server.BoundEndPoint);
-        await stranger.SayAsync([22, 3, 1, 0, 200, 1]);
-        Assert.Equal("", await stranger.HearAsync());
+        using RawPeer peer = await RawPeer.ConnectAsync(_server.BoundEndPoint);
+        await peer.SayAsync([22, 3, 1, 0, 200, 1]);
+        Assert.Equal("", await peer.HearAsync());
         Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 

@@ -234,7 +234,8 @@ public sealed class TlsTrustTests : IDisposable
         options.VerifyHttpsClient = true;
         using TlsCertificates certificates = TlsCertificates.Open(options);
         TaskCompletionSource received = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport one = new(TcpHarness.Quick with { Certificates = certificates }, _ => received.TrySetResult());
+        await using TcpTransport one =
+            new(TcpHarness.Quick with { Certificates = certificates }, _ => received.TrySetResult());
         await using TcpTransport other = new(TcpHarness.Quick with { Certificates = certificates }, _ => { });
         one.Start();
         other.Start();

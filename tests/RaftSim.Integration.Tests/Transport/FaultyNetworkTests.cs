@@ -52,7 +52,8 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
         TransportEndpoint a = await Harness.StartAsync();
         TransportEndpoint b = await Harness.StartAsync();
         FaultyLink link = _network.Link(a.Address, b.Address);
-        (link.LossPercent, link.Latency) = (30, TimeSpan.FromMilliseconds(50));
+        link.LossPercent = 30;
+        link.Latency = TimeSpan.FromMilliseconds(50);
 
         Assert.All(Enumerable.Range(0, 1_000), round => Assert.True(a.Send(b, Lane.Control, Ping((ulong)round))));
         link.Heal();

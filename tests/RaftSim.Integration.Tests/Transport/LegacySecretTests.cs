@@ -60,7 +60,8 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0);
         Assert.Equal(
             _credential,
-            (await Quick.RetryAsync(peer.NextRequestAsync, static headers => !headers.ContainsKey(WebSocketHeaders.LegacySecret)))
+            (await Quick.RetryAsync(
+                peer.NextRequestAsync, static headers => !headers.ContainsKey(WebSocketHeaders.LegacySecret)))
                 [WebSocketHeaders.LegacySecret]);
 
         _ = hosts.ServerOf(0).RequestAsync(new JoinRequest([hosts.AddressOf(2)]));

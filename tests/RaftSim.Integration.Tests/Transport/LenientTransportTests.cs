@@ -51,7 +51,11 @@ public sealed class LenientTransportTests : TransportConformance
             {
                 while (queue.TryRead(out Envelope envelope))
                 {
-                    _ = inner.TrySend(envelope) && previous is { } duplicate && inner.TrySend(duplicate);
+                    if (inner.TrySend(envelope) && previous is { } duplicate)
+                    {
+                        inner.TrySend(duplicate);
+                    }
+
                     previous = envelope;
                 }
             }

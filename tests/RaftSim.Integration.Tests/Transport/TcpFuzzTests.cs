@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Transport;
 
-/// <summary>Gives damaged bytes to the code that reads a connection between servers.</summary>
+/// <summary>Gives mutated bytes to the code that reads a connection between servers.</summary>
 [TestGroup(TestGroup.CpuBound)]
 public sealed class TcpFuzzTests
 {
@@ -67,11 +67,11 @@ public sealed class TcpFuzzTests
         listener.Start();
         new Fuzz(BytesPerByte: 4, FixedBytes: 64 << 10) { Count = 600 }.Texts([sample], text =>
         {
-            using Socket stranger = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            stranger.Connect(listener.LocalEndpoint);
+            using Socket peer = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+            peer.Connect(listener.LocalEndpoint);
             using Socket own = listener.AcceptSocket();
-            stranger.Send(Encoding.UTF8.GetBytes(text[..Math.Min(text.Length, 1_000)]));
-            stranger.Shutdown(SocketShutdown.Send);
+            peer.Send(Encoding.UTF8.GetBytes(text[..Math.Min(text.Length, 1_000)]));
+            peer.Shutdown(SocketShutdown.Send);
             try
             {
                 TcpChannel channel = new(own);

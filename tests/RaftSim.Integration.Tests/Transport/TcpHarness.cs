@@ -8,10 +8,10 @@ namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>
 /// Servers that are connected by TCP, on ports that the system selects. Unless the options say otherwise
-/// (<paramref name="isAtHome"/>), they use an address that no other test uses.
+/// (<paramref name="isolated"/>), they use an address that no other test uses.
 /// </summary>
-internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? logger = null, bool isAtHome = true)
-    : TransportHarness(endpoint => Open(endpoint, options ?? Quick, logger, isAtHome))
+internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? logger = null, bool isolated = true)
+    : TransportHarness(endpoint => Open(endpoint, options ?? Quick, logger, isolated))
 {
     public static TcpTransportOptions Quick { get; } = new()
     {
@@ -25,13 +25,13 @@ internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? l
     public static TcpTransport Open(TcpTransportOptions options, ServerAddress address, Action<Envelope> received) =>
         Start(new(options with { Listen = IPEndPoint.Parse(address.Value) }, received));
 
-    private static TcpTransport Open(TransportEndpoint endpoint, TcpTransportOptions options, ILogger? logger, bool isAtHome)
+    private static TcpTransport Open(TransportEndpoint endpoint, TcpTransportOptions options, ILogger? logger, bool isolated)
     {
         if (!endpoint.Address.IsNone)
         {
             options = options with { Listen = IPEndPoint.Parse(endpoint.Address.Value) };
         }
-        else if (isAtHome && options.Listen.Address.Equals(IPAddress.Loopback))
+        else if (isolated && options.Listen.Address.Equals(IPAddress.Loopback))
         {
             options = options with { Listen = new(LoopbackAddresses.NextHost(), 0) };
         }

@@ -7,7 +7,7 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
-/// <summary>Tests that many connections from strangers use few resources, and that servers still get through.</summary>
+/// <summary>Tests that many unverified connections use few resources, and that servers still get through.</summary>
 public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
 {
     private static readonly TimeSpan Step = TimeSpan.FromSeconds(1);
@@ -97,7 +97,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         RawPeer early = await IntroduceAsync(server);
         await early.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
         Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
-        for (int strangers = 0; strangers < 30; strangers++)
+        for (int peers = 0; peers < 30; peers++)
         {
             _ = await IntroduceAsync(server);
         }
@@ -122,8 +122,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         }
     }
 
-    // Strangers do not get any of the few reader threads, which are reserved for servers, so they do not slow
-    // down the others.
+    // The few reader threads are reserved for servers, so that unverified peers cannot slow those down.
     [Fact]
     public async Task Unverified_peers_get_no_thread()
     {
@@ -146,11 +145,11 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     public async Task Refusals_of_one_cause_share_a_line()
     {
         await using TcpTransport server = Start(TcpHarness.Quick);
-        for (int strangers = 0; strangers < 40; strangers++)
+        for (int peers = 0; peers < 40; peers++)
         {
-            RawPeer stranger = await ConnectAsync(server);
-            await stranger.SayAsync("GET / HTTP/1.1\r\n\r\n");
-            Assert.Equal("", await stranger.HearAsync());
+            RawPeer peer = await ConnectAsync(server);
+            await peer.SayAsync("GET / HTTP/1.1\r\n\r\n");
+            Assert.Equal("", await peer.HearAsync());
         }
 
         RawPeer newer = await ConnectAsync(server);
@@ -162,7 +161,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(3, _logger.Lines.Count);
     }
 
-    // Wrong addresses that strangers give for replies do not use up resources that servers need.
+    // Wrong reply addresses from unverified peers do not use up resources that servers need.
     [Fact]
     public async Task Queues_of_unreachable_addresses_are_evicted_for_reachable_ones()
     {

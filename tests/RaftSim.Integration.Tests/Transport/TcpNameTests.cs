@@ -36,9 +36,9 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         await using TcpTransport sender = Start(() => Task.FromResult<IPAddress[]>([new IPAddress(neighbour), good.Address]));
         ServerAddress name = new($"server.example:{good.Port}");
         Assert.True(sender.TrySend(Message(name, Lane.Control)));
-        using RawPeer stranger = await stale.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await stranger.HearAsync());
-        await stranger.SayAsync(answer);
+        using RawPeer peer = await stale.AcceptAsync();
+        Assert.Equal("RaftSim 2 control\n", await peer.HearAsync());
+        await peer.SayAsync(answer);
         if (answer.Length == 0)
         {
             _time.Advance(ConnectTimeout / 2);
@@ -61,8 +61,8 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         await using TcpTransport sender = Start(
             () => Task.FromResult<IPAddress[]>([IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]));
         Assert.True(sender.TrySend(Message(new($"server.example:{port}"), Lane.Control)));
-        using RawPeer stranger = await mute.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await stranger.HearAsync());
+        using RawPeer peer = await mute.AcceptAsync();
+        Assert.Equal("RaftSim 2 control\n", await peer.HearAsync());
         _time.Advance(ConnectTimeout / 2);
         string line = await _logger.LineWithAsync("Cannot reach");
         Assert.Contains("127.0.0.1: no response within 1s; 127.0.0.2: ", line);

@@ -5,7 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Transport;
 
-/// <summary>Forwards connections to a server. It can record, damage, slow down and silence them.</summary>
+/// <summary>Forwards connections to a server. It can record, corrupt, slow down and silence them.</summary>
 internal sealed class TcpProxy : IDisposable
 {
     private static readonly TimeSpan _pace = TimeSpan.FromMilliseconds(100);

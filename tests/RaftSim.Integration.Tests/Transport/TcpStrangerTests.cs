@@ -34,9 +34,9 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("RaftSim 1 control\nand more")]
     public async Task Invalid_input_is_refused(string nonsense)
     {
-        using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
-        await stranger.SayAsync(nonsense);
-        Assert.Equal("", await stranger.HearAsync());
+        using RawPeer peer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
+        await peer.SayAsync(nonsense);
+        Assert.Equal("", await peer.HearAsync());
         Assert.Contains("not a RaftSim server", await _logger.LineWithAsync("Warning: Closed a connection"));
         await StillServesAsync();
     }
@@ -46,8 +46,8 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
     {
         await _world.DisposeAsync();
         await StartAsync(TcpHarness.Quick with { ConnectTimeout = TimeSpan.FromSeconds(2) });
-        using RawPeer stranger = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
-        Assert.Equal("", await stranger.HearAsync());
+        using RawPeer peer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
+        Assert.Equal("", await peer.HearAsync());
         Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"));
         await StillServesAsync();
     }
@@ -93,9 +93,9 @@ public sealed class TcpStrangerTests : IAsyncLifetime, IAsyncDisposable
         await StillServesAsync();
     }
 
-    // A message that was damaged in transit is never delivered (ITransport: never changes one).
+    // A message that was corrupted in transit is never delivered (ITransport: never changes one).
     [Fact]
-    public async Task Damaged_frame_ends_the_connection()
+    public async Task A_corrupt_frame_ends_the_connection()
     {
         using RawPeer peer = await RawPeer.IntroducedAsync(Transport.BoundEndPoint);
         byte[] frame = RawPeer.Frame(RawPeer.Body(_server.Address, round: 1));

@@ -161,9 +161,9 @@ public sealed class TcpTransportTests
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, ServerMessage.Of(new StatsRequest(1))));
-        using RawPeer stranger = await listener.AcceptAsync();
-        Assert.Equal("RaftSim 2 bulk\n", await stranger.HearAsync());
-        await stranger.SayAsync(answer);
+        using RawPeer peer = await listener.AcceptAsync();
+        Assert.Equal("RaftSim 2 bulk\n", await peer.HearAsync());
+        await peer.SayAsync(answer);
         Assert.Equal($"Warning: Cannot reach {listener.Address}: {reason}", await logger.LineWithAsync("Cannot reach"));
     }
 
@@ -217,7 +217,7 @@ public sealed class TcpTransportTests
             return;
         }
 
-        await using TcpHarness world = new(TcpHarness.Quick with { Listen = new(address, 0) }, isAtHome: false);
+        await using TcpHarness world = new(TcpHarness.Quick with { Listen = new(address, 0) }, isolated: false);
         TransportEndpoint a = await world.StartAsync();
         TcpTransport transport = (TcpTransport)a.Transport!;
         ServerAddress name = new($"{host}:{transport.BoundEndPoint.Port}");

@@ -19,8 +19,14 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>How one of the <see cref="WebHosts"/> is set up.</summary>
 internal sealed record WebHostSetup
 {
-    public static WebHostSetup BehindPlainProxy { get; } =
-        new() { WebSockets = static options => (options.Secret, options.UseTls) = (WebHosts.Secret, false) };
+    public static WebHostSetup BehindPlainProxy { get; } = new()
+    {
+        WebSockets = static options =>
+        {
+            options.Secret = WebHosts.Secret;
+            options.UseTls = false;
+        },
+    };
 
     public Action<RaftWebSocketOptions> WebSockets { get; init; } = static options => options.Secret = WebHosts.Secret;
 
@@ -131,7 +137,9 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     {
         Quick.Configure(options);
         Quick.KeepDeadServers(options);
-        (options.Name, options.Engine, options.Tcp) = ($"s{server}", Engines.Of(engine), TestTransports.WithShortBackoff);
+        options.Name = $"s{server}";
+        options.Engine = Engines.Of(engine);
+        options.Tcp = TestTransports.WithShortBackoff;
         for (int peer = 0; peer < servers; peer++)
         {
             options.Peers.Add(new($"s{peer}", AddressOf(peer)));

@@ -34,8 +34,14 @@ public sealed class WebSocketCertificateTests : IDisposable
     public async Task A_failure_to_connect_by_HTTPS_names_the_setting(bool? usesTls, string advice)
     {
         await using WebHosts hosts = new();
-        WebHostSetup setup =
-            Https(_authority) with { WebSockets = options => (options.Secret, options.UseTls) = (WebHosts.Secret, usesTls) };
+        WebHostSetup setup = Https(_authority) with
+        {
+            WebSockets = options =>
+            {
+                options.Secret = WebHosts.Secret;
+                options.UseTls = usesTls;
+            },
+        };
         await hosts.StartAsync(0, setup);
         await hosts.StartAsync(1, setup);
 

@@ -47,7 +47,13 @@ public sealed class WebSocketHostTests
         TaskCompletionSource released = new();
         await hosts.StartAllAsync(new()
         {
-            Builder = builder => _ = isDecorated ? null : builder.WebHost.UseKestrelCore(),
+            Builder = builder =>
+            {
+                if (!isDecorated)
+                {
+                    builder.WebHost.UseKestrelCore();
+                }
+            },
             Map = app =>
             {
                 app.MapRaftWebSockets();
@@ -65,7 +71,8 @@ public sealed class WebSocketHostTests
         await arrived.Task.WaitAsync(Quick.SafetyNet);
 
         Task stopping = hosts.StopAsync(leader);
-        using HttpResponseMessage later = await Quick.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
+        using HttpResponseMessage later =
+            await Quick.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
         released.SetResult();
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));
@@ -117,7 +124,11 @@ public sealed class WebSocketHostTests
         {
             Builder = builder =>
             {
-                _ = isAnonymous ? null : builder.WebHost.UseKestrelCore();
+                if (!isAnonymous)
+                {
+                    builder.WebHost.UseKestrelCore();
+                }
+
                 builder.Services.AddHostedService(_ => new WaitingService(explained));
             },
         });
@@ -136,7 +147,11 @@ public sealed class WebSocketHostTests
 
         await hosts.StartAllAsync(new()
         {
-            WebSockets = options => (options.Secret, options.PeerPath) = (WebHosts.Secret, isStripped ? "/app/raft" : null),
+            WebSockets = options =>
+            {
+                options.Secret = WebHosts.Secret;
+                options.PeerPath = isStripped ? "/app/raft" : null;
+            },
             Map = app =>
             {
                 app.Use((context, next) =>
@@ -162,7 +177,11 @@ public sealed class WebSocketHostTests
     public async Task A_failure_to_connect_names_its_cause_and_the_setting(string cause, string advice)
     {
         await using WebHosts hosts = new(servers: 2);
-        _ = cause is "mapped port" ? hosts.AddProxies() : null;
+        if (cause is "mapped port")
+        {
+            hosts.AddProxies();
+        }
+
         WebHostSetup setup = new()
         {
             Listen = listen => listen.Protocols = cause is "HTTP/2" ? HttpProtocols.Http2 : HttpProtocols.Http1,
@@ -171,18 +190,27 @@ public sealed class WebSocketHostTests
                 .AddHttpsRedirection(static redirection => redirection.HttpsPort = 444),
             Map = app =>
             {
-                _ = cause switch
+                switch (cause)
                 {
-                    "host filter" => app.UseHostFiltering(),
-                    "redirection" => app.UseHttpsRedirection(),
-                    "no upgrade" => app.Use(static (context, next) =>
-                    {
-                        context.Request.Headers.Remove("Upgrade");
-                        return next(context);
-                    }),
-                    _ => app,
-                };
-                _ = cause is "not mapped" ? null : app.MapRaftWebSockets();
+                    case "host filter":
+                        app.UseHostFiltering();
+                        break;
+                    case "redirection":
+                        app.UseHttpsRedirection();
+                        break;
+                    case "no upgrade":
+                        app.Use(static (context, next) =>
+                        {
+                            context.Request.Headers.Remove("Upgrade");
+                            return next(context);
+                        });
+                        break;
+                }
+
+                if (cause is not "not mapped")
+                {
+                    app.MapRaftWebSockets();
+                }
             },
         };
 

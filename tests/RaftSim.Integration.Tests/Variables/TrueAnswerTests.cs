@@ -12,7 +12,7 @@ using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
 
 namespace RaftSim.Integration.Tests.Variables;
 
-/// <summary>Tests answers that could mislead a caller: without a leader, after a restore, and on another port.</summary>
+/// <summary>Tests variables without a leader, after a restore into another cluster, and over gRPC.</summary>
 public sealed class TrueAnswerTests
 {
     private const string Blue = """{"Items":{"sky":"blue"}}""";
@@ -47,13 +47,14 @@ public sealed class TrueAnswerTests
             await Task.WhenAll(read, tokens).WaitAsync(Quick.SafetyNet),
             static reply => Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text)));
         Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.WaitAsync(Quick.SafetyNet))).IsTransient);
-        await Quick.UntilAsync(cluster, async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
+        await Quick.UntilAsync(
+            cluster, async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
         alone.Reconnect();
         Assert.Equal(200, (await stale.WaitAsync(Quick.SafetyNet)).Status);
     }
 
     // After a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
-    // A reader that comes from the old cluster learns that it has lost its place.
+    // A reader that comes from the old cluster learns that it cannot resume from its index.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Indexes_grow_across_clusters(string engine)

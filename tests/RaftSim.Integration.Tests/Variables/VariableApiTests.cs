@@ -72,9 +72,9 @@ public sealed class VariableApiTests
         static string ItemsOf(string json) => System.Text.Json.Nodes.JsonNode.Parse(json)!["Items"]!.ToJsonString();
     }
 
-    // Each mistake gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
+    // Each invalid request gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
     [Fact]
-    public async Task Mistakes_get_the_status_and_text_of_Nomad()
+    public async Task Invalid_requests_get_the_status_and_text_of_Nomad()
     {
         const string Mine = """{"Lock":{"ID":"mine"}}""";
         const string Other = """{"Lock":{"ID":"other"}}""";
@@ -137,7 +137,7 @@ public sealed class VariableApiTests
         Assert.Equal(("a l", before.Text, before.Header(Index)), (AllOf(after, "Path"), after.Text, after.Header(Index)));
     }
 
-    // The largest variable fits into a command however it is escaped, and broken text is mended as Go does.
+    // The largest variable fits into a command however it is escaped, and invalid characters are replaced as in Go.
     [Fact]
     public async Task Any_text_within_the_limit_is_stored()
     {

@@ -39,8 +39,13 @@ public sealed class VariableFolderTests : IDisposable
         await WriteAsync(engine, snapshotEntries: 1_000);
         await using ServerHost server = Open(engine, new VariableStore(), snapshotEntries: 1_000);
         Channel<string> refusals = Channel.CreateUnbounded<string>();
-        using IDisposable subscription = server.Subscribe(
-            raised => _ = raised.Kind == ServerEventKind.Refused && refusals.Writer.TryWrite(raised.Text));
+        using IDisposable subscription = server.Subscribe(raised =>
+        {
+            if (raised.Kind == ServerEventKind.Refused)
+            {
+                refusals.Writer.TryWrite(raised.Text);
+            }
+        });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         Assert.StartsWith(
             "the log has commands that are not for variables",
@@ -87,8 +92,13 @@ public sealed class VariableFolderTests : IDisposable
     {
         await using ServerHost server = Open(engine, new Other(), snapshotEntries);
         TaskCompletionSource taken = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = server.Subscribe(
-            raised => _ = raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done } && taken.TrySetResult());
+        using IDisposable subscription = server.Subscribe(raised =>
+        {
+            if (raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done })
+            {
+                taken.TrySetResult();
+            }
+        });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         for (int i = 0; i < 8; i++)
         {

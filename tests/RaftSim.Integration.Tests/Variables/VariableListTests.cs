@@ -10,7 +10,7 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Variables;
 
-/// <summary>Tests that the cost of a request follows its answer, and not the size of the store or of its body.</summary>
+/// <summary>Tests that the cost of a request depends on the size of its response, not of the store or the body.</summary>
 public sealed class VariableListTests
 {
     private static readonly Dictionary<string, string> _items = new(StringComparer.Ordinal) { ["k"] = "v" };

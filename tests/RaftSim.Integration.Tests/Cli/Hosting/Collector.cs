@@ -42,13 +42,13 @@ internal sealed class Collector : IAsyncDisposable
     }
 
     /// <summary>Waits for the next export that meets the condition.</summary>
-    public async Task<ExportMetricsServiceRequest> WaitForAsync(Predicate<ExportMetricsServiceRequest> isWished)
+    public async Task<ExportMetricsServiceRequest> WaitForAsync(Predicate<ExportMetricsServiceRequest> condition)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (true)
         {
-            ExportMetricsServiceRequest export = await _exports.Reader.ReadAsync(net.Token);
-            if (isWished(export))
+            ExportMetricsServiceRequest export = await _exports.Reader.ReadAsync(timeout.Token);
+            if (condition(export))
             {
                 return export;
             }

@@ -14,7 +14,7 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class SettingSourceTests : IDisposable
 {
-    // The strongest first.
+    // In order of precedence, highest first.
     private static readonly string[] _sources =
         ["option", "RAFTSIM_NAME", "RaftSim__Name", "appsettings.Production.json", "appsettings.json"];
 
@@ -31,10 +31,10 @@ public sealed class SettingSourceTests : IDisposable
         _warnings.Dispose();
     }
 
-    // Each source in turn is stronger than all that have the setting already.
+    // Each source in turn takes precedence over all that have the setting already.
     [Theory]
     [MemberData(nameof(Keys))]
-    public void The_strongest_source_counts_and_errors_name_it(string key)
+    public void The_source_with_the_highest_precedence_wins_and_errors_name_it(string key)
     {
         Setting setting = KnownSettings.Find(key)!;
         foreach (string source in _sources.Reverse())

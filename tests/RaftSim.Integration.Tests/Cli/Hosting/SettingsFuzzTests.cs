@@ -13,7 +13,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>
-/// Gives damaged settings to the code that reads and checks them. No server is started with them, so no address is used.
+/// Gives mutated settings to the code that reads and checks them. No server is started with them, so no address is used.
 /// </summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]

@@ -24,7 +24,11 @@ public sealed class HangUpDetectorTests
         for (int second = -60; second <= 60; second++)
         {
             ties = second < 0 ? 2 : 1;
-            _ = second == secondsFromLossToSignal && watch.RecordSignal();
+            if (second == secondsFromLossToSignal)
+            {
+                watch.RecordSignal();
+            }
+
             time.Advance(TimeSpan.FromSeconds(1));
         }
 

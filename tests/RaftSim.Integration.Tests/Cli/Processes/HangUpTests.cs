@@ -116,7 +116,7 @@ public sealed partial class HangUpTests : IDisposable
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Ctrl+C");
         using PeriodicTimer looks = new(Quick.StateInterval);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         try
         {
             await UntilAsync(hasThread: true);
@@ -132,7 +132,7 @@ public sealed partial class HangUpTests : IDisposable
         {
             while (HasKeyboardThread() != hasThread)
             {
-                await looks.WaitForNextTickAsync(net.Token);
+                await looks.WaitForNextTickAsync(timeout.Token);
             }
         }
 

@@ -25,11 +25,11 @@ public sealed class SurroundingsTests : IDisposable
             _folder.Path, terminal => terminal with { Out = output, Error = output },
             $"server --name s1 --ephemeral --http 127.0.0.1:{port} --rpc 127.0.0.1:0 --log-level debug".Split(' '));
         using PeriodicTimer again = new(Quick.StateInterval);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         using HttpClient client = new();
         while (!await IsWrittenAsync())
         {
-            await again.WaitForNextTickAsync(net.Token);
+            await again.WaitForNextTickAsync(timeout.Token);
         }
 
         Assert.Equal(0, await server.InterruptAsync());
@@ -38,7 +38,7 @@ public sealed class SurroundingsTests : IDisposable
         async Task<bool> IsWrittenAsync()
         {
             using StringContent body = new("""{"Items":{"k":"v"}}""");
-            Task<HttpResponseMessage> put = client.PutAsync($"http://127.0.0.1:{port}/v1/var/a", body, net.Token);
+            Task<HttpResponseMessage> put = client.PutAsync($"http://127.0.0.1:{port}/v1/var/a", body, timeout.Token);
             return await Task.WhenAny(put) is { IsCompletedSuccessfully: true } && (await put).StatusCode == HttpStatusCode.OK;
         }
     }

@@ -11,7 +11,7 @@ using RaftSim.Simulation.Campaigns;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Gives damaged files to the commands of the simulator and of autopilot.</summary>
+/// <summary>Gives mutated files to the commands of the simulator and of autopilot.</summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]
 public sealed class FileFuzzTests

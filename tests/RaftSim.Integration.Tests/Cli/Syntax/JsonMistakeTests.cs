@@ -2,7 +2,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests how mistakes in files of JSON that users write are reported.</summary>
+/// <summary>Tests how errors in user-written JSON files are reported.</summary>
 [Deterministic]
 public sealed class JsonMistakeTests
 {

@@ -2,7 +2,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the answers to command lines with a typing error.</summary>
+/// <summary>Tests the error messages for command lines with a typo.</summary>
 [Deterministic]
 public sealed class MistakeTests : IDisposable
 {
@@ -34,7 +34,7 @@ public sealed class MistakeTests : IDisposable
     [InlineData("cluster --servers", "--servers: needs a value; raftsim cluster --help shows the usage")]
     [InlineData(
         "operator autopilot get-config -t {{.}}", "\"-t\": templates are not supported; --json prints all the data")]
-    public async Task Other_mistakes_point_to_the_help(string command, string line)
+    public async Task Other_usage_errors_point_to_the_help(string command, string line)
     {
         Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
     }

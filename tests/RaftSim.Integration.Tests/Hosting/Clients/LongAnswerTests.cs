@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Commands of a session that overtake each other, with answers that are too long to remember together.</summary>
+/// <summary>Tests commands of a session that arrive out of order, with results that are too large to cache together.</summary>
 public sealed class LongAnswerTests
 {
     [Theory]

@@ -89,9 +89,9 @@ public sealed class WatchTests
         }
     }
 
-    // Callers that wait have a limit of their own, so they keep no write out.
+    // Waiting readers have a separate limit, so they cannot starve writes.
     [Fact]
-    public async Task Waiting_callers_keep_no_write_out()
+    public async Task Waiting_readers_do_not_starve_writes()
     {
         await using ServerHost host = Quick.Alone(new NewsMachine(), Quick.NoRequestTimeout);
         await host.StartAsync().WaitAsync(Quick.SafetyNet);

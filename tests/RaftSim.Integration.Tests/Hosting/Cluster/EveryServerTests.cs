@@ -28,7 +28,7 @@ public sealed class EveryServerTests
         await RequireTruthAsync(cluster);
     }
 
-    // Waits until all reports have been true without interruption for the time of calm.
+    // Waits until all reports have been correct without interruption for the stable period.
     private static async Task RequireTruthAsync(LocalCluster cluster)
     {
         List<(LocalServer Server, ApiServer Api)> asked = [];
@@ -45,9 +45,9 @@ public sealed class EveryServerTests
             {
                 foreach ((LocalServer server, ApiServer api) in asked)
                 {
-                    if (await FindMistakeAsync(cluster, api) is { } mistake)
+                    if (await FindMistakeAsync(cluster, api) is { } mismatch)
                     {
-                        wrong = $"{server.Name}: {mistake}";
+                        wrong = $"{server.Name}: {mismatch}";
                         trueSince = RunningTime.Clock.GetTimestamp();
                     }
                 }
@@ -81,7 +81,7 @@ public sealed class EveryServerTests
         return null;
     }
 
-    // Each question has a path, the lines of its answer, and the true line for a server; null for no line.
+    // Each check has a path, the lines of its response, and the expected line for a server; null for no line.
     private static IEnumerable<(string, Func<JsonNode, IEnumerable<string>>, Func<LocalServer, string?>)> Questions(
         LocalCluster cluster)
     {

@@ -125,11 +125,11 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     private static async Task RequireVotersAsync(Running server, int count)
     {
         using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
-        while (await server.Host.RequestAsync(new GetAutopilotHealthRequest(), net.Token)
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        while (await server.Host.RequestAsync(new GetAutopilotHealthRequest(), timeout.Token)
             is not AutopilotHealthReply { State: { Healthy: true } state } || state.Voters.Count != count)
         {
-            await states.WaitForNextTickAsync(net.Token);
+            await states.WaitForNextTickAsync(timeout.Token);
         }
     }
 
@@ -149,7 +149,13 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         ServerHost host = new(options);
         _servers.Add(host);
         TaskCompletionSource<string> refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        host.Subscribe(raised => _ = raised.Code.Reason == ReasonCode.OtherProtocol && refusal.TrySetResult(raised.Text));
+        host.Subscribe(raised =>
+        {
+            if (raised.Code.Reason == ReasonCode.OtherProtocol)
+            {
+                refusal.TrySetResult(raised.Text);
+            }
+        });
         await host.StartAsync().WaitAsync(Quick.SafetyNet);
         return new(host, refusal.Task);
     }

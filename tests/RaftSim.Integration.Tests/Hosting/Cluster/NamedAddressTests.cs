@@ -18,7 +18,11 @@ public sealed class NamedAddressTests
         IPAddress[] records = NextRecords();
         ServerHost member = await servers.StartAsync("s1", null, options => options.Bind = new(records[2], 0));
         int port = IPEndPoint.Parse(member.Address.Value).Port;
-        await servers.StartAsync("s2", null, options => (options.Bind, options.WaitToJoin) = (new(records[1], port), true));
+        await servers.StartAsync("s2", null, options =>
+        {
+            options.Bind = new(records[1], port);
+            options.WaitToJoin = true;
+        });
         ServerHost joiner = await servers.StartAsync("s3", null, options =>
         {
             options.Bind = new(records[0], port);
@@ -33,9 +37,12 @@ public sealed class NamedAddressTests
     {
         await using HandMadeServers servers = new(Engines.Builtin);
         IPAddress[] records = NextRecords();
-        ServerHost stranger = await servers.StartAsync(
-            "other", null, options => (options.Bind, options.Tcp) = (new(records[0], 0), Resolving));
-        int port = IPEndPoint.Parse(stranger.Address.Value).Port;
+        ServerHost foreign = await servers.StartAsync("other", null, options =>
+        {
+            options.Bind = new(records[0], 0);
+            options.Tcp = Resolving;
+        });
+        int port = IPEndPoint.Parse(foreign.Address.Value).Port;
         ServerHost[] listed = await Task.WhenAll(Enumerable.Range(1, 2).Select(i => servers.StartAsync($"s{i}", null, options =>
         {
             options.Bind = new(records[i], port);

@@ -84,7 +84,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_lone_server_corrects_its_own_address(string engine)
+    public async Task A_single_server_corrects_its_own_address(string engine)
     {
         _engine = engine;
         await WriteAsync(StartAll(["a:1"]), 1);
@@ -114,7 +114,8 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_copy_beside_its_original_is_rejected_on_both_sides(string engine)
     {
-        (_engine, _configure) = (engine, Quick.KeepDeadServers);
+        _engine = engine;
+        _configure = Quick.KeepDeadServers;
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
@@ -221,11 +222,11 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     private async Task UntilAsync(Func<Task<bool>> look)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         await using Timer states = new(_ => _events.Writer.TryWrite(true), null, Quick.StateInterval, Quick.StateInterval);
         while (!await look())
         {
-            await _events.Reader.ReadAsync(net.Token);
+            await _events.Reader.ReadAsync(timeout.Token);
         }
     }
 }

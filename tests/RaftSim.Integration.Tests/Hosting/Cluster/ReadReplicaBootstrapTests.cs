@@ -18,7 +18,8 @@ public sealed class ReadReplicaBootstrapTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_read_replica_without_a_cluster_says_so_and_can_join_one(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, configure: Quick.KeepDeadServers, engine: engine);
+        await using LocalCluster cluster =
+            await Quick.StartAsync(servers: 1, configure: Quick.KeepDeadServers, engine: engine);
         await using InProcess replica = Start($"{Server} --ephemeral --non-voting-server --engine {engine}");
         string address = (await replica.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[2];
 

@@ -33,19 +33,23 @@ public sealed class SecondClusterTests
         Assert.NotEqual(200, refused.Status);
         Assert.Contains("second cluster", refused.Text, StringComparison.Ordinal);
 
-        // The first cluster gives its server up, so the address is free.
+        // The first cluster removes its server, so the address is free.
         await member.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.UntilAsync(async () => (await api.SendAsync("POST", "/v1/acl/bootstrap")).Status == 200);
     }
 
-    // A cluster that cannot admit the new server at its member's address keeps it from forming only while it writes there.
+    // A cluster that cannot admit the new server at its member's address delays that server's bootstrap only while it still
+    // sends messages to the address.
     [Fact]
     public async Task A_server_forms_its_cluster_when_the_other_one_has_stopped_writing()
     {
         await using HandMadeServers servers = new(Engines.Builtin);
         ServerHost member = await LoseFounderAsync(servers);
-        ServerHost other = await servers.StartAsync(
-            "e1", "s1:1", options => (options.Region, options.FormationDelay) = ("eu", Duration.Seconds(2)));
+        ServerHost other = await servers.StartAsync("e1", "s1:1", options =>
+        {
+            options.Region = "eu";
+            options.FormationDelay = Duration.Seconds(2);
+        });
         await servers.ReportAsync(other, "is in region");
         await member.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.VotersAsync(other, 1);

@@ -27,7 +27,7 @@ public sealed class SteadyWritesTests
 
         await Quick.AddAsync(leader, times: 1_000);
 
-        // Each leader has its last word when it has found the cluster healthy.
+        // Once a leader has found the cluster healthy, it reports no further change of health.
         Assert.Empty(reports.GroupBy(static report => report.Term).SelectMany(static term => term
             .SkipWhile(static report => report.Text is not "the cluster is healthy: failure tolerance 1").Skip(1)));
     }

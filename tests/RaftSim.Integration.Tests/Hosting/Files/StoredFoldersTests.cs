@@ -254,11 +254,11 @@ public sealed class StoredFoldersTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
 
         // Each request waits for a leader for some seconds.
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         ServerReply reply;
         do
         {
-            reply = await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false), net.Token);
+            reply = await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false), timeout.Token);
         }
         while (reply is ErrorReply { Kind: ServerErrorKind.NoLeader });
         return Assert.IsType<AutopilotConfigReply>(reply);

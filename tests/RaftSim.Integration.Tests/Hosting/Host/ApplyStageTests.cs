@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests the thread that runs a state machine.</summary>
 public sealed class ApplyStageTests
 {
-    // A snapshot is read while the state machine is busy, so a state machine that always is still gets snapshots.
+    // A snapshot is read while commands are applied, so that a state machine that is never idle still gets snapshots.
     [Fact]
     public async Task A_state_is_read_while_commands_are_applied()
     {

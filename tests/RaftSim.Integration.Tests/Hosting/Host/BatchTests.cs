@@ -15,7 +15,7 @@ public sealed class BatchTests
 
     public BatchTests() => _inbox = new(new MonotonicClock(_time), 10);
 
-    // Other inputs pass held requests, so a round for an acknowledgement does not split a batch.
+    // Other inputs overtake held requests, so an event loop iteration for an acknowledgement does not split a batch.
     [Fact]
     public async Task Held_requests_are_processed_together_after_their_release()
     {
@@ -110,7 +110,7 @@ public sealed class BatchTests
     [InlineData("time", "Requested Requested")]
     [InlineData("end", "Requested Requested")]
     [InlineData("other input", "Requested Requested DiskCompleted")]
-    public async Task Deferred_inputs_wait_for_the_next_round(string cause, string expected)
+    public async Task Deferred_inputs_wait_for_the_next_iteration(string cause, string expected)
     {
         Task<string> taken = TakeAsync();
         await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
@@ -138,7 +138,7 @@ public sealed class BatchTests
     }
 
     [Fact]
-    public async Task A_slow_query_does_not_keep_the_answer_to_an_earlier_one()
+    public async Task A_slow_query_does_not_delay_the_response_to_an_earlier_one()
     {
         using Gate apply = new();
         using ManualResetEventSlim mayAnswer = new();

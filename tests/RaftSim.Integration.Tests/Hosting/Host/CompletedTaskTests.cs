@@ -149,7 +149,7 @@ public sealed class CompletedTaskTests
         await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.WaitAsync(Quick.SafetyNet));
     }
 
-    // Another server may act on a message at once, and complete a transfer while the sender's round is still running.
+    // Another server may act on a message at once, and complete a transfer before the sender's event loop iteration ends.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_publishes_its_role_before_it_sends_a_message_as_leader(string engine)

@@ -16,17 +16,17 @@ public sealed class HostStopTests
         IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
         ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
         await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(Quick.SafetyNet);
-        using CancellationTokenSource net = new(Quick.SafetyNet), over = new();
+        using CancellationTokenSource timeout = new(Quick.SafetyNet), over = new();
         Task[] leads = [.. servers.Select(server => server.WhenStatusAsync(
             static now => now is { Role: RaftRole.Leader, Configuration.VoterCount: 3 } && now.Commit >= now.ConfigurationIndex,
-            net.Token))];
+            timeout.Token))];
         int leader = Array.IndexOf(leads, await Task.WhenAny(leads));
         Task watch = hosts[leader].Services.GetRequiredService<RaftClient>().WatchAsync(default).AnyAsync().AsTask();
 
         Task stop = hosts[leader].StopAsync(over.Token);
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.WaitAsync(Quick.SafetyNet));
-        await servers[leader].WhenStatusAsync(static now => now.Role != RaftRole.Leader, net.Token);
+        await servers[leader].WhenStatusAsync(static now => now.Role != RaftRole.Leader, timeout.Token);
         Assert.False(servers[leader].Completion.IsCompleted);
         await over.CancelAsync();
         await stop.WaitAsync(Quick.SafetyNet);
@@ -41,7 +41,9 @@ public sealed class HostStopTests
         builder.Services.AddRaftServer(options =>
         {
             Quick.Configure(options);
-            (options.Name, options.Address, options.Engine) = (name, new($"{name}:1"), Engines.Of(engine));
+            options.Name = name;
+            options.Address = new($"{name}:1");
+            options.Engine = Engines.Of(engine);
             Array.ForEach(["s1", "s2", "s3"], peer => options.Peers.Add(new(peer, new($"{peer}:1"))));
             options.Transport = received => hub.Connect(options.Address, received);
         });

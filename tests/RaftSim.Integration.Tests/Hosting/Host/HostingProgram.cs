@@ -82,13 +82,21 @@ internal static class HostingProgram
     {
         bool declines = args.Contains(Decline, StringComparer.Ordinal);
         IConfiguration section = builder.Configuration.GetSection("Raft");
-        _ = (declines, args.Contains(Section, StringComparer.Ordinal)) switch
+        switch (declines, args.Contains(Section, StringComparer.Ordinal))
         {
-            (false, false) => builder.Services.AddRaftServer(Configure),
-            (false, true) => builder.Services.AddRaftServer(section, Configure),
-            (true, false) => builder.Services.AddRaftServer(Configure, exitOnUncaughtFailure: false),
-            (true, true) => builder.Services.AddRaftServer(section, Configure, exitOnUncaughtFailure: false),
-        };
+            case (false, false):
+                builder.Services.AddRaftServer(Configure);
+                break;
+            case (false, true):
+                builder.Services.AddRaftServer(section, Configure);
+                break;
+            case (true, false):
+                builder.Services.AddRaftServer(Configure, exitOnUncaughtFailure: false);
+                break;
+            case (true, true):
+                builder.Services.AddRaftServer(section, Configure, exitOnUncaughtFailure: false);
+                break;
+        }
 
         // Handlers run in the order in which they were added, so RaftSim's would end the process before this one.
         AppDomain.CurrentDomain.UnhandledException += (_, _) => Environment.Exit(OwnExitCode);

@@ -62,7 +62,7 @@ public sealed class RaftHealthCheckTests
     }
 
     [Fact]
-    public async Task A_server_is_not_ready_without_the_vote_that_it_is_owed()
+    public async Task A_server_is_not_ready_while_it_awaits_its_promotion()
     {
         await using LocalCluster cluster = await Quick.StartAsync(
             1, hub: new LoopbackHub { EncodesMessages = true }, configure: options =>

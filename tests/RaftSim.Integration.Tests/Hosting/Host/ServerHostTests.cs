@@ -7,8 +7,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>
-/// Tests the host of a single server. Source: the house rule that a caller gets a correct answer; issue: a fault stops
-/// the server at once.
+/// Tests the host of a single server: every caller gets a correct response, and a fault stops the server at once.
 /// </summary>
 public sealed class ServerHostTests
 {

@@ -25,7 +25,7 @@ public sealed class LeaderJobTests
         await LoseAsync(server => server.RequestAsync(new TransferLeadershipRequest(null, null)), _ => { });
         await LoseAsync(server => server.KillAsync(), _ => { });
 
-        async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> mend)
+        async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> heal)
         {
             sum = SumMachine.SumOf(await Quick.UntilAsync(
                 cluster, async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
@@ -43,7 +43,7 @@ public sealed class LeaderJobTests
             Assert.False(lost.Tenure.IsCurrent);
             Assert.True(run.Tenure.FencingNumber > lost.Tenure.FencingNumber);
             Assert.True(run.Sum >= sum, $"{run.Sum} of {sum} applied");
-            mend(ServerOf(lost));
+            heal(ServerOf(lost));
         }
 
         LocalServer ServerOf(Run of) => cluster.Servers.Single(server => server.Name == of.Tenure.Server);
@@ -51,7 +51,7 @@ public sealed class LeaderJobTests
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task Numbers_continue_after_a_restore_into_a_new_cluster(string engine)
+    public async Task Fencing_tokens_keep_growing_after_a_restore_into_a_new_cluster(string engine)
     {
         await using MemoryStream archive = new();
         Run last;
@@ -89,7 +89,8 @@ public sealed class LeaderJobTests
         });
         builder.Services.AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
         {
-            (options.Name, options.SystemTime) = ("s1", RunningTime.Clock);
+            options.Name = "s1";
+            options.SystemTime = RunningTime.Clock;
             options.ElectionTimeout = Duration.Seconds(60);
         });
         using IHost host = builder.Build();
@@ -109,7 +110,8 @@ public sealed class LeaderJobTests
     [Fact]
     public async Task Runs_neither_repeat_nor_overlap()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.ElectionTimeout = Duration.Seconds(60));
+        await using ServerHost server =
+            Quick.Alone(new SumMachine(), options => options.ElectionTimeout = Duration.Seconds(60));
         TaskCompletionSource released = new();
         Channel<Tenure> stubborn = Channel.CreateUnbounded<Tenure>();
         Channel<Tenure> brief = Channel.CreateUnbounded<Tenure>();
@@ -122,7 +124,7 @@ public sealed class LeaderJobTests
         await server.RequestAsync(SumMachine.Add(1));
         Assert.True(done.IsCurrent && !brief.Reader.TryPeek(out _));
 
-        // A restore ends all tenures.
+        // A restore ends all leadership sessions.
         await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
         await RestoreAsync(server, archive);
@@ -167,8 +169,8 @@ public sealed class LeaderJobTests
 
     private Task RecordAsync(Tenure tenure, CancellationToken token) => RecordAsync(_runs.Writer, tenure, token);
 
-    private Task<Run> NextAsync(Func<Run, bool>? isWished = null) =>
-        _runs.Reader.ReadAllAsync().FirstAsync(isWished ?? (_ => true)).AsTask().WaitAsync(Quick.SafetyNet);
+    private Task<Run> NextAsync(Func<Run, bool>? condition = null) =>
+        _runs.Reader.ReadAllAsync().FirstAsync(condition ?? (_ => true)).AsTask().WaitAsync(Quick.SafetyNet);
 
     private async Task<LocalCluster> StartAsync(string engine, int servers)
     {
@@ -178,7 +180,7 @@ public sealed class LeaderJobTests
             StateMachine = _ => new SumMachine(),
             LeaderJob = RecordAsync,
 
-            // A tenure must end before DotNext elects another leader, so both follow the real clock.
+            // A leadership session must end before DotNext elects another leader, so both follow the real clock.
             Configure = options =>
             {
                 options.Engine = Engines.Of(engine);

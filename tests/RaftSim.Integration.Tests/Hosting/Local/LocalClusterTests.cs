@@ -88,7 +88,8 @@ public sealed class LocalClusterTests
         });
 
         Assert.Equal(target.Status.Id, moved.To);
-        await Quick.UntilAsync(cluster, () => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
+        await Quick.UntilAsync(
+            cluster, () => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
         await Quick.UntilAsync(cluster, async () => await MoveAsync(target, target) is { } again
             && (again.From, again.To, cluster.Leader) == (moved.To, moved.To, target) ? again : null);
 
@@ -136,7 +137,7 @@ public sealed class LocalClusterTests
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(await any.RequestAsync(set)).Applied);
         ServerReply before = await any.RequestAsync(new GetAutopilotConfigRequest(Stale: false));
 
-        // To one that had not learnt of it yet it would be news.
+        // Every server must apply the change first, or it would treat it as new after the restart.
         foreach (LocalServer server in cluster.Servers)
         {
             await Quick.UntilAsync(cluster, async () =>
@@ -159,7 +160,7 @@ public sealed class LocalClusterTests
     }
 
     // A folder of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
-    // it is not admitted. Source: decision 2.
+    // it is not admitted.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_of_another_cluster_is_not_admitted(string engine)
@@ -185,7 +186,7 @@ public sealed class LocalClusterTests
         Directory.Move(Path.Combine(foreign, victim.Name), Path.Combine(own, victim.Name));
         await victim.StartAsync().WaitAsync(Quick.SafetyNet);
 
-        // The dead server is pruned in its time, and all the while the stranger has been asking to be let in.
+        // The dead server is pruned as usual, while the foreign server keeps trying to join.
         await Quick.HealthAsync(cluster, leader, state => state.Servers.Count == 2
             && told.Any(text => text.StartsWith("Refused", StringComparison.Ordinal)
                 && text.Contains("is not admitted", StringComparison.Ordinal)));

@@ -59,7 +59,8 @@ public sealed partial class EngineParityTests : IDisposable
             {
                 Quick.Configure(options);
                 Quick.KeepDeadServers(options);
-                (options.Name, options.Engine) = (prefix + options.Name, Engines.Of(engine));
+                options.Name = prefix + options.Name;
+                options.Engine = Engines.Of(engine);
                 options.SnapshotEntries = Writes / 2;
                 options.TrailingEntries = 4;
                 options.ClockDriftPpmMax = 1_000;

@@ -107,9 +107,9 @@ public sealed class MetricsTests
             (string)measured.Tags["follower.id"]! == server.Status.Id.Value
             && (string)measured.Tags["follower.name"]! == server.Name;
 
-        static bool Has(IReadOnlyList<Measured> shown, string name, LocalServer server, Func<double, bool> isWished) =>
+        static bool Has(IReadOnlyList<Measured> shown, string name, LocalServer server, Func<double, bool> condition) =>
             shown.Any(measured => measured.Name == "raftsim.follower." + name
-                && Is(measured, server) && isWished(measured.Value));
+                && Is(measured, server) && condition(measured.Value));
     }
 
     // Each entry that a leader accepts has one commit latency, which is measured before the caller gets its

@@ -97,7 +97,7 @@ public sealed class TraceTests : IDisposable
     // leader's answer arrives, so they end in any order.
     private async Task<(Activity Asked, Activity Forwarded, Activity Commit)> ForwardedAsync()
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         List<Activity> ended = [];
         IEnumerable<(Activity, Activity, Activity)> chains =
             from asked in ended
@@ -108,7 +108,7 @@ public sealed class TraceTests : IDisposable
             select (asked, forwarded, commit);
         while (!chains.Any())
         {
-            ended.Add(await _ended.Reader.ReadAsync(net.Token));
+            ended.Add(await _ended.Reader.ReadAsync(timeout.Token));
         }
 
         return chains.First();
@@ -116,11 +116,11 @@ public sealed class TraceTests : IDisposable
 
     private async Task<Dictionary<string, Activity>> EndedAsync(params string[] names)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         Dictionary<string, Activity> ended = new(StringComparer.Ordinal);
         while (!names.All(ended.ContainsKey))
         {
-            Activity activity = await _ended.Reader.ReadAsync(net.Token);
+            Activity activity = await _ended.Reader.ReadAsync(timeout.Token);
             ended[activity.OperationName] = activity;
         }
 

@@ -27,6 +27,10 @@ public sealed class ReplacedDiskTests
         await Quick.UntilAsync(cluster, () => follower.Status.Applied >= last);
         Assert.Equal(Commands, SumMachine.SumOf(await follower.RequestAsync(new QueryRequest(new byte[1], Stale: true))));
 
-        static void Configure(RaftServerOptions options) => (options.SnapshotEntries, options.TrailingEntries) = (10, 2);
+        static void Configure(RaftServerOptions options)
+        {
+            options.SnapshotEntries = 10;
+            options.TrailingEntries = 2;
+        }
     }
 }

@@ -258,7 +258,10 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         using ManualResetEventSlim mayCopy = new();
         _prepare = machine => machine.Capturing = () => mayCopy.Wait(Quick.SafetyNet);
         _configure = static options =>
-            (options.RequestTimeout, options.RpcHoldTimeout) = (Duration.Seconds(1), Duration.Seconds(1));
+        {
+            options.RequestTimeout = Duration.Seconds(1);
+            options.RpcHoldTimeout = Duration.Seconds(1);
+        };
         LocalServer server = await StartAsync(Engines.Builtin);
         await UntilAsync(() => server.Status.Applied > LogIndex.Zero);
         Task<ServerReply> saving = AskAsync(server, new SaveSnapshotRequest(Stale: true));
@@ -277,8 +280,12 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             copying.TrySetResult();
             mayCopy.Wait(Quick.SafetyNet);
         };
-        _configure = static options => (options.RequestTimeout, options.RpcHoldTimeout, options.ElectionTimeout) =
-            (Duration.Seconds(1), Duration.Seconds(1), Duration.Seconds(60));
+        _configure = static options =>
+        {
+            options.RequestTimeout = Duration.Seconds(1);
+            options.RpcHoldTimeout = Duration.Seconds(1);
+            options.ElectionTimeout = Duration.Seconds(60);
+        };
         await StartAsync(Engines.Builtin, servers: 2);
         LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
         Task<ServerReply> saving;
@@ -370,7 +377,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
         server.RequestAsync(request).WaitAsync(Quick.SafetyNet);
 
-    // A backup begins with that.
+    // Saving a snapshot persists the state first.
     private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
 
     private static async Task<long> SumAsync(LocalServer server) =>

@@ -10,7 +10,7 @@ public sealed class DivergenceTests
 {
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_server_that_differs_is_unhealthy_until_a_restore(string engine)
+    public async Task A_diverged_server_is_unhealthy_until_a_restore(string engine)
     {
         using TemporaryFolder folder = new();
         ConcurrentDictionary<string, DriftingMachine> machines = new(StringComparer.Ordinal);

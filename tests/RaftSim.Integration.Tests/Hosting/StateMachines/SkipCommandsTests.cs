@@ -7,7 +7,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests the way out of a fatal command on real servers.</summary>
+/// <summary>Tests how real servers recover from a command that crashes the state machine.</summary>
 public sealed class SkipCommandsTests
 {
     private static readonly byte[] _fatal = SumMachine.Add(13).Payload.ToArray();
@@ -16,7 +16,7 @@ public sealed class SkipCommandsTests
     // holds without the setting, for a build that accepts the command, and on a new server.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task The_error_names_the_way_out(string engine)
+    public async Task The_error_explains_how_to_skip_the_command(string engine)
     {
         using TemporaryFolder folder = new();
         long? fears = 13;
@@ -74,7 +74,12 @@ public sealed class SkipCommandsTests
         await using ServerHost server = Quick.Alone(new SumMachine(), options => options.SkipCommands = "5-00000000");
         Channel<string> lines = Channel.CreateUnbounded<string>();
         using IDisposable watching = server.Subscribe(raised =>
-            _ = raised.Kind == ServerEventKind.Refused && lines.Writer.TryWrite(raised.Text));
+        {
+            if (raised.Kind == ServerEventKind.Refused)
+            {
+                lines.Writer.TryWrite(raised.Text);
+            }
+        });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         for (int i = 1; i <= 6; i++)
         {

@@ -23,18 +23,18 @@ public sealed class WallClockTests
         LoopbackHub hub = new();
         options.Transport = received => hub.Connect(options.Address, received);
         await using ServerHost server = new(options, machine, clock);
-        TaskCompletionSource judged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource healthChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable subscription = server.Subscribe(raised =>
         {
             if (raised.Code.Action == EventAction.JudgeHealth)
             {
-                judged.TrySetResult();
+                healthChecked.TrySetResult();
             }
         });
         await server.StartAsync().WaitAsync(Quick.SafetyNet);
         await ProposeAsync(server);
         Assert.Equal(1970, last.Year);
-        await judged.Task.WaitAsync(Quick.SafetyNet);
+        await healthChecked.Task.WaitAsync(Quick.SafetyNet);
 
         clock.Start = _right;
         await ProposeAsync(server);

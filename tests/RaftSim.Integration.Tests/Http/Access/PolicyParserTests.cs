@@ -138,7 +138,7 @@ public sealed class PolicyParserTests
         Assert.Equal(PolicyParser.Read(text).Effective, LegacyPolicyParser.Read(policy.Rules)?.Effective);
     });
 
-    // Records keep their meaning, including those of version 0.1 that would be refused today.
+    // ACL records keep their meaning, including those of version 0.1 that would be refused today.
     [Theory]
     [InlineData("""{"Description":"","Rules":"operator \u0022x\u0022 { policy = \u0022write\u0022 }"}""", "rws")]
     [InlineData("""{"Description":"","Rules":"node { policy = \"read\" }; node { policy = \"deny\" }"}""", "-")]

@@ -9,7 +9,7 @@ public sealed class ClusterHistoryTests
 {
     private const long Hour = ClusterHistory.RetentionMs;
 
-    // Only changes are noted, so that a calm day takes no memory.
+    // Only changes are recorded, so that a stable cluster takes no memory.
     [Fact]
     public void An_unchanged_state_is_recorded_once()
     {
@@ -34,7 +34,7 @@ public sealed class ClusterHistoryTests
         Assert.Equal(["new"], past.Events.Select(happened => happened.Text));
     }
 
-    // A cluster that is never at rest cannot fill the memory.
+    // A cluster that changes all the time cannot exhaust the memory.
     [Fact]
     public void The_history_of_a_busy_hour_is_bounded()
     {

@@ -15,11 +15,13 @@ internal sealed class PageClock : FakeTimeProvider
         return timer;
     }
 
-    /// <summary>Lets time pass for as long as something waits often, until it waits seldom.</summary>
+    /// <summary>
+    /// Fires the timers with the short interval until one with the long interval is created. Both are in seconds.
+    /// </summary>
     public async Task SlowDownAsync(int often, int seldom)
     {
-        using CancellationTokenSource net = new(Hosting.Quick.SafetyNet);
-        while (await _waits.Reader.ReadAsync(net.Token) is { } wait && wait != TimeSpan.FromSeconds(seldom))
+        using CancellationTokenSource timeout = new(Hosting.Quick.SafetyNet);
+        while (await _waits.Reader.ReadAsync(timeout.Token) is { } wait && wait != TimeSpan.FromSeconds(seldom))
         {
             if (wait == TimeSpan.FromSeconds(often))
             {
@@ -28,12 +30,12 @@ internal sealed class PageClock : FakeTimeProvider
         }
     }
 
-    /// <summary>Lets time pass, once something waits for exactly that long.</summary>
+    /// <summary>Waits for a timer with exactly this due time, and fires it.</summary>
     public async Task PassAsync(int seconds)
     {
-        using CancellationTokenSource net = new(Hosting.Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Hosting.Quick.SafetyNet);
         TimeSpan wait = TimeSpan.FromSeconds(seconds);
-        while (await _waits.Reader.ReadAsync(net.Token) != wait)
+        while (await _waits.Reader.ReadAsync(timeout.Token) != wait)
         {
         }
 

@@ -3,7 +3,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Http.Ui;
 
-/// <summary>An open page: reads what it is sent.</summary>
+/// <summary>Reads the event stream of the live page, as a browser does.</summary>
 internal sealed class PageStream(HttpResponseMessage response, StreamReader reader) : IAsyncDisposable
 {
     public static async Task<PageStream> OpenAsync(ApiServer api, params (string Name, string Value)[] headers)
@@ -39,13 +39,13 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
     /// <summary>Reads until the server ends the stream.</summary>
     public Task EndAsync() => reader.ReadToEndAsync().WaitAsync(Quick.SafetyNet);
 
-    /// <summary>Reads until the present is as wished.</summary>
-    public async Task UntilAsync(Func<JsonNode, bool> isWished)
+    /// <summary>Reads until the current state meets a condition.</summary>
+    public async Task UntilAsync(Func<JsonNode, bool> condition)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
-        while (!isWished(await NextAsync("Now")))
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        while (!condition(await NextAsync("Now")))
         {
-            net.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
         }
     }
 

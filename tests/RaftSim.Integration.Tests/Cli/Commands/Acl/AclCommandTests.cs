@@ -164,14 +164,14 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task Mistakes_are_refused_by_name()
+    public async Task Invalid_arguments_are_refused_by_name()
     {
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "good.hcl"), Rules);
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "bad.hcl"), "operator { policy = \"reed\" }");
         await File.WriteAllTextAsync(Path.Combine(_folder.Path, "large.hcl"), new string('#', (1 << 20) + 1));
         Assert.EndsWith("; the secret must be a UUID", await FailAsync("bootstrap bad.hcl"), StringComparison.Ordinal);
         await RunAsync("bootstrap -", Manager);
-        (string Command, string Text)[] mistakes =
+        (string Command, string Text)[] refusals =
         [
             ($"bootstrap {Manager}", "the argument must be a file with the secret"),
             ("policy apply a none.hcl", "Failed to read file: none.hcl: no such file"),
@@ -195,7 +195,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             ("binding-rule", "binding rules are not supported"),
         ];
 
-        foreach ((string command, string text) in mistakes)
+        foreach ((string command, string text) in refusals)
         {
             string line = await FailAsync(command);
             Assert.Contains(text, line, StringComparison.Ordinal);

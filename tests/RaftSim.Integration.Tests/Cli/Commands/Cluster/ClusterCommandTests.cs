@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests the command that a new user runs first.</summary>
 public sealed partial class ClusterCommandTests : IDisposable
 {
-    /// <summary>Timings in which a cluster lives several times as fast as by default.</summary>
+    /// <summary>Timings that make a cluster run several times as fast as by default.</summary>
     internal static readonly string[] Timings =
     [
         "--base-port", "0", "--election-timeout", "300ms", "--announce-interval", "100ms", "--failure-timeout", "1s",
@@ -71,8 +71,8 @@ public sealed partial class ClusterCommandTests : IDisposable
             line);
     }
 
-    // On a busy laptop a healthy cluster reports no unhealthy server, since it has more patience than servers on machines
-    // of their own. What the user sets wins.
+    // A local cluster has longer timeouts than servers on separate machines, so that a busy laptop does not make its servers
+    // unhealthy. The user's settings override them.
     [Theory]
     [InlineData("2s")]
     [InlineData("300ms", "--last-contact-threshold", "300ms")]
@@ -161,7 +161,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             _folder.Path, null, "cluster", "--servers", "3"), StringComparison.Ordinal);
     }
 
-    // Two clusters in one folder would be one too many.
+    // Two clusters must not share a folder.
     [Fact]
     public async Task A_folder_in_use_is_reported_in_one_line()
     {
@@ -185,16 +185,16 @@ public sealed partial class ClusterCommandTests : IDisposable
     private async Task<string> GetAsync(string address, string path) =>
         await (await _client.GetAsync(address + path).WaitAsync(Quick.SafetyNet)).Content.ReadAsStringAsync();
 
-    private Task WaitForHealthAsync(string address) => UntilAsync(async net =>
-        (await _client.GetAsync(address + "/v1/operator/autopilot/health", net)).StatusCode == HttpStatusCode.OK);
+    private Task WaitForHealthAsync(string address) => UntilAsync(async timeout =>
+        (await _client.GetAsync(address + "/v1/operator/autopilot/health", timeout)).StatusCode == HttpStatusCode.OK);
 
     private static async Task UntilAsync(Func<CancellationToken, Task<bool>> isSo)
     {
         using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource net = new(Quick.SafetyNet);
-        while (!await isSo(net.Token))
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        while (!await isSo(timeout.Token))
         {
-            await states.WaitForNextTickAsync(net.Token);
+            await states.WaitForNextTickAsync(timeout.Token);
         }
     }
 

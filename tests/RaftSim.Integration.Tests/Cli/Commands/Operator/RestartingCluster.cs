@@ -124,7 +124,8 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
             foreach (string name in (File.Exists(file) ? File.ReadAllLines(file)[_restarts..] : []).Select(line => line.Trim()))
             {
                 RestartingServer restarted = Servers.Single(server => server.Name == name);
-                (_restarts, restarted.Starts) = (_restarts + 1, restarted.Starts + 1);
+                _restarts++;
+                restarted.Starts++;
                 Steps.Add(name);
                 Restarted(restarted);
             }

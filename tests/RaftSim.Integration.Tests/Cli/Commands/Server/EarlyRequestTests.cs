@@ -19,10 +19,10 @@ public sealed class EarlyRequestTests
             folder.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
 
         HttpResponseMessage? first = null;
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(Quick.SafetyNet);
         while (first is null)
         {
-            net.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             Assert.False(program.Exit.IsCompleted, program.Error.Text);
             try
             {

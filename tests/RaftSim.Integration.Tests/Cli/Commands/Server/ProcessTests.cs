@@ -77,7 +77,10 @@ public sealed class ProcessTests
                 while (true)
                 {
                     await cluster.ConfigureAsync(through, trailingLogs: acknowledged + 1);
-                    _ = ++acknowledged == 20 && several.TrySetResult();
+                    if (++acknowledged == 20)
+                    {
+                        several.TrySetResult();
+                    }
                 }
             });
             await await Task.WhenAny(several.Task, writing);

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the exit code of a range of seeds in which no promise was broken.</summary>
+/// <summary>Tests the exit code of a range of seeds in which no invariant was violated.</summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]
 public sealed class CampaignChecksTests
@@ -42,8 +42,8 @@ public sealed class CampaignChecksTests
             (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"), Conclude(request, Of(300, world.Result)));
     }
 
-    // With a chosen size or number of zones, some kinds of <c>all</c> cannot strike, so none of them has to. Kinds that
-    // were named must strike in every campaign.
+    // With a chosen size or number of zones, some faults of <c>all</c> cannot be injected, so none is required. Faults that were
+    // named must be injected in every campaign.
     [Fact]
     public void A_campaign_with_worlds_of_a_chosen_shape_need_not_show_every_fault()
     {
@@ -106,7 +106,7 @@ public sealed class CampaignChecksTests
         return campaign;
     }
 
-    // Concludes a campaign with the given number of worlds, in which every kind of fault has struck.
+    // Concludes a campaign with the given number of worlds, in which every kind of fault was injected.
     private static (int Code, string Error) Conclude(SimulationRequest request, int worlds, StatesReached reached)
     {
         FaultCounts faults = new();

@@ -36,7 +36,8 @@ public sealed class SimulateProgressTests : IDisposable
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
         await using Lines told = new();
-        Terminal terminal = Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
+        Terminal terminal =
+            Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
         Task<SimulationResult?> run = Task.Run(() => SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
 
         Assert.Matches("^seed 8: 0s simulated in [0-9]+ s$", await told.WaitForAsync("seed 8: "));

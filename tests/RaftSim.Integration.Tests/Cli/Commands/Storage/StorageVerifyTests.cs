@@ -128,7 +128,7 @@ public sealed class StorageVerifyTests : IDisposable
     private Task<string> FailAsync(params string[] args) =>
         InProcess.FailAsync(_folder.Path, null, ["storage", "verify", .. args]);
 
-    // Checks that every tool reports the same damage.
+    // Checks that every tool reports the same corruption.
     private async Task RefusedAsync(string damage)
     {
         string before = StoredFolder.Fingerprint(_data);

@@ -9,7 +9,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Creates data folders with known contents, and damages them.</summary>
+/// <summary>Creates data folders with known contents, and corrupts them.</summary>
 internal static class StoredFolder
 {
     public const string First = "log-0000000000000001.seg";

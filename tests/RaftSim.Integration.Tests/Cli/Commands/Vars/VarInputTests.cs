@@ -68,7 +68,7 @@ public sealed class VarInputTests : IDisposable
     [InlineData("purge -namespace * a", "only var list takes the wildcard")]
     [InlineData("lock -ttl 15 a true", "-ttl \"15\": must be a positive duration")]
     [InlineData("lock a @a.hcl", "needs a command")]
-    public async Task A_mistake_is_refused_before_any_request(string command, string expected)
+    public async Task Invalid_input_is_refused_before_any_request(string command, string expected)
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
         string[] words = command.Split(' ');

@@ -21,7 +21,7 @@ public sealed class VarRetryTests
     [InlineData("purge -check-index 9 a", 0, "Successfully purged", Unknown, "409 {}", Missing)]
     [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "200 " + Stored)]
     [InlineData("lock -max-retry 1 a true", 1, "No cluster leader", "500 No cluster leader", "500 No cluster leader")]
-    public async Task Passing_failures_are_retried(string command, int exit, string expected, params string[] replies)
+    public async Task Transient_failures_are_retried(string command, int exit, string expected, params string[] replies)
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(replies);
         string[] words = command.Split(' ');

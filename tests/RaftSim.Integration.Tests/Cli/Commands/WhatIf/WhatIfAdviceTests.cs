@@ -39,7 +39,7 @@ public sealed class WhatIfAdviceTests : IDisposable
     }
 
     [Fact]
-    public async Task The_order_is_verdict_then_story_then_advice()
+    public async Task The_order_is_verdict_then_report_then_advice()
     {
         string text = await _shell.RunAsync("what-if --kill 2 --duration 20s --seeds 1..2");
         Assert.Matches(

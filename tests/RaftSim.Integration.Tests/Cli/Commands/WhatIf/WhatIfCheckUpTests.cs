@@ -6,7 +6,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>The check-up of <c>raftsim what-if</c>: the usual questions, in one table.</summary>
+/// <summary>Tests the check-up of <c>raftsim what-if</c>, which runs the standard scenarios and prints one table.</summary>
 [TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfCheckUpTests : IDisposable
 {
@@ -93,7 +93,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     }
 
     [Fact]
-    public async Task A_running_cluster_gets_a_check_up_without_a_question()
+    public async Task A_running_cluster_gets_a_check_up_without_a_scenario()
     {
         await using LocalCluster cluster = await Quick.StartAsync();
         await using WebApplication api =

@@ -7,11 +7,11 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary><c>raftsim what-if --from</c>: the question is about a running cluster, which is only read.</summary>
+/// <summary>Tests <c>raftsim what-if --from</c>, which imports a running cluster without changing it.</summary>
 [TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfClusterTests : IDisposable
 {
-    // As the original program answers: votes in Raft's order, everything else in the tags of the members.
+    // Nomad's responses: suffrage is in the Raft configuration, in its order, and everything else in the members' tags.
     private static readonly string _raft =
         $"{{\"Index\":7,\"Servers\":[{Server('c')},{Server('a')},{Server('b')},{Server('d')}]}}";
 
@@ -42,9 +42,9 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);
     }
 
-    // A server that has failed already is down in the story, too, so that one more failure stops the cluster.
+    // A server that has failed already is down in the scenario, too, so that one more failure stops the cluster.
     [Fact]
-    public async Task A_server_that_has_failed_is_down_in_the_story()
+    public async Task A_server_that_has_failed_is_down_in_the_report()
     {
         await using WebApplication nomad = await ServeAsync([], Members("failed"));
         (string text, _) = await InProcess.EndAsync(
@@ -52,7 +52,7 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains("There is no leader.", text, StringComparison.Ordinal);
     }
 
-    // The same of a cluster of our own, with its settings and names.
+    // A RaftSim cluster is imported, too, with its settings and names.
     [Fact]
     public async Task A_RaftSim_cluster_is_read()
     {

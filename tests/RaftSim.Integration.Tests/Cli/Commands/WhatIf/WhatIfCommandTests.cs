@@ -5,7 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary><c>raftsim what-if</c>: a question is asked of the simulator, and its answer is a story.</summary>
+/// <summary>Tests <c>raftsim what-if</c>, which simulates a scenario and prints a report.</summary>
 [Deterministic]
 [TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfCommandTests : IDisposable
@@ -30,7 +30,7 @@ public sealed class WhatIfCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_question_given_by_options_is_answered_and_can_be_repeated()
+    public async Task A_scenario_given_by_options_is_run_and_can_be_repeated()
     {
         string text = await SucceedAsync("what-if --servers 5 --stop 2 --cleanup-dead-servers false --seeds 1..6");
         Assert.StartsWith("servers 5; autopilot CleanupDeadServers=false; at 10s stop any 2\n", text, StringComparison.Ordinal);
@@ -47,7 +47,7 @@ public sealed class WhatIfCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Options_change_a_question_of_a_file()
+    public async Task Options_change_the_scenario_of_a_file()
     {
         string text = await SucceedAsync("what-if lose-two-servers --servers 7 --min-quorum 7 --seed 1");
         Assert.Contains("fewer than MinQuorum 7.", text, StringComparison.Ordinal);
@@ -79,7 +79,7 @@ public sealed class WhatIfCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task No_part_of_a_story_is_hidden()
+    public async Task No_part_of_a_report_is_hidden()
     {
         string usual = (await SucceedAsync("what-if --rolling reboot --product nomad --seeds 1..2")).Split("\nThe worst of")[0];
         Assert.All((string[])["s0", "s1", "s2"], name => Assert.Matches($"(?s){name} stops.*{name} starts", usual));
@@ -97,7 +97,7 @@ public sealed class WhatIfCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task A_saved_question_is_the_same_question()
+    public async Task A_saved_scenario_is_the_same_scenario()
     {
         string text = await SucceedAsync("what-if --stop s1 --min-quorum 3 --duration 30s --seed 8 --save q.txt");
         string again = await SucceedAsync("what-if q.txt --seed 8");

@@ -23,7 +23,7 @@ public sealed class WhatIfDoubtTests : IDisposable
     [InlineData("9/0 9/20 4/30; 12/0 12/21 7/11", "", true)]
     [InlineData("24/0 8/20 24/30", "1", false)]
     [InlineData("9/0 9/20 9/30", "", false)]
-    public async Task Figures_that_do_not_advance_raise_doubt(string reports, string silent, bool isComplete)
+    public async Task A_server_whose_stats_do_not_advance_is_suspected(string reports, string silent, bool isComplete)
     {
         Queue<string> left = new(reports.Split("; "));
 
@@ -42,7 +42,7 @@ public sealed class WhatIfDoubtTests : IDisposable
     [InlineData(100)]
     [InlineData(500)]
     [InlineData(2_000)]
-    public async Task A_last_contact_that_grows_with_each_health_check_raises_doubt(int intervalMillis)
+    public async Task A_last_contact_that_grows_with_each_health_check_raises_suspicion(int intervalMillis)
     {
         int millis = 0;
 
@@ -62,7 +62,7 @@ public sealed class WhatIfDoubtTests : IDisposable
     [InlineData("n2", "alive", "n1 does not respond")]
     [InlineData("n2", "leaving", "n1 is leaving")]
     [InlineData("n1", "leaving", "n1 is leaving")]
-    public async Task A_server_in_doubt_is_down(string leader, string status, string reason)
+    public async Task A_suspected_server_is_down(string leader, string status, string reason)
     {
         FakeNomad nomad = new(new("n1") { Status = status, IsFrozen = true }, new("n2"), new("n3")) { Leader = leader };
         await using WebApplication api = await nomad.ServeAsync();
@@ -74,12 +74,12 @@ public sealed class WhatIfDoubtTests : IDisposable
         Assert.Equal("lost", (string?)(await _shell.JsonAsync("what-if q.txt --seed 1 --no-advice"))["Grade"]);
     }
 
-    // Only an answer without evidence has a caveat, and that says what a death would change.
+    // Only a report that suspects no server has a caveat, which says what an undetected failure would change.
     [Theory]
     [InlineData(3, "/nothing", "")]
     [InlineData(3, ClusterHealth.Path, "If n1 were already dead, the verdict would change: Lost.")]
     [InlineData(5, ClusterHealth.Path, "If one were already dead, the verdict would not change.")]
-    public async Task Without_evidence_a_death_is_tried(int servers, string denied, string caveat)
+    public async Task Without_evidence_an_undetected_failure_is_simulated(int servers, string denied, string caveat)
     {
         FakeNomad nomad = new([.. Enumerable.Range(1, servers).Select(static one => new FakeServer($"n{one}"))]);
         await using WebApplication api = await (nomad with { Denied = [denied] }).ServeAsync();

@@ -5,7 +5,7 @@ using RaftSim.Cli.Commands.WhatIf;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>The options of what-if that add lines to a question or change them. Nothing is run.</summary>
+/// <summary>Tests the options of what-if that add lines to a scenario or change them. Nothing is run.</summary>
 [Deterministic]
 public sealed class WhatIfEditTests
 {

@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class WhatIfInterruptionTests
 {
     [Fact]
-    public async Task A_question_is_answered_from_the_runs_so_far()
+    public async Task The_report_covers_the_runs_so_far()
     {
         string text = await InterruptAsync("^[1-9].* runs", "what-if --kill 2 --duration 15s --seeds 1..100000");
         Assert.Matches(
@@ -54,7 +54,8 @@ public sealed class WhatIfInterruptionTests
     }
 
     // Presses Ctrl+C at a line.
-    private sealed class Watcher(string line, CancellationTokenSource interruption) : StringWriter(new StringBuilder(), null)
+    private sealed class Watcher(string line, CancellationTokenSource interruption)
+        : StringWriter(new StringBuilder(), null)
     {
         public override void WriteLine(string? value)
         {
@@ -66,7 +67,7 @@ public sealed class WhatIfInterruptionTests
         }
     }
 
-    // Progress is due at every look.
+    // Advances so fast that a progress line is due at every reading.
     private sealed class HurriedTime : TimeProvider
     {
         private long _minutes;
