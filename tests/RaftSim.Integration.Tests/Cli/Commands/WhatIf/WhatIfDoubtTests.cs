@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Api;
 using RaftSim.Client;
 
 namespace RaftSim.Integration.Tests.Cli;
