@@ -61,7 +61,8 @@ internal sealed class WebCluster : IAsyncDisposable
             .ConfigureKestrel(kestrel => kestrel.Listen(usesWebSockets ? addresses[server] : new(IPAddress.Loopback, 0)));
         builder.Services.AddRoutingCore().AddRaftServer(options =>
         {
-            (options.Name, options.DataFolder) = ($"s{server}", Path.Combine(_directory.FullName, $"s{server}"));
+            options.Name = $"s{server}";
+            options.DataFolder = Path.Combine(_directory.FullName, $"s{server}");
             options.Engine = engine == "dotnext" ? new DotNextEngine() : null;
             for (int peer = 0; peer < addresses.Length; peer++)
             {

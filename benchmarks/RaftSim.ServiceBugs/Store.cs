@@ -61,7 +61,12 @@ internal sealed class Store(Bug bug, int version) : IStateMachine
     {
         Lazy<MemoryStream> saved = new(() => new(JsonSerializer.SerializeToUtf8Bytes(
             bug == Bug.SnapshotOmitsField ? _state with { LastLeaseId = 0 } : _state)));
-        _ = bug == Bug.SnapshotSharesState ? null : saved.Value;
+        if (bug != Bug.SnapshotSharesState)
+        {
+            // Serializes now, before later commands change the state.
+            _ = saved.Value;
+        }
+
         return new Source(saved);
     }
 
@@ -138,7 +143,11 @@ internal sealed class Store(Bug bug, int version) : IStateMachine
     private bool IsHeld(string name)
     {
         bool isHeld = _state.Leases.GetValueOrDefault(name) > _state.Now;
-        _ = !isHeld && bug == Bug.QueryMutates && _state.Leases.Remove(name);
+        if (!isHeld && bug == Bug.QueryMutates)
+        {
+            _state.Leases.Remove(name);
+        }
+
         return isHeld;
     }
 

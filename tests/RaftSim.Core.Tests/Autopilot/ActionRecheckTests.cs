@@ -245,10 +245,12 @@ public sealed class ActionRecheckTests
                 bench.Config = config with { MinQuorum = 4 };
                 break;
             case "others removed":
-                (bench["s2"].Suffrage, bench["s3"].Suffrage) = (null, null);
+                bench["s2"].Suffrage = null;
+                bench["s3"].Suffrage = null;
                 break;
             case "others failed":
-                (bench["s2"].Status, bench["s3"].Status) = (NodeStatus.Failed, NodeStatus.Failed);
+                bench["s2"].Status = NodeStatus.Failed;
+                bench["s3"].Status = NodeStatus.Failed;
                 break;
             case "other policy":
                 bench.Promoter.Fixed = new();

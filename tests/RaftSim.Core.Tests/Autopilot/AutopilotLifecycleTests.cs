@@ -14,10 +14,10 @@ public sealed class AutopilotLifecycleTests
     {
         string[] covered =
         [
-            "start-computes-state-synchronously",               // First_state_is_there_as_soon_as_all_have_answered
+            "start-computes-state-synchronously",               // The_first_state_is_available_as_soon_as_...
             "stop-when-stopped-returns-closed-channel",         // Stopping_twice_is_harmless
             "stop-erases-state",                                // Stop_erases_everything
-            "restart-resets-first-state-time-and-stable-since", // Restart_begins_health_anew
+            "restart-resets-first-state-time-and-stable-since", // A_restart_resets_the_health_history
             "prune-request-is-queued",                          // AutopilotDriverActionTests.Prune_requests_merge
             "reconciliation-can-be-re-enabled",                 // AutopilotDriverActionTests.Reconciliation_can_be_...
         ];

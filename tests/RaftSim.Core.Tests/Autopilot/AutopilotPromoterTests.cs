@@ -66,7 +66,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // If a zone loses its newer servers and only an older one is left, the server that substitutes for the zone
-    // keeps its vote until the older one votes. Found by the simulator (seeds 7000256 and 7000825 of their day).
+    // keeps its vote until the older one votes. Found by the simulator (seeds 7000256 and 7000825 of an earlier version).
     [Fact]
     public void A_substitute_voter_stays_until_a_server_of_an_older_version_votes_for_the_zone()
     {
@@ -164,8 +164,8 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["promote s3"], model.Settle().Done);
     }
 
-    // Old voters wait for a new server that will soon be stable. If they went first, the cluster would tolerate
-    // fewer failures in between than before and after. Found by the simulator (seed 2365 with three zones, of its day).
+    // Old voters wait for a new server that will soon be stable. If they went first, the cluster would tolerate fewer failures
+    // in between than before and after. Found by the simulator (seed 2365 with three zones, in an earlier version).
     [Fact]
     public void Old_voters_stay_until_a_healthy_new_server_is_stable()
     {
@@ -178,7 +178,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // Within zones, too, no server loses its vote while another is about to get one. Found by the simulator (seed
-    // 1625 with three zones, of its day).
+    // 1625 with three zones, in an earlier version).
     [Fact]
     public void A_surplus_voter_of_a_zone_stays_until_a_healthy_server_is_stable()
     {
@@ -193,7 +193,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // The same holds if the new server is to substitute for a lost zone, because its own zone already has a
-    // voter. Found by the simulator (seed 80041168, of its day).
+    // voter. Found by the simulator (seed 80041168 of an earlier version).
     [Fact]
     public void A_voting_replica_stays_until_the_substitute_for_a_lost_zone_is_stable()
     {

@@ -202,7 +202,7 @@ internal sealed class DriverBench
         public ServerStats? Stats { get; set; }
     }
 
-    /// <summary>The stable policy, unless a test sets another. Counts the questions about the whole cluster.</summary>
+    /// <summary>The stable policy, unless a test sets another. Counts the calls that examine the whole cluster.</summary>
     internal sealed class Switchable : IPromoter
     {
         public FixedPromoter? Fixed { get; set; }

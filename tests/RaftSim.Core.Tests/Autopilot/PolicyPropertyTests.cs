@@ -182,7 +182,13 @@ public sealed class PolicyPropertyTests
     [Fact]
     public void Without_tags_the_policy_decides_like_the_community_edition() => Check((model, _) =>
     {
-        model.Servers.ForEach(server => (server.Zone, server.Version, server.IsReplica) = ("", "1.0.0", false));
+        foreach (ModelServer server in model.Servers)
+        {
+            server.Zone = "";
+            server.Version = "1.0.0";
+            server.IsReplica = false;
+        }
+
         (AutopilotInputs inputs, AutopilotState state) = model.Snapshot();
         PromoterChanges mine = new AutopilotPromoter().Decide(inputs, state);
         PromoterChanges theirs = new StablePromoter().Decide(inputs, state);

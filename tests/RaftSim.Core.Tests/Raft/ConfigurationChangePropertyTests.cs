@@ -125,7 +125,7 @@ public sealed class ConfigurationChangePropertyTests
         TestCluster.Id(id), new ServerAddress(TestCluster.Address(address)), TestCluster.DiskOf(disk), suffrage,
         new LogIndex(addedAt));
 
-    // Returns null if the change throws because it is the caller's mistake.
+    // Returns null if the change throws because its arguments are invalid.
     private static ProposeResult? Apply(ref Configuration configuration, Change change, ulong at)
     {
         ConfigurationChange asked = new(

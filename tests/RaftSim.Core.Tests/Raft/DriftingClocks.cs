@@ -2,7 +2,7 @@ namespace RaftSim.Core.Tests.Raft;
 
 /// <summary>
 /// The clocks of a cluster with leases. Time passes for all servers, faster or slower within a bound. Each clock runs
-/// either correctly or as fast or as slow as the bound allows, because the extremes reveal mistakes.
+/// either correctly or as fast or as slow as the bound allows, because the extremes reveal bugs.
 /// </summary>
 internal sealed class DriftingClocks(TestCluster cluster, Prng prng, int driftPpmMax)
 {

@@ -4,7 +4,7 @@ using RaftSim.Wire;
 namespace RaftSim.Core.Tests.Raft;
 
 /// <summary>
-/// A wiped server that returns under its id catches up through old configurations, in which its former self may vote.
+/// A wiped server that returns under its id catches up through old configurations, in which its predecessor may vote.
 /// </summary>
 public sealed class FormerSelfTests
 {

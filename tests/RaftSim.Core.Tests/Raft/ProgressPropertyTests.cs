@@ -196,7 +196,7 @@ public sealed class ProgressPropertyTests
             Assert.Equal(
                 (_waits, _isPingDue, Told, _round), (p.IsProbeInFlight, p.IsPingDue, p.CommitSent.Value, p.AckedRound));
 
-            // These conditions do not depend on the model, so they also catch mistakes that it shares with the code.
+            // These conditions do not depend on the model, so they also catch bugs that it shares with the code.
             Assert.True(p.Match < p.Next && p.Next.Value <= _last + 1, $"{p.Match} < {p.Next} <= {_last} + 1");
             Assert.InRange(p.Match.Value, _matchBefore, _last);
             Assert.InRange(_inFlight.Count, 0, _window);

@@ -189,7 +189,8 @@ internal sealed class TestServer
     public void TakeSnapshot()
     {
         SnapshotHandle snapshot = Node.DescribeSnapshot(Status.Applied);
-        (DiskSnapshot, _snapshotState) = (snapshot, [.. Committed]);
+        DiskSnapshot = snapshot;
+        _snapshotState = [.. Committed];
         Node.SnapshotTaken(snapshot, Now);
         Pump();
         if (_writes.Count == 0 && Status.LogStart.Index > DiskStart.Index)
@@ -210,7 +211,8 @@ internal sealed class TestServer
             return;
         }
 
-        (DiskSnapshot, _snapshotState) = (snapshot, [.. source._snapshotState]);
+        DiskSnapshot = snapshot;
+        _snapshotState = [.. source._snapshotState];
         if (crashes)
         {
             Crash();

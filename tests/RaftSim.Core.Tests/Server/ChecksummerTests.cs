@@ -41,9 +41,9 @@ public sealed partial class ChecksummerTests
         Assert.False(sample.AgreesWith(new(new(new(2), new(9), 2), null, 0)));
     }
 
-    // Events are compared like answers, and a checksum that throws leaves these to compare.
+    // Events are compared like results. Both are still compared if the state's checksum throws.
     [Fact]
-    public void Events_count() => Assert.False(SampleOf(new Publisher(1)).AgreesWith(SampleOf(new Publisher(2))));
+    public void Events_are_compared() => Assert.False(SampleOf(new Publisher(1)).AgreesWith(SampleOf(new Publisher(2))));
 
     [Fact]
     public void A_verdict_belongs_to_a_state()

@@ -6,7 +6,7 @@ namespace RaftSim.Core.Tests.Server;
 public sealed class DiscoveryTests
 {
     [Fact]
-    public void An_empty_server_announces_itself_to_all_listed_servers()
+    public void An_empty_server_announces_itself_to_all_initial_peers()
     {
         PartsRig rig = new();
 

@@ -45,7 +45,7 @@ public sealed class FailureDetectorTests
         Assert.False(_detector.TakeChange(_other, At(120)));
     }
 
-    // A message from a server that came back with an empty folder does not make its former self count as alive.
+    // A message from a server that came back with an empty folder does not make its predecessor count as alive.
     [Fact]
     public void Another_data_folder_is_another_server()
     {

@@ -25,7 +25,7 @@ public sealed class FirstClusterTests
     }
 
     [Fact]
-    public void A_cluster_waits_for_the_last_listed_server()
+    public void A_cluster_waits_for_the_last_initial_peer()
     {
         _first.Heard(_b, Says(_a, _b));
         Assert.Null(_first.TryForm(out string why));

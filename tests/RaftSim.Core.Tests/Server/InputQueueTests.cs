@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests the order and the time limits of inputs that wait for a round.</summary>
+/// <summary>Tests the order and the time limits of inputs that wait for an iteration of the event loop.</summary>
 public sealed class InputQueueTests
 {
     private static readonly ProposeRequest _command = new(default);
@@ -47,7 +47,7 @@ public sealed class InputQueueTests
     }
 
     [Fact]
-    public void A_round_owns_its_inputs()
+    public void An_iteration_owns_its_inputs()
     {
         _inputs.Post(ServerInput.Requested(1, _command));
         ReadOnlySpan<ServerInput> round = _inputs.Take();

@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests how long an empty server asks the cluster of its former self for admission. Source: decision 2.</summary>
+/// <summary>Tests how long an empty server asks the cluster of its predecessor for admission. Source: decision 2.</summary>
 public sealed class JoinStateTests
 {
     // The server gives up after it has asked in vain for two failure timeouts. A pause of its own does not count.

@@ -43,7 +43,7 @@ public sealed class LeadershipTests
     }
 
     [Fact]
-    public void A_leader_admits_listed_servers()
+    public void A_leader_admits_initial_peers()
     {
         PartsRig rig = Leading([]);
 
@@ -58,7 +58,7 @@ public sealed class LeadershipTests
     [Theory]
     [InlineData("a2", "s3", ReasonCode.SameAddress)]
     [InlineData("a3", "s2", ReasonCode.SameName)]
-    public void A_former_self_is_removed_only_after_it_has_failed(string address, string name, ReasonCode reason)
+    public void A_predecessor_is_removed_only_after_it_has_failed(string address, string name, ReasonCode reason)
     {
         PartsRig rig = Leading([2]);
         rig.Hear(PartsRig.From(2, PartsRig.Cluster));

@@ -99,7 +99,7 @@ public sealed class MemberAddressesTests
     }
 
     [Fact]
-    public void Of_two_places_only_one_counts()
+    public void Only_one_of_two_addresses_of_a_server_counts()
     {
         MemberAddresses places = Places("b1 b2 b3 b4");
         Hear(2, "a2", _now, 1);

@@ -5,7 +5,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests when the requests of callers go to their server. Source: docs/ARCHITECTURE.md, Threads.</summary>
 public sealed class PendingCallsTests
 {
-    // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch is no load.
+    // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch does not count as load.
     [Theory]
     [InlineData("", false, true, "Inline Inline Inline")]
     [InlineData("w", false, true, "Inline Inline Inline")]

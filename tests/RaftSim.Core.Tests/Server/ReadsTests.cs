@@ -7,7 +7,7 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests which forwarded reads confirm the leader. Source: docs/RAFT.md, Linearizable reads.</summary>
 public sealed class ReadsTests
 {
-    // A copy of a voter, or a voter with a new disk, does not know how that voter has voted. Its request needs a round.
+    // A copy of a voter, or a voter with a new disk, does not know how that voter has voted. Its request needs a read round.
     [Theory]
     [InlineData("voter", 1)]
     [InlineData("copy", 0)]

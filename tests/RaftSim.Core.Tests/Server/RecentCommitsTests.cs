@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>The figures of a leader's latest commits.</summary>
+/// <summary>The metrics of a leader's latest commits.</summary>
 public sealed class RecentCommitsTests
 {
     [Fact]

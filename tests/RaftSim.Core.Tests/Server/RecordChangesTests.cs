@@ -3,7 +3,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests the answers to readers that ask only for the records that have changed.</summary>
+/// <summary>Tests the responses to readers that request only the ACL records that have changed.</summary>
 public sealed class RecordChangesTests
 {
     private readonly RecordTable _table = new();

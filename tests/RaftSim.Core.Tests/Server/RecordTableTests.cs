@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Core.Tests.Server;
 
 /// <summary>
-/// Records of the cluster: a command writes all of its records or none, with the same result on every server.
+/// ACL records: a command writes all of its records or none, with the same result on every server.
 /// </summary>
 public sealed class RecordTableTests
 {
@@ -12,7 +12,7 @@ public sealed class RecordTableTests
     private ulong _index;
 
     [Fact]
-    public void Records_are_written_and_deleted()
+    public void Acl_records_are_written_and_deleted()
     {
         Assert.Equal(CommandEffect.RecordsWritten, Write(new RecordWrite("a", Bytes("1")), new RecordWrite("b", Bytes("2"))));
         Assert.Equal(CommandEffect.RecordsWritten, Write(new RecordWrite("a", Bytes("3"))));
@@ -32,7 +32,7 @@ public sealed class RecordTableTests
     }
 
     [Fact]
-    public void Records_are_bounded()
+    public void Acl_records_are_bounded()
     {
         byte[] large = new byte[Limits.RecordBytesMax / 8];
         for (int i = 0; i < 7; i++)
@@ -45,7 +45,7 @@ public sealed class RecordTableTests
     }
 
     [Fact]
-    public void A_snapshot_contains_the_records()
+    public void A_snapshot_contains_the_acl_records()
     {
         Write(new RecordWrite("a", Bytes("1")));
         Write(new RecordWrite("b", Bytes("2")));
@@ -66,7 +66,7 @@ public sealed class RecordTableTests
         Assert.Equal(new LogIndex(2), other.Cluster.Records.Index);
     }
 
-    // A saved state replaces the records, but one from before the first token does not take away the tokens of the cluster.
+    // A saved state replaces the ACL records, but one from before the first token does not take away the tokens of the cluster.
     [Fact]
     public void A_saved_state_from_before_the_first_token_leaves_the_records()
     {

@@ -134,7 +134,7 @@ public sealed class ReplicatedStateTests
     }
 
     [Fact]
-    public void An_absurd_length_is_reported_as_damage()
+    public void An_absurd_length_is_reported_as_corruption()
     {
         using ReplicatedRestore restore = _state.BeginRestore(_sessions);
 

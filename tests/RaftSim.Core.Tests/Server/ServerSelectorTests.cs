@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests the rule by which a text means a server.</summary>
+/// <summary>Tests how a name, id or address selects a server.</summary>
 public sealed class ServerSelectorTests
 {
     private static readonly ServerLabel[] _servers =

@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests how a session with three servers numbers and repeats its requests. Source: dissertation §6.3.</summary>
+/// <summary>Tests how a session with three servers numbers and retries its requests. Source: dissertation §6.3.</summary>
 public sealed class SessionAttemptTests
 {
     private static readonly LogIndex _id = new(7);
@@ -31,7 +31,7 @@ public sealed class SessionAttemptTests
     }
 
     [Fact]
-    public void A_request_is_repeated_until_its_time_is_up()
+    public void A_request_is_retried_until_it_times_out()
     {
         SessionCall call = Command();
         foreach ((int attempt, int pause) in ((int[])[20, 40, 80, 160, 320, 640, 1_000, 1_000]).Index())
@@ -46,7 +46,7 @@ public sealed class SessionAttemptTests
     }
 
     [Fact]
-    public void Calls_move_on_together()
+    public void Calls_fail_over_to_the_next_server_together()
     {
         SessionCall slow = Command(), quick = Command();
         _session.Attempt(slow, default);

@@ -12,7 +12,7 @@ public sealed class SessionTableTests
     private readonly SessionTable _table = new();
 
     [Fact]
-    public void A_repeated_number_is_answered_and_not_applied()
+    public void A_repeated_sequence_number_gets_the_cached_result()
     {
         Open(5);
         Assert.Null(Propose(6, 5, number: 1));
@@ -88,7 +88,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void A_keepalive_discards_acknowledged_answers()
+    public void A_keepalive_discards_acknowledged_results()
     {
         Open(5);
         Assert.Null(Propose(6, 5, number: 1));
@@ -99,7 +99,7 @@ public sealed class SessionTableTests
     }
 
     [Fact]
-    public void Answers_over_the_size_limit_are_forgotten_oldest_first()
+    public void Results_over_the_size_limit_are_evicted_oldest_first()
     {
         Open(5);
         for (ulong number = 1; number <= 4; number++)
@@ -114,12 +114,12 @@ public sealed class SessionTableTests
         Assert.Equal(ApplyOutcome.Repeated, Propose(21, 5, number: 4, oldest: 1)!.Value.Outcome);
     }
 
-    // Forgetting an answer closes its own number only, also after a snapshot. An entry of version 0.1.0 closes the lower
-    // ones, too, as it did when that version applied it.
+    // Evicting a result retires only its own sequence number, also after a snapshot. An entry of version 0.1.0 retires the
+    // lower ones, too, as it did when that version applied it.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_forgotten_answer_leaves_lower_numbers_open(bool isOfOlderVersion)
+    public void An_evicted_result_leaves_lower_sequence_numbers_usable(bool isOfOlderVersion)
     {
         Open(5);
         foreach (ulong number in (ulong[])[2, 3])
@@ -136,7 +136,7 @@ public sealed class SessionTableTests
 
     // A command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
     [Fact]
-    public void An_entry_without_the_rule_forgets_gaps() =>
+    public void An_entry_without_an_eviction_rule_also_evicts_lower_sequence_numbers() =>
         Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).EvictsGaps);
 
     [Fact]
@@ -203,13 +203,13 @@ public sealed class SessionTableTests
     private static ApplyOutcome Judge(List<(ulong Index, SessionUse Use)> past, out ulong repeatOf)
     {
         repeatOf = 0;
-        (ulong last, SessionUse judged) = past[^1];
-        if (judged.Verb == SessionVerb.Open)
+        (ulong last, SessionUse lastUse) = past[^1];
+        if (lastUse.Verb == SessionVerb.Open)
         {
             return ApplyOutcome.Applied;
         }
 
-        LogIndex id = judged.Target.Session;
+        LogIndex id = lastUse.Target.Session;
         Duration? lifetime = null, usedAt = null;
         ulong oldest = 1;
         Dictionary<ulong, ulong> appliedAt = [];

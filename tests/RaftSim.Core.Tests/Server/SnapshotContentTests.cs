@@ -62,7 +62,7 @@ public sealed class SnapshotContentTests
     [InlineData(-1)]
     [InlineData(int.MaxValue)]
     [InlineData((64 << 20) + 1)]
-    public void An_absurd_length_is_reported_as_damage(int length)
+    public void An_absurd_length_is_reported_as_corruption(int length)
     {
         SnapshotRestore restore = new(1, Stored);
 
@@ -73,7 +73,7 @@ public sealed class SnapshotContentTests
     }
 
     [Fact]
-    public void A_manifest_that_cannot_be_read_is_damage()
+    public void A_manifest_that_cannot_be_read_is_corruption()
     {
         SnapshotRestore restore = new(1, Stored);
 

@@ -281,19 +281,19 @@ public sealed class SnapshotFetchTests
             int at = (int)_prng.Below((ulong)_answers.Count);
             ulong number = _answers[at];
             byte[] bytes = _chunks[(int)number];
-            ulong fate = _prng.Below(10);
-            if (fate > 1)
+            ulong faultDraw = _prng.Below(10);
+            if (faultDraw > 1)
             {
                 _answers.RemoveAt(at);
             }
 
             bool isKnown = _fetch.Snapshot is not null;
-            if (fate is 2 or 3)
+            if (faultDraw is 2 or 3)
             {
                 return;
             }
 
-            if (fate == 4 && isKnown)
+            if (faultDraw == 4 && isKnown)
             {
                 StoredSnapshot other = _snapshot with { Id = new(99, 99) };
                 SnapshotChunk foreign = new(other, number, Sealed(other, number, false), Count);
@@ -301,7 +301,7 @@ public sealed class SnapshotFetchTests
                 return;
             }
 
-            if (fate is 4 or 5)
+            if (faultDraw is 4 or 5)
             {
                 byte[] damaged = [.. bytes];
                 damaged[(int)_prng.Below((ulong)bytes.Length)] ^= (byte)(1 << (int)_prng.Below(8));
@@ -309,7 +309,7 @@ public sealed class SnapshotFetchTests
                 return;
             }
 
-            if (fate == 6)
+            if (faultDraw == 6)
             {
                 // The answer has the number of another chunk, or extra bytes at its end.
                 Assert.True(number + 1 >= Count || _fetch.TryAccept(new(_snapshot, number + 1, bytes, Count)), _hint);

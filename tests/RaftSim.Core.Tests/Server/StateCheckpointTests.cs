@@ -39,7 +39,7 @@ public sealed class StateCheckpointTests
     }
 
     [Fact]
-    public void Damage_is_found()
+    public void Corruption_is_found()
     {
         byte[] good = _third.Encode([]);
         StateCheckpoint read = StateCheckpoint.TryDecode(good, out _, out _)!;

@@ -106,7 +106,7 @@ public sealed class FullDiskTests
         Assert.Equal((int)_sequence, StoredLogs.Start(_memory).State!.Entries.Count);
     }
 
-    // Each step of zeros costs a sync, so large batches do not need one each.
+    // Each preallocation costs a sync, so one must cover several large batches.
     [Fact]
     public void Large_batches_get_their_space_in_large_steps()
     {

@@ -4,7 +4,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Core.Tests.Storage;
 
-/// <summary>Gives damaged files to the reader of a data folder, with checksums that fit the damage.</summary>
+/// <summary>Gives corrupt files to the reader of a data folder, with recomputed checksums.</summary>
 public sealed class LogFuzzTests
 {
     private static readonly FileId _segment = LogFormat.NameOf(1);

@@ -50,7 +50,7 @@ public sealed class LogPagingTests
     }
 
     [Fact]
-    public void A_damaged_frame_fails_the_log()
+    public void A_corrupt_frame_fails_the_log()
     {
         _model.Add(new LogEntry(new(1), new(1), EntryKind.Command, new byte[30]));
         _log.Append(new LogBatch(1, null, null, null, new ReadOnlyMemory<LogEntry>[] { _model.ToArray() }));

@@ -47,7 +47,7 @@ public sealed class LogReaderTests
         Assert.Equal([1, 1, 1, 20_000], lengths);
     }
 
-    // A start writes the mark that a crash has lost. Without it, later damage to the last batch would pass for a
+    // A start writes the mark that a crash has lost. Without it, later corruption of the last batch would pass for a
     // torn write, and acknowledged entries would be dropped.
     [Fact]
     public void A_start_records_that_the_last_batch_is_synced()
@@ -98,10 +98,10 @@ public sealed class LogReaderTests
         Assert.Equal("log-0000000000000004.seg.tmp", Assert.Single(StoredLogs.Read(disk).Unfinished).Name);
     }
 
-    // The rest of a write that was never reported as durable is not damage. The reader reports it, and a server
+    // The rest of a write that was never reported as durable is not corruption. The reader reports it, and a server
     // drops it.
     [Fact]
-    public void A_torn_tail_is_not_damage()
+    public void A_torn_tail_is_not_corruption()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         LogSegment last = StoredLogs.Read(disk).Segments[^1];
@@ -121,7 +121,7 @@ public sealed class LogReaderTests
     [Theory]
     [InlineData(Second, Second + ", offset 0: the segment is missing, but there is " + Third)]
     [InlineData(Third, Third + ", offset 0: the segment is missing, but " + Second + " says it exists")]
-    public void A_missing_segment_is_damage(string file, string text)
+    public void A_missing_segment_is_corruption(string file, string text)
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Delete, new(file)));
@@ -131,7 +131,7 @@ public sealed class LogReaderTests
     }
 
     [Fact]
-    public void A_missing_beginning_is_damage()
+    public void A_missing_beginning_is_corruption()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Delete, new(First)));
@@ -143,7 +143,7 @@ public sealed class LogReaderTests
     }
 
     [Fact]
-    public void A_bad_header_is_damage()
+    public void A_bad_header_is_corruption()
     {
         MemoryDisk disk = StoredLogs.OfThreeSegments();
         StoredLogs.Do(disk, new(1, DiskOpKind.Truncate, new(Second), Length: 100));
@@ -171,7 +171,7 @@ public sealed class LogReaderTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    public void A_flipped_bit_is_judged_as_a_server_judges_it(ulong seed)
+    public void Reader_and_server_agree_on_a_flipped_bit(ulong seed)
     {
         Prng prng = new(seed);
         string[] files = [First, Second, Third];

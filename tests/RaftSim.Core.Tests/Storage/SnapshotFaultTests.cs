@@ -96,7 +96,7 @@ public sealed class SnapshotFaultTests
     }
 
     [Fact]
-    public void A_flipped_bit_is_damage_with_file_and_offset()
+    public void A_flipped_bit_is_corruption_with_file_and_offset()
     {
         int[] lengths = [SnapshotRig.ChunkBytes, SnapshotRig.ChunkBytes, 10];
         for (int chunk = 0; chunk < 3; chunk++)
@@ -125,7 +125,7 @@ public sealed class SnapshotFaultTests
     }
 
     [Fact]
-    public void A_file_cut_short_is_damage()
+    public void A_file_cut_short_is_corruption()
     {
         for (int length = 512; length < 512 + (2 * (SnapshotFormat.ChunkHeaderBytes + SnapshotRig.ChunkBytes)); length += 7)
         {

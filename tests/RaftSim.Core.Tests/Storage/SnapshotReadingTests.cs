@@ -30,7 +30,7 @@ public sealed class SnapshotReadingTests
     }
 
     [Fact]
-    public void A_hole_between_snapshot_and_log_is_damage()
+    public void A_hole_between_snapshot_and_log_is_corruption()
     {
         MemoryDisk disk = Folder(SnapshotRig.Snapshot(5));
         StoredLogs.Do(disk, new(1, DiskOpKind.Delete, new(First)));
@@ -41,7 +41,7 @@ public sealed class SnapshotReadingTests
     }
 
     [Fact]
-    public void A_flipped_bit_is_damage_as_a_store_finds_it()
+    public void Reader_and_store_report_a_flipped_bit_as_corruption()
     {
         long length = StoredLogs.Do(Folder(), new(1, DiskOpKind.Size, new(FileOf6)));
         for (int at = 0; at < length; at += at is > 110 and < 500 ? 31 : 1)

@@ -3,7 +3,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Core.Tests.Storage;
 
-/// <summary>Logs on a memory disk: written as a server writes them, damaged on purpose, and read.</summary>
+/// <summary>Logs on a memory disk: written as a server writes them, corrupted on purpose, and read.</summary>
 internal static class StoredLogs
 {
     public static readonly ServerId S1 = new("s1");

@@ -40,7 +40,7 @@ public sealed class LayeringTests
         Assert.Equal(isBad ? [$"{file}:1: {line}"] : [], LayeringRules.StrayUses(file, [line]));
     }
 
-    // Code that decides does not depend on code that waits, and the simulator never uses the shells.
+    // Deterministic code does not depend on I/O code, and the simulator never uses the shells.
     [Fact]
     public void Projects_reference_only_what_they_may() => AssertNone(SourceTree.Find("*.csproj", "src")
         .SelectMany(file => LayeringRules.StrayReferences(
@@ -76,7 +76,7 @@ public sealed class LayeringTests
             Assert.Equal("BannedSymbols.txt", name);
         });
 
-    // Code that decides fails on an overflow instead of continuing with a wrong number.
+    // Deterministic code fails on an overflow instead of continuing with a wrong number.
     [Theory]
     [InlineData("RaftSim.Core")]
     [InlineData("RaftSim.Simulation")]

@@ -5,7 +5,7 @@ using RaftSim.Simulation;
 namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>
-/// Code that decides declares only members that behave the same in every run. The rules are in SignatureRules.
+/// Deterministic code declares only members that behave the same in every run. The rules are in SignatureRules.
 /// </summary>
 public sealed class TidySignatureTests
 {

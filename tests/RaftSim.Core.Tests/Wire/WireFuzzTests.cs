@@ -5,7 +5,7 @@ using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Wire;
 
-/// <summary>Gives damaged bytes to everything that decodes what another server has encoded.</summary>
+/// <summary>Gives corrupt bytes to everything that decodes what another server has encoded.</summary>
 public sealed class WireFuzzTests
 {
     private static readonly Fuzz _fuzz = new(BytesPerByte: 200, FixedBytes: 64 << 10) { Count = 10_000 };
@@ -33,7 +33,7 @@ public sealed class WireFuzzTests
         Samples(static samples => WireCodec.Configurations.Encode(samples.Configuration()).ToArray()),
         static bytes => Refusal(() => WireCodec.Configurations.Decode(bytes)) is { } line ? GoText.Quote(line) : null);
 
-    // The same for the content of a snapshot with settings, records and client sessions, which arrives in pieces.
+    // The same for the content of a snapshot with settings, ACL records and client sessions, which arrives in pieces.
     [Fact]
     public void Any_snapshot_is_restored_or_refused() => _fuzz.Bytes([Snapshot()], static bytes => Refusal(() =>
     {
@@ -66,7 +66,7 @@ public sealed class WireFuzzTests
     }
 
     [Fact]
-    public void Many_small_records_are_restored()
+    public void Many_small_acl_records_are_restored()
     {
         ClusterRecord[] records = [.. Enumerable.Repeat(new ClusterRecord("a", default, new(1), new(1)), 2 * ProtoItems.Max)];
         SnapshotManifest manifest = new(default, default, null, default, default, default) { Records = records };

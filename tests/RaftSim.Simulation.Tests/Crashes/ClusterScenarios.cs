@@ -142,7 +142,7 @@ internal static class ClusterScenarios
         ServerReply reply;
         do
         {
-            // The cluster time may not have advanced meanwhile, and every question uses the session.
+            // The cluster time may not have advanced meanwhile, and every request uses the session.
             stage.World.RunFor(Duration.Seconds(3));
             stage.Write();
             reply = stage.Ask<ServerReply>(

@@ -28,7 +28,7 @@ public sealed class CrashEnumerationTests(ITestOutputHelper output)
     }
 
     // An enumeration can find a failure. If syncs lie, it reaches a point at which acknowledged data is lost, and
-    // reports the broken promise and the point. That point alone fails in the same way, and without the lies it passes.
+    // reports the violated invariant and the point. That point alone fails in the same way, and without the lies it passes.
     [Fact]
     public void Lying_syncs_are_found_and_the_crash_point_is_reported()
     {

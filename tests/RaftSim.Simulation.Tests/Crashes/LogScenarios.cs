@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Crashes;
 
-/// <summary>Stories about the log: it grows, is cut off, is read again.</summary>
+/// <summary>Scenarios about the log: it grows, is cut off, is read again.</summary>
 internal static class LogScenarios
 {
     private static readonly Func<ServerOptions, ServerOptions> _shortSegments =

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Crashes;
 
 namespace RaftSim.Simulation.Tests.Crashes;
 
-/// <summary>A short story of a cluster, of which every operation of every disk is a place to crash at.</summary>
+/// <summary>A short script for a cluster. Every operation of every disk is a crash point.</summary>
 /// <param name="Name">What it is about.</param>
 /// <param name="Servers">How many servers there are.</param>
 /// <param name="Play">What happens.</param>
@@ -20,7 +20,7 @@ internal sealed record Scenario(string Name, int Servers, Action<Stage> Play)
         stage.World.RunFor(Duration.Milliseconds(600));
     };
 
-    /// <summary>All points of it.</summary>
+    /// <summary>Enumerates its crash points.</summary>
     public CrashEnumeration Enumerate(Action<SimWorld>? spoil = null) => new(
         () =>
         {

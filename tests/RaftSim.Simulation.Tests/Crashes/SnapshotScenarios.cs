@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Crashes;
 
-/// <summary>Stories about snapshots: they are taken, replaced, fetched and read.</summary>
+/// <summary>Scenarios about snapshots: they are taken, replaced, fetched and read.</summary>
 internal static class SnapshotScenarios
 {
     private static readonly Func<ServerOptions, ServerOptions> _small = options => options with
@@ -115,7 +115,7 @@ internal static class SnapshotScenarios
         stage.Write();
     }
 
-    // The vote of the second election lies in a segment that the snapshot lets go.
+    // The vote of the second election lies in a segment that is deleted after the snapshot.
     private static void VoteAndCompaction(Stage stage)
     {
         int first = stage.Leader();

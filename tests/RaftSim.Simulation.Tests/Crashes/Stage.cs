@@ -23,7 +23,7 @@ internal sealed class Stage(SimWorld world)
     public SimWorld World { get; } = world;
 
     /// <summary>
-    /// Creates a calm world with few heartbeats and a fast autopilot, so that scenarios are short. Commands are long
+    /// Creates a fault-free world with few heartbeats and a fast autopilot, so that scenarios are short. Commands are long
     /// and segments are short.
     /// </summary>
     public static SimWorld Make(int servers, Func<ServerOptions, ServerOptions>? change = null)

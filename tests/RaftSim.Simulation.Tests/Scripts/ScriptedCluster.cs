@@ -5,8 +5,8 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// The harness of all scripts: a world without faults, in which each step has one right outcome at one right time. Faults would
-/// excuse almost any other.
+/// The harness of all scripts: a world without faults, in which each step has one right outcome at one right time. With faults,
+/// almost any outcome would be legal.
 /// </summary>
 /// <param name="random">Decides the variant of the script.</param>
 /// <param name="answersWithin">The time for <see cref="Ask{TReply}"/>.</param>
@@ -31,7 +31,12 @@ internal abstract class ScriptedCluster(Prng random, Duration answersWithin) : I
     public List<ServerEvent> EventsOf(int server)
     {
         int incarnation = World.At(server).Incarnation;
-        return (_events[server] = _events[server].Incarnation == incarnation ? _events[server] : (incarnation, [])).Raised;
+        if (_events[server].Incarnation != incarnation)
+        {
+            _events[server] = (incarnation, []);
+        }
+
+        return _events[server].Raised;
     }
 
     public SimRequest Send(int server, ServerRequest request)

@@ -38,7 +38,7 @@ public sealed class DataFolderTests
     }
 
     [Fact]
-    public void Damage_that_goes_unnoticed_is_detected()
+    public void Corruption_that_goes_unnoticed_is_detected()
     {
         Write(3);
         DataDirectoryCopy earlier = DataDirectoryCopy.Of(Server);
@@ -86,7 +86,7 @@ public sealed class DataFolderTests
         Assert.InRange(first.Frames, 1UL, (ulong)(first.Bytes / LogFormat.FrameHeaderBytes));
     }
 
-    // An idle log gets a mark, so that damage to its last batch does not look like a torn write.
+    // An idle log gets a mark, so that corruption of its last batch does not look like a torn write.
     [Fact]
     public void An_idle_log_is_marked()
     {

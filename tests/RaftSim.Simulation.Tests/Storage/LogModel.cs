@@ -86,7 +86,9 @@ internal sealed class LogModel(Prng prng)
         _states.RemoveRange(kept + 1, _states.Count - kept - 1);
         _durable = kept;
         _lost = false;
-        (_cluster, _hardState, _entries) = (state.Cluster, state.HardState, [.. state.Entries]);
+        _cluster = state.Cluster;
+        _hardState = state.HardState;
+        _entries = [.. state.Entries];
     }
 
     /// <summary>Checks that everything that was appended has been recovered.</summary>

@@ -47,7 +47,11 @@ public sealed class SimDiskDrawTests
         List<(Duration Delay, DiskStatus Status)> seen = [];
         Duration last = Duration.Zero;
         ulong next = 0;
-        SimDisk disk = new(new Prng(7), options, (wake, delay) => (next, last) = (wake, delay));
+        SimDisk disk = new(new Prng(7), options, (wake, delay) =>
+        {
+            next = wake;
+            last = delay;
+        });
         FileId file = new("a.file");
         for (ulong ticket = 1; ticket <= (ulong)count; ticket++)
         {

@@ -116,7 +116,8 @@ internal sealed class SnapshotLogRig
         }
 
         foreach (IEnumerable<bool> part in (IEnumerable<bool>[])
-            [Appends(6), Own(), Appends(4), GivenUp(), Appends(2), Own(), Appends(3), Fetched(), Appends(4), Own(), Rest()])
+            [Appends(6), Own(), Appends(4), GivenUp(), Appends(2), Own(),
+                Appends(3), Fetched(), Appends(4), Own(), Rest()])
         {
             foreach (bool moment in part)
             {

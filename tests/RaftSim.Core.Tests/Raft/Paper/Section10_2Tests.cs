@@ -55,9 +55,9 @@ public sealed class Section10_2Tests
         Assert.Equal([5UL], leader.TakeSent().Where(m => m.To == TestCluster.Id(2)).Select(m => m.Index.Value));
     }
 
-    // Proposals made between two rounds share one Append and one write. §10.2.2, batching.
+    // Proposals of one event loop iteration share one Append and one write. §10.2.2, batching.
     [Fact]
-    public void Proposals_of_one_round_share_an_append_and_a_write()
+    public void Proposals_of_one_iteration_share_an_append_and_a_write()
     {
         TestServer leader = Replicating();
         for (byte i = 0; i < 10; i++)

@@ -4,7 +4,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Moves most members of a cluster that server 0 leads, so that only the lists show where they count
+/// Moves most members of a cluster that server 0 leads, so that only their initial peers show which addresses are valid
 /// (docs/decisions/0008-one-identity-one-place.md). Some moves are held before the configuration has them.
 /// </summary>
 public sealed class AddressScriptTests : FormedClusterTests

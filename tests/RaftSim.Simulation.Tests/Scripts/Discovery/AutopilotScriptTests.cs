@@ -55,7 +55,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         }
     }
 
-    // Their number and length are limited. The name has letters of two code units, and is too long for some texts or for
+    // The number and length of events are limited. The server's name has surrogate pairs, and is too long for some texts or for
     // all.
     [Theory]
     [Seeds]
@@ -150,7 +150,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
             () => !Cluster.IsConfigured(other, Leader), Cluster.FailureTimeout + (_round * 2), "a dead server is spared");
     }
 
-    // It does nothing, and says why. The first state waits for the stats of a silent member.
+    // Autopilot does nothing, and reports why. The first state waits for the stats of a silent member.
     [Theory]
     [Seeds]
     public void Autopilot_has_a_round_of_actions_before_its_first_state(ulong seed)

@@ -6,7 +6,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Servers that start with any settings and may form several clusters. It judges what operators
+/// Servers that start with any settings and may form several clusters. It checks what operators
 /// see: each refusal must be expected, and be reported once.
 /// </summary>
 internal sealed class DiscoveryCluster : ScriptedCluster
@@ -45,7 +45,7 @@ internal sealed class DiscoveryCluster : ScriptedCluster
         _usual = [.. Enumerable.Range(0, Size).Select(server => World.At(server).Options)];
     }
 
-    /// <summary>The addresses for which servers have asked their transports to try another record.</summary>
+    /// <summary>The addresses for which servers have asked their transports to try another DNS record.</summary>
     public List<(int Server, ServerAddress Address)> Rerouted { get; } = [];
 
     public Duration Interval => _usual[0].AnnounceInterval;

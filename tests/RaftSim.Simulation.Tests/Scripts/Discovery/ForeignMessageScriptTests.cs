@@ -11,7 +11,7 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
     private const int Crowd = 140;
     private const int RememberedMax = 2 * Limits.ConfigurationServersMax;
 
-    // A follower does not take them.
+    // A follower does not accept the entries.
     [Theory]
     [Seeds]
     public void Entries_come_from_another_cluster_or_another_sender(ulong seed)
@@ -40,10 +40,10 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
             "belongs to another cluster", default);
     }
 
-    // A large roster arrives. The follower learns of them from the roster, a part in each round.
+    // The follower learns of the servers from the roster, which is so large that it arrives in parts.
     [Theory]
     [Seeds]
-    public void A_crowd_of_servers_announces_itself_to_the_leader(ulong seed)
+    public void Many_servers_announce_themselves_to_the_leader(ulong seed)
     {
         Form(seed);
         Duration look = World.At(Leader).Options.AutopilotStateInterval;

@@ -24,6 +24,7 @@ public abstract class FormedClusterTests
         new Founders(Cluster, Members).Form();
         World.RunFor(Cluster.Interval * 2);
         Cluster.Idle();
-        (Follower, Asked) = (Cluster.AnyOf([1, 2]), Cluster.AnyOf(Members));
+        Follower = Cluster.AnyOf([1, 2]);
+        Asked = Cluster.AnyOf(Members);
     }
 }

@@ -46,10 +46,10 @@ internal sealed class Founders(DiscoveryCluster cluster, int[] founders)
 
     private bool HasFormed() => Array.TrueForAll(founders, server => cluster.IsMember(server, 0));
 
-    private void Disagree(int server, ReasonCode reason, Func<ServerOptions, ServerOptions> mistake)
+    private void Disagree(int server, ReasonCode reason, Func<ServerOptions, ServerOptions> misconfigure)
     {
         cluster.Expect(reason);
-        cluster.Start(server, founders, mistake);
+        cluster.Start(server, founders, misconfigure);
         cluster.Forbid(() => !cluster.IsEmpty(0), cluster.Interval * 2, $"a cluster forms in spite of {reason}");
         foreach (int reporter in reason == ReasonCode.SameName ? [0] : founders)
         {

@@ -35,11 +35,11 @@ public sealed class JoinScriptTests : FormedClusterTests
         Assert.True(Cluster.IsEmpty(Stranger), "a server that was only asked has joined");
     }
 
-    // The server tries them all. The name leads to the server itself, to one without a cluster, to one of another region,
-    // and at last to a member.
+    // The server tries every DNS record. The name resolves to the server itself, to one without a cluster, to one of another
+    // region, and at last to a member.
     [Theory]
     [Seeds]
-    public void A_server_asks_at_a_name_with_several_records(ulong seed)
+    public void A_server_joins_through_a_name_with_several_dns_records(ulong seed)
     {
         Form(seed);
         Cluster.Expect(ReasonCode.OtherRegion);
@@ -67,7 +67,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         RequireReply(request, 1);
     }
 
-    // It learns the cause, and is admitted after an election.
+    // The server learns the cause, and is admitted after an election.
     [Theory]
     [Seeds]
     public void A_server_asks_a_cluster_without_a_leader(ulong seed)

@@ -78,7 +78,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         DiscoveryCluster.RequireError(Ask(Removal(Leader)), "need at least one voter");
     }
 
-    // It no longer counts as absent, and can return.
+    // The server no longer counts as absent, and can return.
     [Theory]
     [Seeds]
     public void An_operator_forgets_a_failed_server(ulong seed)
@@ -107,7 +107,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         IReadOnlyList<AbsentServer> Absent() => World.Status(Leader).Configuration.Absent;
     }
 
-    // It lists what it knows. The server knows the others only from its configuration and its list, which lacks one of
+    // The member reports the servers that it knows from its configuration and its initial peers, which lack one of
     // them.
     [Theory]
     [Seeds]
@@ -131,20 +131,20 @@ public sealed class MembershipScriptTests : FormedClusterTests
         }
     }
 
-    // It prevents a restore. What a failed server has reported does not count.
+    // The lack of space prevents a restore. What a failed server has reported does not count.
     [Theory]
     [Seeds]
     public void A_member_lacks_disk_space(ulong seed)
     {
         Form(seed);
-        Duration look = World.At(Leader).Options.AutopilotStateInterval;
+        Duration stateInterval = World.At(Leader).Options.AutopilotStateInterval;
         string machine = Cluster.Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false)).StateMachine;
         RestoreSnapshotRequest restore = new(new(RestoreVerb.Begin) { Bytes = 1_000 }, Encoding.UTF8.GetBytes(machine));
         Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });
         Cluster.AlterStats(Other, static reply => reply with { FreeBytes = 2_999 });
         World.FillDisk(Follower, isFull: true);
         Cluster.Ask<CommandReply>(Leader, Note("large".PadRight(100_000)));
-        World.RunFor((look * 2) + Soon);
+        World.RunFor((stateInterval * 2) + Soon);
         DiscoveryCluster.RequireError(Ask(restore), $"s{Other} has ");
         foreach (ServerExplanation one in Cluster.Explain(Leader).Servers)
         {
@@ -153,7 +153,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         }
 
         World.FillDisk(Follower, isFull: false);
-        World.RunFor(look);
+        World.RunFor(stateInterval);
         World.Kill(Other);
         World.RunFor(Cluster.FailureTimeout + Soon);
         Assert.True(Ask(restore) is CommandReply, "a failed server prevents a restore");

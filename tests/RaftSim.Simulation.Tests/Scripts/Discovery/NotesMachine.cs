@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 internal sealed class NotesMachine : SimpleStateMachine
 {
-    /// <summary>The beginning of the notes whose answers fill half of what a session remembers.</summary>
+    /// <summary>The beginning of the notes whose results fill half of a session's result cache.</summary>
     public const string Long = "long";
 
     /// <summary>The beginning of the commands that are refused, with themselves as the reason.</summary>

@@ -42,14 +42,14 @@ public sealed class ServiceScriptTests : FormedClusterTests
         Assert.True(Cluster.CountEvents(Follower, ServerEventKind.AutopilotConfigChanged) == reports + 1,
             "new settings are not reported once");
 
-        // Settings that the restart drops from the log would be news again.
+        // Settings that the restart drops from the log would count as a change again.
         Cluster.Await(() => World.Status(Follower) is var status && status.DurableIndex == status.LastIndex, _atOnce,
             "a follower does not store new settings");
         Restart();
         Assert.True(Cluster.CountEvents(Follower, ServerEventKind.AutopilotConfigChanged) == 0, "old settings are reported");
     }
 
-    // A follower repeats what is safe to repeat, after a second and at its next check.
+    // A follower retries idempotent requests, after a second and at its next check.
     [Theory]
     [Seeds]
     public void Requests_or_their_replies_are_lost(ulong seed)
@@ -71,8 +71,8 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(1);
     }
 
-    // A refusal is one short line. The reason quotes the command, which may have several lines, be long, and have letters
-    // of two code units anywhere.
+    // A refusal is one short line. The reason quotes the command, which may have several lines, be long, and have surrogate
+    // pairs anywhere.
     [Theory]
     [Seeds]
     public void The_state_machine_refuses_requests(ulong seed)
@@ -96,10 +96,10 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(0);
     }
 
-    // A session remembers 1 MiB of answers, and forgets the oldest first. No number is applied twice, whatever the order.
+    // A session caches 1 MiB of results, and evicts the oldest first. No sequence number is applied twice, whatever the order.
     [Theory]
     [Seeds]
-    public void A_session_gets_long_answers(ulong seed)
+    public void A_session_gets_large_results(ulong seed)
     {
         Form(seed);
         Restart(static options => options with { SnapshotEntries = 4 });
@@ -135,7 +135,7 @@ public sealed class ServiceScriptTests : FormedClusterTests
         RequireNotes(applied.Count);
     }
 
-    // It is used only when every member has it. Source: docs/SERVICES.md, "A program that gains a state machine".
+    // The state machine is used only when every member has it. Source: docs/SERVICES.md, "A program that gains a state machine".
     [Theory]
     [Seeds]
     public void The_program_gains_its_state_machine(ulong seed)

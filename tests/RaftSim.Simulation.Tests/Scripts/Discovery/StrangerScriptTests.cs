@@ -17,9 +17,9 @@ public sealed class StrangerScriptTests : FormedClusterTests
     [Seeds(40, 400)]
     public void Servers_form_a_cluster(ulong seed) => new Founders(new(seed), Members).Form();
 
-    // The fault of the same subject notices when a server gets in.
+    // The check in ForeignClusterFaults detects that a foreign server was admitted.
     [Fact]
-    public void An_admitted_stranger_fails_the_world()
+    public void An_admitted_foreign_server_fails_the_world()
     {
         SimWorld world = ForeignClusterFaults.WorldOf(1, static options => options with { WaitToJoin = true });
         Assert.Throws<SimulationFailedException>(() => ForeignClusterFaults.RequireRejection(world, target: 1));
@@ -73,7 +73,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Naming.Require(Cluster, Leader);
     }
 
-    // It is admitted only after its upgrade. The command that first uses the state machine may not be committed yet.
+    // The server is admitted only after its upgrade. The command that first uses the state machine may not be committed yet.
     [Theory]
     [Seeds]
     public void A_server_without_the_state_machine_asks_to_join(ulong seed)
@@ -116,7 +116,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         bool IsAdded() => Cluster.IsConfigured(Visitor, Leader);
     }
 
-    // It forms no cluster. The address is that of the server itself, of no server, or of one that waits for a cluster.
+    // The server forms no cluster. The address is that of the server itself, of no server, or of one that waits for a cluster.
     [Theory]
     [Seeds]
     public void A_server_asks_where_no_cluster_is(ulong seed)
@@ -178,8 +178,8 @@ public sealed class StrangerScriptTests : FormedClusterTests
             World.Request(Visitor, new WriteRecordsRequest([new RecordWrite("token", new byte[1])])), Cluster.Interval);
     }
 
-    // It asks its former cluster before it forms one. Only the messages to its former self show the server that it had a
-    // cluster. That may end before it is admitted.
+    // The server asks to rejoin its former cluster before it forms one. It knows of that cluster only from messages to its
+    // predecessor. The cluster may stop before the server is admitted.
     [Theory]
     [Seeds]
     public void A_member_loses_its_disk_and_its_list(ulong seed)
@@ -205,7 +205,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Cluster.Await(() => Cluster.IsMember(Follower, Follower), Cluster.Interval * 3, "it forms no cluster of its own");
     }
 
-    // The leader tries another record. A name has several records, and the one in use is that of another server.
+    // The leader tries another DNS record. A name has several records, and the one in use is that of another server.
     [Theory]
     [Seeds]
     public void The_address_of_a_member_leads_to_another_server(ulong seed)
@@ -220,7 +220,7 @@ public sealed class StrangerScriptTests : FormedClusterTests
         Assert.True(Cluster.IsEmpty(Visitor), "the other server takes entries");
     }
 
-    // The server tries another record. An announcement names no receiver, so only its address shows that it is meant for
+    // The server tries another DNS record. An announcement names no receiver, so only its address shows that it is meant for
     // another server.
     [Theory]
     [Seeds]

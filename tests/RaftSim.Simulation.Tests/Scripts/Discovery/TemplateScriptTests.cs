@@ -18,7 +18,7 @@ public sealed class TemplateScriptTests
         cluster.Await(() => _founders.All(server => cluster.IsMember(server, 0)), cluster.Interval * 6, "no cluster forms");
     }
 
-    // They form no second cluster beside one that has forgotten all of them.
+    // The founders form no second cluster beside one that has forgotten all of them.
     [Theory]
     [Seeds]
     public void Founders_join_a_cluster_that_answers(ulong seed)

@@ -95,7 +95,7 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
 
     [Theory]
     [Seeds]
-    public void The_record_does_not_count_for_a_running_member(ulong seed)
+    public void The_recorded_version_is_ignored_for_a_running_member(ulong seed)
     {
         Form(seed);
         World.Network.Rule = static (_, _, sent) =>

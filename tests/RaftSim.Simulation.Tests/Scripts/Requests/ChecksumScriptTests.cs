@@ -52,7 +52,7 @@ public sealed class ChecksumScriptTests
     // Each change is reported once, and a known state has its known checksum.
     [Theory]
     [Seeds]
-    public void One_state_after_the_other_differs(ulong seed)
+    public void One_state_after_the_other_diverges(ulong seed)
     {
         TimedCluster cluster = new(seed);
         Form(cluster, servers: 3);
@@ -75,7 +75,7 @@ public sealed class ChecksumScriptTests
         Plant(cluster.Other, 2);
         RequireReports(cluster, server => server == cluster.Follower ? "DD" : "D");
 
-        // Answers that have differed stay in the checksum until the state is replaced.
+        // Divergent results stay in the checksum until the state is replaced.
         Array.ForEach(cluster.Servers, server => Plant(server, 0));
         cluster.Restore(saved);
         RequireReports(cluster, server => server == cluster.Follower ? "DDW" : "DW");
@@ -86,7 +86,7 @@ public sealed class ChecksumScriptTests
 
     [Theory]
     [Seeds]
-    public void Half_of_the_states_differ(ulong seed)
+    public void Half_of_the_states_diverge(ulong seed)
     {
         TimedCluster cluster = new(seed);
         Form(cluster, servers: cluster.Random.Chance(1, 2) ? 2 : 4);
@@ -94,7 +94,7 @@ public sealed class ChecksumScriptTests
         RequireReports(cluster, static _ => "D");
     }
 
-    // Differences are still found. One checksum throws, and another one is of a later version. The answers are compared
+    // Divergence is still detected. One checksum throws, and another one is of a later version. The results are compared
     // instead.
     [Theory]
     [Seeds]
@@ -103,7 +103,8 @@ public sealed class ChecksumScriptTests
         TimedCluster cluster = new(seed);
         Form(cluster, servers: 3);
         cluster.MachineOf(cluster.Follower).CannotSave = true;
-        (cluster.MachineOf(cluster.Other).Version, cluster.MachineOf(cluster.Other).Flaws) = (1, (1, 0, 0));
+        cluster.MachineOf(cluster.Other).Version = 1;
+        cluster.MachineOf(cluster.Other).Flaws = (1, 0, 0);
         RequireReports(cluster, server => server == cluster.Follower ? "F" : "");
         cluster.MachineOf(cluster.Other).Flaws = (1, 1, 0);
         RequireReports(cluster, server => (server == cluster.Follower ? "F" : "") + (server == cluster.Other ? "D" : ""));
@@ -115,7 +116,7 @@ public sealed class ChecksumScriptTests
         cluster.Write();
     }
 
-    // Writes a command, and compares all reports so far. D: the state differs. W: that is withdrawn. F: the checksum has failed.
+    // Writes a command, and compares all reports so far. D: divergence. W: that is withdrawn. F: the checksum has failed.
     private static void RequireReports(TimedCluster cluster, Func<int, string> expected)
     {
         cluster.Write();

@@ -20,10 +20,10 @@ internal sealed class CountingMachine : SimpleStateMachine
     /// <summary>The same, but the call of <see cref="Wake"/> throws.</summary>
     public const string FatalAlarm = "fatal alarm";
 
-    /// <summary>The command whose answer fills half of what a session remembers.</summary>
+    /// <summary>The command whose result fills half of a session's result cache.</summary>
     public const string Large = "large";
 
-    /// <summary>The command whose answer is longer than all that a session remembers.</summary>
+    /// <summary>The command whose result is larger than a session's result cache.</summary>
     public const string Huge = "huge";
 
     private int _notes;
@@ -73,7 +73,8 @@ internal sealed class CountingMachine : SimpleStateMachine
         Add(entry, isFatal: note is Fatal && !IsMended);
         if (note is Alarm or FatalAlarm)
         {
-            (_alarm, _isAlarmFatal) = (entry.ClusterTime, note is FatalAlarm);
+            _alarm = entry.ClusterTime;
+            _isAlarmFatal = note is FatalAlarm;
         }
 
         byte[] answer = new byte[note switch { Large => 1 << 19, Huge => (1 << 20) + 1, _ => sizeof(long) }];

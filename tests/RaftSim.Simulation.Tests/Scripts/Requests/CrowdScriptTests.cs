@@ -23,8 +23,7 @@ public sealed class CrowdScriptTests
         cluster.RequireNotes(1);
     }
 
-    // One caller beyond the limit is refused as busy. The state machine still owes its answers when the callers' time is
-    // up.
+    // One caller beyond the limit is refused as busy. The queries are still pending in the state machine when they time out.
     [Theory]
     [Seeds(1, 10)]
     public void Too_many_callers_wait_for_a_state_machine(ulong seed)

@@ -94,7 +94,7 @@ public sealed class LostWriteScriptTests
         cluster.RequireNotes(1);
     }
 
-    // The leader recognizes copies among the last 65,536 numbers of a follower, and takes no command that is older.
+    // The leader detects duplicates among the last 65,536 request numbers of a follower, and accepts no command that is older.
     [Theory]
     [Seeds]
     public void A_follower_has_numbered_very_many_requests(ulong seed)

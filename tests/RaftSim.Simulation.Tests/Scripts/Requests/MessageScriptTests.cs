@@ -3,7 +3,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Tests mistakes in messages that only cost time. A heartbeat makes up for them, so no checker notices.</summary>
+/// <summary>Tests for messaging bugs that only add latency. The next heartbeat masks them, so no checker notices.</summary>
 public sealed class MessageScriptTests
 {
     // Each kind has its lane, so that no heartbeat waits for entries. Source: docs/TRANSPORT.md, "Lanes".
@@ -41,7 +41,7 @@ public sealed class MessageScriptTests
     [InlineData(3, false)]
     [InlineData(3, true)]
     [InlineData(5, false)]
-    public void A_calm_cluster_answers_at_once(int servers, bool hasLeases)
+    public void A_fault_free_cluster_responds_at_once(int servers, bool hasLeases)
     {
         TimedCluster cluster = new(seed: 1);
         cluster.Form(options => options with { ReadLease = hasLeases }, servers);

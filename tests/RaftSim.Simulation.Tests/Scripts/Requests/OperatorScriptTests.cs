@@ -19,15 +19,15 @@ public sealed class OperatorScriptTests
             SnapshotBytes = 1,
             SkipCommands = "7-0000000a, 9-0000000b-5",
         }, servers: 1);
-        (string Setting, ServerOptions Options)[] mistakes = MistakesIn(cluster.Options);
-        foreach ((string setting, ServerOptions options) in mistakes)
+        (string Setting, ServerOptions Options)[] invalid = MistakesIn(cluster.Options);
+        foreach ((string setting, ServerOptions options) in invalid)
         {
             Assert.True(options.Problems().Any(problem => problem.StartsWith(setting, StringComparison.Ordinal)),
                 $"a wrong value of {setting} is accepted");
         }
 
         // A failure ends the world, so this comes last.
-        (string name, cluster.World.At(Leader).Options) = mistakes[0];
+        (string name, cluster.World.At(Leader).Options) = invalid[0];
         try
         {
             cluster.Restart(Leader);
@@ -66,11 +66,11 @@ public sealed class OperatorScriptTests
         (nameof(right.Join), right with { Join = [right.Address] }),
     ];
 
-    // A leader shows what was measured. The script measures commits, as the shell of a real server does. The figures cover
+    // A leader shows what was measured. The script measures commits, as the shell of a real server does. The metrics cover
     // the last ten seconds or a little less.
     [Theory]
     [Seeds]
-    public void An_operator_reads_the_figures_of_commits(ulong seed)
+    public void An_operator_reads_the_commit_metrics(ulong seed)
     {
         TimedCluster cluster = new(seed);
         cluster.Form(servers: 1);

@@ -105,7 +105,8 @@ public sealed class ReadScriptTests
         Assert.True(seen == Notes, $"a query sees {seen} of {Notes} committed commands");
     }
 
-    // The job's confirmations must not end the lease. Without them, its tenure ends exactly at the time that it was given.
+    // The job's confirmations must not end the lease. Without them, its leadership session ends exactly at the time that it was
+    // given.
     [Theory]
     [Seeds]
     public void A_leader_with_a_lease_runs_a_job(ulong seed)

@@ -5,14 +5,16 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Checks how much a reader of records gets, and what a check of a token waits for. Source: docs/SECURITY.md.</summary>
+/// <summary>
+/// Checks how much a reader of ACL records gets, and what a check of a token waits for. Source: docs/SECURITY.md.
+/// </summary>
 public sealed class RecordScriptTests
 {
     // A reader gets the changes that it lacks, while they are remembered. The server has room for the names of about ten
     // changes.
     [Theory]
     [Seeds]
-    public void Many_records_change(ulong seed)
+    public void Many_acl_records_change(ulong seed)
     {
         TimedCluster cluster = new(seed);
         cluster.Form(static options => options with { StateLimits = new(ChangeLogChars: 340) }, servers: 1);
@@ -49,7 +51,8 @@ public sealed class RecordScriptTests
 
         cluster.World.RunFor(AtOnce);
         cluster.World.Kill(Leader);
-        (cluster.Loses, cluster.Candidate) = (null, cluster.Follower);
+        cluster.Loses = null;
+        cluster.Candidate = cluster.Follower;
         cluster.AwaitLeader();
         cluster.Loses = static (_, to, _) => to == Leader;
         cluster.Restart(Leader);

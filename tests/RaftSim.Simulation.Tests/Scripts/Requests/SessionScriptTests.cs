@@ -14,17 +14,17 @@ public sealed class SessionScriptTests
     internal static ProposeRequest Numbered(LogIndex session, ulong number, ulong oldest, string note = "note") =>
         Note(note) with { Session = new SessionNumber(session, number, oldest) };
 
-    // A session remembers 1 MiB of the answers that are still open, and always the newest one.
+    // A session caches 1 MiB of unacknowledged results, and always the newest one.
     [Theory]
     [Seeds]
-    public void A_session_gets_long_answers(ulong seed)
+    public void A_session_gets_large_results(ulong seed)
     {
         TimedCluster cluster = new(seed);
         const string Large = CountingMachine.Large;
         cluster.Form(servers: 1);
         LogIndex session = Open(cluster);
 
-        // Each step has the number of notes in its answer; 0 if that is forgotten.
+        // Each step has the number of notes in its result; 0 if that was evicted.
         (ulong Number, ulong Oldest, string Note, int Notes)[] steps =
         [
             (1, 1, Large, 1), (2, 2, Large, 2), (3, 2, Large, 3), (2, 2, Large, 2), (5, 4, Large, 4),

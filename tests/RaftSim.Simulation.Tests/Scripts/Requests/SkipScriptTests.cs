@@ -78,7 +78,7 @@ public sealed class SkipScriptTests
     }
 
     // A server obeys a skip that it has only heard of. The other follower has the skip from its log or its snapshot, and
-    // no setting. Only it is heard.
+    // no setting. Only its messages arrive.
     [Theory]
     [Seeds]
     public void A_server_learns_of_a_skip_from_another_one(ulong seed)
@@ -105,7 +105,7 @@ public sealed class SkipScriptTests
             "a mistyped setting causes no warning");
     }
 
-    // Such a server does not serve another state. It must stop at the skip's entry. The setting mends it, unless a
+    // The server must stop at the skip's entry instead of serving a divergent state. The setting repairs it, unless a
     // snapshot has kept the command.
     [Theory]
     [Seeds]
@@ -114,22 +114,22 @@ public sealed class SkipScriptTests
         TimedCluster cluster = new(seed);
         string setting = LeaveBehind(cluster);
         SimWorld world = cluster.World;
-        int mended = cluster.Follower;
+        int patched = cluster.Follower;
         for (ulong starts = 1 + cluster.Random.Below(2); starts > 0; starts--)
         {
-            cluster.Restart(mended);
-            cluster.MachineOf(mended).IsMended = true;
+            cluster.Restart(patched);
+            cluster.MachineOf(patched).IsMended = true;
             world.RunFor(Soon);
         }
 
-        bool isKept = world.Node(mended).Raft!.Status.Snapshot.Index == world.Status(mended).LastIndex;
+        bool isKept = world.Node(patched).Raft!.Status.Snapshot.Index == world.Status(patched).LastIndex;
         cluster.Loses = null;
-        string named = SettingOf(cluster, mended);
+        string named = SettingOf(cluster, patched);
         Assert.True(string.Equals(named, setting, StringComparison.Ordinal), $"the error names {named}, not {setting}");
-        cluster.Restart(mended, setting);
+        cluster.Restart(patched, setting);
         if (isKept)
         {
-            SettingOf(cluster, mended);
+            SettingOf(cluster, patched);
         }
         else
         {

@@ -34,7 +34,7 @@ public sealed class TimeLimitScriptTests
         cluster.RequireNotes(4);
     }
 
-    // What is safe to repeat is sent every second. A question may take long, so its hold time begins again each time.
+    // Idempotent requests are retried every second. A read may take long, so each retry restarts its hold timeout.
     [Theory]
     [Seeds]
     public void Forwarded_requests_are_lost(ulong seed)

@@ -61,14 +61,14 @@ internal sealed class TimedCluster : ScriptedCluster
     /// <summary>Starts the servers, and waits until they know each other. Their timers are then in any phase.</summary>
     public void Form(Func<ServerOptions, ServerOptions>? change = null, int servers = 3, Func<IStateMachine>? machine = null)
     {
-        SimOptions calm = Exact with
+        SimOptions faultFree = Exact with
         {
             EncodesMessages = Random.Chance(1, 4),
             StateMachine = machine ?? (static () => new CountingMachine()),
             Configure = (_, options) => change?.Invoke(Usual(options)) ?? Usual(options),
             TransportOf = (_, transport) => new Transport(this, transport),
         };
-        Create(servers, calm);
+        Create(servers, faultFree);
         World.Network.Rule = Judge;
         AwaitLeader();
         FirstTerm = World.Status(Leader).Term;

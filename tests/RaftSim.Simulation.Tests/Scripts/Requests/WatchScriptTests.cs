@@ -3,7 +3,9 @@ using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Checks that each waiting caller is answered in the moment of its news. Source: docs/SERVICES.md, Watches.</summary>
+/// <summary>
+/// Checks that each waiting caller gets its response as soon as its event or index is there. Source: docs/SERVICES.md, Watches.
+/// </summary>
 public sealed class WatchScriptTests
 {
     [Theory]

@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>One incarnation of a write-ahead log on a <see cref="BenchDisk"/>. It follows and judges the log's events.</summary>
+/// <summary>One incarnation of a write-ahead log on a <see cref="BenchDisk"/>. It tracks and checks the log's events.</summary>
 internal sealed class BenchLog
 {
     private readonly BenchDisk _disk;
@@ -14,7 +14,8 @@ internal sealed class BenchLog
     {
         _disk = disk;
         Log = new(disk, options);
-        (disk.Interfere, disk.Completed) = (Refuse, Complete);
+        disk.Interfere = Refuse;
+        disk.Completed = Complete;
         Log.Open();
         disk.Settle();
         Assert.True(_isOpen, $"the log does not open: {Failure}");

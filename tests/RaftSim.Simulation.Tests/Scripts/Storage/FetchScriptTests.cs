@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.ProbedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Lets a follower fetch a snapshot (docs/RAFT.md). Retries hide most mistakes, so scripts count the requests for chunks and
+/// Lets a follower fetch a snapshot (docs/RAFT.md). Retries hide most bugs, so scripts count the requests for chunks and
 /// the time.
 /// </summary>
 public sealed class FetchScriptTests
@@ -62,7 +62,7 @@ public sealed class FetchScriptTests
     // Only that chunk is asked for again, after an election timeout. Offers and copies of other chunks change nothing.
     [Theory]
     [Seeds]
-    public void A_chunk_is_lost_or_damaged(ulong seed)
+    public void A_chunk_is_lost_or_corrupt(ulong seed)
     {
         Prng random = new(seed);
         ProbedCluster cluster = Lagging(random);
@@ -187,7 +187,7 @@ public sealed class FetchScriptTests
 
     [Theory]
     [Seeds]
-    public void The_leaders_snapshot_is_damaged(ulong seed)
+    public void The_leaders_snapshot_is_corrupt(ulong seed)
     {
         Prng random = new(seed);
         ProbedCluster cluster = Lagging(random);
@@ -224,7 +224,7 @@ public sealed class FetchScriptTests
             "a caller still waits for an index that a fetched snapshot covers");
     }
 
-    // It waits until the follower has the log after the snapshot, is silent for ten election timeouts, or costs too much
+    // The leader waits until the follower has the log after the snapshot, is silent for ten election timeouts, or costs too much
     // log.
     [Theory]
     [Seeds]

@@ -5,14 +5,16 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Judges what a starting server and <c>raftsim storage</c> say about a forged folder.</summary>
+/// <summary>Checks what a starting server and <c>raftsim storage</c> say about a forged folder.</summary>
 internal sealed class FolderVerdicts(ForgedFolder folder)
 {
     private readonly DataDirectoryCopy _content = new(folder.Files, folder.Id);
 
-    /// <summary>Requires a refusal by the tool, and by a server unless it would notice the damage only after its start.</summary>
+    /// <summary>
+    /// Requires a refusal by the tool, and by a server unless it would notice the corruption only after its start.
+    /// </summary>
     /// <param name="expected">The place, and parts of the rule with "…" between them.</param>
-    /// <param name="isAtStart">Whether a server notices the damage when it reads its files.</param>
+    /// <param name="isAtStart">Whether a server notices the corruption when it reads its files.</param>
     public void RequireRefusal(LogDamage expected, bool isAtStart)
     {
         LogReading reading = _content.Inspect();
@@ -110,7 +112,8 @@ internal sealed class FolderVerdicts(ForgedFolder folder)
     private static LogReader Read(BenchDisk disk, Func<DiskOp, DiskCompletion?>? interfere)
     {
         LogReader reader = new(disk);
-        (disk.Interfere, disk.Completed) = (interfere, completion => reader.Complete(completion));
+        disk.Interfere = interfere;
+        disk.Completed = completion => reader.Complete(completion);
         reader.Open();
         disk.Settle();
         return reader;

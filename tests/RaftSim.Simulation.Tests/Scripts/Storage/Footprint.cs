@@ -3,7 +3,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Measures what an object keeps alive. Unlike the garbage collector, it gives the same figure in every run.</summary>
+/// <summary>Measures what an object keeps alive. Unlike the garbage collector, it gives the same result in every run.</summary>
 internal static class Footprint
 {
     /// <summary>Returns the bytes in all arrays of bytes that an object can reach, except through its disk.</summary>

@@ -24,7 +24,8 @@ internal sealed class ForgedFolder
         Id = new(new string('s', random.OneOf(1, Limits.ServerIdBytesMax)));
         _configuration = ConfigurationWith(Id, Disk);
         BeginSegment();
-        (Cluster, HardState) = (new(5, 6), new(new(2), random.OneOf(Id, default)));
+        Cluster = new(5, 6);
+        HardState = new(new(2), random.OneOf(Id, default));
         byte[] vote = Encoding.UTF8.GetBytes(HardState.Vote.ToString());
         Batch("", (byte)(HasCluster | HasHardState), 5UL, 6UL, 2UL, (ushort)vote.Length, vote);
         Append(2, EntryKind.Configuration, _configuration);
@@ -132,7 +133,12 @@ internal sealed class ForgedFolder
         FrameHeader header =
             new(kind, body.Length, Crc32C.Compute(frame[LogFormat.FrameHeaderBytes..]), Ordinal, Ordinal - 1, SegmentBytes);
         LogFormat.WriteFrameHeader(frame, change?.Invoke(header) ?? header, LogFormat.SaltOf(Disk, Number), At);
-        (At, Ordinal) = (At + frame.Length, kind == FrameKind.Continued ? Ordinal : Ordinal + 1);
+        At += frame.Length;
+        if (kind != FrameKind.Continued)
+        {
+            Ordinal++;
+        }
+
         return place;
     }
 
@@ -144,7 +150,8 @@ internal sealed class ForgedFolder
             Frame("", FrameKind.Continued, []);
         }
 
-        (Number, At) = (Number + 1, LogFormat.SegmentHeaderBytes);
+        Number++;
+        At = LogFormat.SegmentHeaderBytes;
         SegmentHeader header = new(Number, Id, Disk, Ordinal, SegmentBytes, new(Cluster, HardState, Last));
         LogFormat.WriteSegmentHeader(Files[File] = new byte[SegmentBytes], change?.Invoke(header) ?? header);
         return new(File, 0, rule);

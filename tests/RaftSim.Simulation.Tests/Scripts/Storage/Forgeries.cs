@@ -131,7 +131,7 @@ internal static class Forgeries
         new FolderVerdicts(new(random)).RequireOwnRecovery();
     }
 
-    // Without a later frame, the damage would count as a torn end.
+    // Without a later frame, the corruption would count as a torn tail.
     private static LogDamage Proven(ForgedFolder folder, LogDamage damage)
     {
         LogDamage mark = folder.Frame("", FrameKind.Mark, []);

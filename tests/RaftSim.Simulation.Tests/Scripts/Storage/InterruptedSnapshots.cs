@@ -25,7 +25,8 @@ internal sealed class InterruptedSnapshots
 
     private InterruptedSnapshots(Prng random)
     {
-        (_random, _disk) = (random, new BenchDisk(random) { Completed = Complete });
+        _random = random;
+        _disk = new BenchDisk(random) { Completed = Complete };
         Open();
     }
 
@@ -40,11 +41,11 @@ internal sealed class InterruptedSnapshots
 
     public static void Run(Prng random)
     {
-        foreach (Mishap mishap in Enum.GetValues<Mishap>())
+        foreach (Mishap fault in Enum.GetValues<Mishap>())
         {
             for (int step = 0; step < Operations; step++)
             {
-                new InterruptedSnapshots(random).Interrupt(mishap, step);
+                new InterruptedSnapshots(random).Interrupt(fault, step);
             }
         }
 
@@ -58,7 +59,7 @@ internal sealed class InterruptedSnapshots
         return chunk;
     }
 
-    private void Interrupt(Mishap mishap, int step)
+    private void Interrupt(Mishap fault, int step)
     {
         Begin(1);
         _disk.Settle();
@@ -69,12 +70,12 @@ internal sealed class InterruptedSnapshots
         }
 
         _events.Clear();
-        int refusals = Strike(mishap);
-        string when = $"after {mishap} at operation {step}";
-        Assert.True(Count(SnapshotStoreEventKind.Failed) == (mishap == Mishap.Failure ? 1 : 0)
+        int refusals = Strike(fault);
+        string when = $"after {fault} at operation {step}";
+        Assert.True(Count(SnapshotStoreEventKind.Failed) == (fault == Mishap.Failure ? 1 : 0)
             && Count(SnapshotStoreEventKind.Full) == Math.Min(refusals, 1),
             $"{when}, the store reports {string.Join(", ", _events)}");
-        if (mishap == Mishap.Failure)
+        if (fault == Mishap.Failure)
         {
             Assert.True(_events.Count == 1, $"{when}, the store goes on");
             Reopen();
@@ -82,7 +83,7 @@ internal sealed class InterruptedSnapshots
 
         Assert.True(!_store.IsWriting && _disk.FilesWith(".tmp") is [], $"{when}, an unfinished snapshot stays");
         RequireContent(when);
-        Begin(_random.OneOf(2UL, 4UL) + (mishap == Mishap.Overtaken ? 1UL : 0));
+        Begin(_random.OneOf(2UL, 4UL) + (fault == Mishap.Overtaken ? 1UL : 0));
         _disk.Settle();
         Assert.True(_finished == _writing && Count(SnapshotStoreEventKind.Failed) == 0, $"{when}, the next snapshot fails");
         RequireAlone(when);
@@ -90,25 +91,33 @@ internal sealed class InterruptedSnapshots
     }
 
     // Returns how many operations have found no space.
-    private int Strike(Mishap mishap)
+    private int Strike(Mishap fault)
     {
         int refusals = 0;
-        int left = mishap == Mishap.Failure ? 1 : _random.Within(1, 3);
-        Action strike = mishap switch
+        int left = fault == Mishap.Failure ? 1 : _random.Within(1, 3);
+        switch (fault)
         {
-            Mishap.Abandoned => _store.Abandon,
-            Mishap.Overtaken => () => Begin(3),
-            Mishap.Crash => Reopen,
-            _ => () => _disk.Interfere = Refuse,
-        };
-        strike();
+            case Mishap.Abandoned:
+                _store.Abandon();
+                break;
+            case Mishap.Overtaken:
+                Begin(3);
+                break;
+            case Mishap.Crash:
+                Reopen();
+                break;
+            default:
+                _disk.Interfere = Refuse;
+                break;
+        }
+
         _disk.Settle();
         _disk.Interfere = null;
         return refusals;
 
         DiskCompletion? Refuse(DiskOp op)
         {
-            bool isFull = mishap == Mishap.FullDisk;
+            bool isFull = fault == Mishap.FullDisk;
             if (left-- <= 0 || (isFull && op.Kind is not (DiskOpKind.Create or DiskOpKind.Write or DiskOpKind.Rename)))
             {
                 return null;

@@ -3,8 +3,8 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Fills a segment that is allocated in several steps, as those of real servers are. Zeros must be there before batches need
-/// them, and must be used while the disk is full. The log must not keep in memory what it has written or read.
+/// Fills a segment that is allocated in several steps, as those of real servers are. Space must be preallocated before batches
+/// need it, and must be used while the disk is full. The log must not keep in memory what it has written or read.
 /// </summary>
 internal sealed class LargeLogUse(Prng random)
 {

@@ -33,7 +33,8 @@ internal sealed class ProbedCluster : ScriptedCluster
         Prng random, int servers, Func<int, ServerOptions, ServerOptions>? change = null, Duration? syncDelay = null)
         : base(random, Soon)
     {
-        (SyncDelay, _probes) = (syncDelay, new ProbedMachine[servers]);
+        SyncDelay = syncDelay;
+        _probes = new ProbedMachine[servers];
         Create(servers, new SimOptions
         {
             EncodesMessages = random.Chance(1, 2),

@@ -25,7 +25,8 @@ internal sealed class RandomLogUse
 
     public RandomLogUse(Prng random, bool copiesOnWrite)
     {
-        (_random, _disk) = (random, new BenchDisk(random));
+        _random = random;
+        _disk = new BenchDisk(random);
         _needSpace = copiesOnWrite
             ? [DiskOpKind.Create, DiskOpKind.Preallocate, DiskOpKind.Write, DiskOpKind.Rename]
             : [DiskOpKind.Create, DiskOpKind.Preallocate];
@@ -144,7 +145,8 @@ internal sealed class RandomLogUse
             .LastOrDefault(one => (one.Hard, one.Last) == (found.HardState, found.LastIndex)
             && found.LogStart.Index <= LogIndex.Max(_released, one.Start) && IsSame(found.Entries, one));
         Assert.True(held is not null, $"after a crash, the log ends at {found.LastIndex} and is not what a batch has left");
-        (_held, _bench) = ([held!], new(_disk, _options));
+        _held = [held!];
+        _bench = new(_disk, _options);
         RecoveredState opened = _bench.Log.Recovered;
         Assert.True((opened.HardState, opened.LogStart, opened.LastIndex) == (found.HardState, found.LogStart, found.LastIndex)
             && IsSame(opened.LoadedEntries, Latest), "a start finds another log than the tool");
@@ -156,7 +158,7 @@ internal sealed class RandomLogUse
             "a start loads more entries than fit into the memory, or too few");
     }
 
-    // Damage that a read finds is final.
+    // Corruption that a read finds is fatal.
     private void LoseEntry()
     {
         if (Floor == Latest.Last)

@@ -3,7 +3,7 @@ using Xunit.Sdk;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Runs the scripts for logs, snapshot files and data folders, and tests their judges.</summary>
+/// <summary>Runs the scripts for logs, snapshot files and data folders, and tests their checks.</summary>
 public sealed class StorageScriptTests
 {
     // A server and the tool refuse each broken rule by its file and offset, and accept each valid folder.
@@ -22,7 +22,7 @@ public sealed class StorageScriptTests
     [Seeds]
     public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogUse(new(seed), copiesOnWrite: true).Run();
 
-    // Zeros are written in advance, and the log does not keep in memory what it has written or read.
+    // Space is preallocated, and the log does not keep in memory what it has written or read.
     [Theory]
     [Seeds]
     public void A_log_has_large_segments(ulong seed) => new LargeLogUse(new(seed)).Run();
@@ -39,12 +39,14 @@ public sealed class StorageScriptTests
     // The server stops with the cause, and starts when that is gone.
     [Theory]
     [Seeds]
-    public void A_snapshot_does_not_fit(ulong seed) => new UnfitStart(new(seed), null).SpoilSnapshot();
+    public void A_server_starts_with_an_unusable_snapshot(ulong seed) =>
+        new UnfitStart(new(seed), null).SpoilSnapshot();
 
     // The same holds for a state on disk.
     [Theory]
     [Seeds]
-    public void A_state_on_disk_does_not_fit(ulong seed) => new UnfitStart(new(seed), Duration.Zero).SpoilState();
+    public void A_server_starts_with_an_unusable_state_on_disk(ulong seed) =>
+        new UnfitStart(new(seed), Duration.Zero).SpoilState();
 
     [Fact]
     public void A_wrong_verdict_on_a_folder_is_detected()

@@ -6,7 +6,7 @@ using static RaftSim.Simulation.Tests.Scripts.ProbedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Starts a server with a snapshot or a state that does not fit. It must stop with the documented line, take no part, and change
+/// Starts a server with an unusable snapshot or state. It must stop with the documented line, take no part, and change
 /// nothing: it starts when the cause is gone.
 /// </summary>
 internal sealed class UnfitStart
@@ -18,7 +18,8 @@ internal sealed class UnfitStart
     // The cluster has used version 1 of the state machine, and has dropped its log.
     public UnfitStart(Prng random, Duration? syncDelay)
     {
-        (_random, _cluster) = (random, new(random, 1, static (_, options) => options with { SegmentBytes = 4 << 10 }, syncDelay));
+        _random = random;
+        _cluster = new(random, 1, static (_, options) => options with { SegmentBytes = 4 << 10 }, syncDelay);
         Restart();
         _cluster.Write(Every + 1, 400);
         _older = _cluster.Files(0).Last;
