@@ -57,4 +57,7 @@ public sealed record AutopilotEvent(AutopilotEventKind Kind, ServerId Server, st
 {
     /// <summary>The machine-readable event code.</summary>
     public EventCode Code { get; init; }
+
+    /// <summary>Why autopilot found a server unhealthy or issued an action; null for other events.</summary>
+    internal EventReason? Reason { get; init; }
 }

@@ -44,9 +44,13 @@ public sealed partial class AutopilotDriver
             }
             else if (!server.Health.Healthy && _reportedUnhealthy.Add(id))
             {
-                string reason = AutopilotEngine.ExplainHealth(inputs, server);
-                Add(AutopilotEventKind.Health, id, $"{name} is unhealthy: {reason}", EventAction.JudgeHealth, EventPhase.Failed,
-                    server.Stats.Divergence.IsDetected ? ReasonCode.StateDiffers : ReasonCode.Unhealthy);
+                EventReason reason = AutopilotEngine.HealthReasonOf(inputs, server);
+                ReasonCode code = server.Stats.Divergence.IsDetected ? ReasonCode.StateDiffers : ReasonCode.Unhealthy;
+                _events.Add(new(AutopilotEventKind.Health, id, $"{name} is unhealthy: {reason.Text}")
+                {
+                    Code = new(EventAction.JudgeHealth, EventPhase.Failed, code),
+                    Reason = reason,
+                });
             }
         }
 
@@ -85,8 +89,12 @@ public sealed partial class AutopilotDriver
         }
     }
 
-    private void RaiseIssued(AutopilotAction action) => RaiseAction(
-        action, $"{VerbForms(action.Kind).Doing} {NameOf(action)}: {action.Reason}", EventPhase.Issued, action.ReasonCode);
+    private void RaiseIssued(AutopilotAction action) => _events.Add(
+        new(AutopilotEventKind.Action, action.Server, $"{VerbForms(action.Kind).Doing} {NameOf(action)}: {action.Reason}")
+        {
+            Code = new(ActionOf(action.Kind), EventPhase.Issued, action.ReasonCode),
+            Reason = new(action.Reason),
+        });
 
     private void RaiseDropped(AutopilotAction action, DecisionReason reason) =>
         RaiseRefusal(new(action.Server, $"did not {VerbForms(action.Kind).Do} {NameOf(action)}: {reason.Text}")

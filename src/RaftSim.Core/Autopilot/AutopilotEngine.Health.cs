@@ -75,15 +75,22 @@ public static partial class AutopilotEngine
     {
         ArgumentNullException.ThrowIfNull(inputs);
         ArgumentNullException.ThrowIfNull(server);
+        return HealthReasonOf(inputs, server).Text;
+    }
+
+    /// <summary>Returns the text of <see cref="ExplainHealth"/> with its verdict.</summary>
+    internal static EventReason HealthReasonOf(AutopilotInputs inputs, AutopilotServerState server)
+    {
         if (inputs.Config is null)
         {
-            return "there is no autopilot configuration yet";
+            return new("there is no autopilot configuration yet");
         }
 
         (Term term, LogIndex index) = LeaderLogEnd(inputs);
         ServerStats stats = server.Stats;
         AutopilotConfig config = inputs.Config;
-        return Judge(server.Server.NodeStatus, in stats, term, index, config) switch
+        HealthVerdict verdict = Judge(server.Server.NodeStatus, in stats, term, index, config);
+        string text = verdict switch
         {
             HealthVerdict.Healthy => "alive, in contact and up to date",
             HealthVerdict.NotAlive => $"it is marked as {StatusText(server.Server.NodeStatus)}",
@@ -100,6 +107,7 @@ public static partial class AutopilotEngine
                 CultureInfo.InvariantCulture,
                 $"{index - stats.LastIndex} entries behind, more than MaxTrailingLogs {config.MaxTrailingLogs}"),
         };
+        return new(text, verdict);
     }
 
     /// <summary>Whether a server is healthy and has been so for at least <paramref name="least"/>.</summary>

@@ -1,3 +1,5 @@
+using RaftSim.Autopilot;
+
 namespace RaftSim.Server;
 
 /// <summary>The kinds of event.</summary>
@@ -57,4 +59,7 @@ public readonly record struct ServerEvent(ServerEventKind Kind, string Text, Ser
 {
     /// <summary>The event as a code, for programs: what was done or not done, and why.</summary>
     public EventCode Code { get; init; }
+
+    /// <summary>Why autopilot found a server unhealthy or issued an action; null for other events.</summary>
+    internal EventReason? Reason { get; init; }
 }

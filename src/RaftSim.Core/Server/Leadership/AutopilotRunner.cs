@@ -64,7 +64,7 @@ internal sealed class AutopilotRunner(
             {
                 ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
                     ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
-                events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server);
+                events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server, autopilotEvent.Reason);
                 autopilot.RecordEvent(autopilotEvent, now);
             }
 

@@ -1,3 +1,5 @@
+using RaftSim.Autopilot;
+
 namespace RaftSim.Server;
 
 /// <summary>Delivers a server's events and replies to its host.</summary>
@@ -11,8 +13,9 @@ internal sealed class Reporter(ThisServer self, IServerEvents host)
     public void Reply(ulong requestId, ServerReply reply) => host.Replied(requestId, reply);
 
     /// <summary>Raises an operator-facing event.</summary>
-    public void Raise(ServerEventKind kind, in EventCode code, string text, ServerId subject = default) =>
-        host.Raised(new ServerEvent(kind, text, subject, self.HasConsensus ? self.Raft.Term : Term.Zero) { Code = code });
+    public void Raise(
+        ServerEventKind kind, in EventCode code, string text, ServerId subject = default, EventReason? reason = null) =>
+        host.Raised(new(kind, text, subject, self.HasConsensus ? self.Raft.Term : Term.Zero) { Code = code, Reason = reason });
 
     /// <summary>Reports each distinct refusal once per incarnation, because a refused peer retries every second.</summary>
     public void ReportRefusal(EventAction action, ReasonCode reason, string text, ServerId subject)

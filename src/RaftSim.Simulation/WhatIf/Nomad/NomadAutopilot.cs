@@ -122,8 +122,9 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
             firstSeen[id] = _firstSeen.GetValueOrDefault(id, inputs.Now);
             if (!server.Health.Healthy && State?.Find(id) is not { Health.Healthy: false })
             {
-                string reason = AutopilotEngine.ExplainHealth(inputs, server);
-                context.Raise(new(ServerEventKind.HealthChanged, $"{server.Server.Name} is unhealthy: {reason}", id));
+                EventReason reason = AutopilotEngine.HealthReasonOf(inputs, server);
+                string text = $"{server.Server.Name} is unhealthy: {reason.Text}";
+                context.Raise(new(ServerEventKind.HealthChanged, text, id) { Reason = reason });
             }
         }
 
@@ -158,7 +159,8 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
             if (leadership.Tip.RaftConfig.TryFind(action.Server, out ConfiguredServer server))
             {
                 EventCode code = new(Execute(action.Kind, server), EventPhase.Issued, action.ReasonCode);
-                context.Raise(new(ServerEventKind.Autopilot, action.Reason, server.Id) { Code = code });
+                context.Raise(
+                    new(ServerEventKind.Autopilot, action.Reason, server.Id) { Code = code, Reason = new(action.Reason) });
             }
         }
     }

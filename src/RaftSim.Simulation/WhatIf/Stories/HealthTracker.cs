@@ -15,7 +15,7 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
     private static readonly Duration _undetectedMax = Duration.Seconds(10);
 
     private readonly List<HealthSample> _samples = [];
-    private readonly SortedDictionary<ServerId, string> _reasons = [];
+    private readonly SortedDictionary<ServerId, EventReason?> _reasons = [];
     private readonly SortedDictionary<int, ServerFault> _undetected = [];
     private AutopilotState? _state;
     private StoryHealth _lastLeaderHealth;
@@ -28,11 +28,7 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
     public IReadOnlyDictionary<int, ServerFault> UndetectedFaults => _undetected;
 
     /// <summary>Stores why a leader's autopilot regards a server as unhealthy.</summary>
-    public void OnEvent(in ServerEvent raised)
-    {
-        int colon = raised.Text.IndexOf(": ", StringComparison.Ordinal);
-        _reasons[raised.Subject] = colon < 0 ? "" : raised.Text[colon..];
-    }
+    public void OnEvent(in ServerEvent raised) => _reasons[raised.Subject] = raised.Reason;
 
     /// <summary>Records the changes since the last poll.</summary>
     public void Poll(int? leader)
@@ -120,10 +116,12 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
             return !member.HasFailed && backend.IsListedAsFailed(member.Number) ? "" : $"{Who} is reported as unhealthy";
         }
 
-        string reason = _reasons.GetValueOrDefault(member.Entry.Id, "");
-        return reason is ": it has not reported yet" or ": never contacted by the leader"
-            ? $"{Who} does not respond"
-            : $"{Who} is unhealthy{reason}";
+        return _reasons.GetValueOrDefault(member.Entry.Id) switch
+        {
+            null => $"{Who} is unhealthy",
+            { Verdict: HealthVerdict.NoReport or HealthVerdict.NeverContacted } => $"{Who} does not respond",
+            { Text: string reason } => $"{Who} is unhealthy: {reason}",
+        };
     }
 
     private void CheckFailure(TrackedMember member)

@@ -119,7 +119,7 @@ internal sealed class ReportRecorder
         }
         else if (raised is { Kind: ServerEventKind.Autopilot, Code: (EventAction.TransferLeadership, EventPhase.Issued, _) })
         {
-            string reason = Rename(TraceRewording.OfServer(raised.Text).Split(": ", 2)[^1], _backend.NameOf);
+            string reason = Rename(TraceRewording.OfServer(raised.Reason!.Text), _backend.NameOf);
             _leaders.OnTransfer(_backend.NumberOf(raised.Subject) ?? -1, $"at autopilot's request, because {reason}");
         }
         else if (raised.Kind == ServerEventKind.Autopilot && (_isListening || !_log.IsRecording))
