@@ -1,5 +1,8 @@
 namespace RaftSim.Raft;
 
+// A batch has at most 32 MiB, but always at least one entry. The rest waits for the next batch, and so do its acknowledgements
+// (Outbox.Postpone).
+
 /// <summary>
 /// Tracks which part of this server's state is durable, which part is being written, and which part still has to be issued for
 /// writing. Batches are numbered from 1 and become durable in order.

@@ -1,5 +1,9 @@
 namespace RaftSim.Storage;
 
+// The server writes a snapshot under its temporary name and syncs it after every 2 MiB. The log shares the disk, so a batch waits
+// for that much at most, or for one larger chunk. A full disk only aborts the attempt. It is retried after 10 s, or after 1 s for
+// a snapshot that is fetched from the leader.
+
 /// <summary>The kinds of event that a snapshot store raises.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SnapshotStoreEventKind : byte

@@ -5,6 +5,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Wire;
 
+// WireCodec encodes Raft messages, envelopes and commands with hand-written code, and everything else with generated code. Tests
+// compare both with the schema.
+
 /// <summary>
 /// Encodes and decodes messages, commands and configurations. The format is a version byte, then protobuf according to
 /// <c>raftsim.proto</c>. Decoding restores the original, with one exception: in a string that is not valid Unicode, lone

@@ -29,6 +29,9 @@ namespace RaftSim.DotNext;
 //
 // As with the built-in engine, only the operator can keep removed servers from returning with their old data directories, or
 // avoid recovering a server with a shorter log. The command warns about both.
+//
+// Two survivors always need the commit, because the other one may not know this one as a voter. A single one needs it if it was
+// not a voter, or moves. The other survivors recognize the recovery by its term, and do not campaign until they have its entries.
 
 /// <summary>Writes a <see cref="MembershipRecovery"/> to DotNext's files. The directory must be locked.</summary>
 internal sealed class OfflineRecovery

@@ -3,6 +3,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
+// Names are resolved for every connection, and their addresses tried in turn. While DNS fails or is slow, the previous addresses
+// are used. If the wrong server receives a message, it notifies the sender. Both log that and resolve each other's names again,
+// and Reroute moves on to the next address.
+//
+// When a control connection ends, the transport reconnects immediately. A refused connection shows that the other process has
+// exited. The first message on an incoming connection ends the backoff towards its sender, so that a restarted server gets the
+// replies to its first requests.
+
 /// <summary>The queues and connections to one address, one for each lane. Thread-safe.</summary>
 internal sealed class TcpPeer
 {

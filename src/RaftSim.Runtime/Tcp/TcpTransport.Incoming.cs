@@ -3,6 +3,11 @@ using System.Net.Sockets;
 
 namespace RaftSim.Runtime;
 
+// If the process's open file limit is low, 200 are reserved for the server itself, and incoming connections get a third of the
+// rest, even if IncomingMax is higher. FrameTimeout closes a connection that delivers nothing or stalls within a frame. A large
+// frame may take longer if at least 64 KiB arrive in each such period. Responses go to at most PeersMax addresses; a new one
+// evicts the least recently used.
+
 /// <summary>Inbound connections.</summary>
 public sealed partial class TcpTransport
 {

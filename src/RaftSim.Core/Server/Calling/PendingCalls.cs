@@ -1,5 +1,12 @@
 namespace RaftSim.Server;
 
+// Commands are batched while earlier ones from this server's clients are pending, or the thread pool has queued work. The batch
+// is flushed when those complete, at 64 commands, with any other request, or after about 2 ms. Requests keep their order. A lone
+// command in an idle program does not wait, nor does any command with a custom TimeProvider.
+//
+// Concurrent queries join the next iteration, which starts when the thread pool has run the work queued before it. The results of
+// consecutive queries share an iteration, too. Neither waits for more than about 2 ms, or at all with a custom TimeProvider.
+
 /// <summary>
 /// Tracks the pending calls of in-process clients, and decides when their requests are passed to the server. Each batch of
 /// commands costs a message and an fsync on every server, whatever its size. So commands are batched while earlier ones are in

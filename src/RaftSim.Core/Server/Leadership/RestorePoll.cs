@@ -2,6 +2,8 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
+// The leader stops waiting for a follower after FailureTimeout without progress, or 5 minutes if its state machine is busy.
+
 /// <summary>
 /// Leader only: asks the followers whether their state machines accept a restore. A follower that does not, for example because
 /// it has less memory than the leader, would halt at the commit.

@@ -2,6 +2,13 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Server;
 
+// A server reports another as alive if it has heard from it within FailureTimeout, or if the roster says so. So a follower
+// reports a failure up to AutopilotStateInterval later than the leader. An announcement that is newer than the roster replaces a
+// live server's version and tags for one FailureTimeout. A server that the current leader does not list is alive only for those
+// that hear from it directly. The roster stays valid for one FailureTimeout after the leader is lost. By then the remaining
+// servers have heard from each other. A leader of version 0.1.0 sends no roster. Its newer followers then query all servers
+// directly.
+
 /// <summary>The entries of a leader's roster that have changed between two of its versions.</summary>
 /// <param name="Since">The version that the receiver must have; 0 for any.</param>
 /// <param name="Through">The receiver's version after applying the delta.</param>

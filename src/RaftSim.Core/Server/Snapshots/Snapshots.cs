@@ -3,6 +3,13 @@ using RaftSim.Storage;
 
 namespace RaftSim.Server;
 
+// Why compaction is safe (each hazard, then what prevents it):
+// 1. State Machine Safety: a snapshot holds more or less than its index says. The capture is in the same queue as the commands.
+// 2. Leader Completeness, Log Matching: entries are dropped that no durable snapshot holds. The engine learns of a snapshot only
+//    when it is durable, and the disk deletes only what the engine has dropped.
+// 3. Election Safety: term or vote are in a deleted segment. Each segment begins with both.
+// 4. A snapshot stores a later configuration, which may be rolled back. The snapshot takes the one at its index.
+
 /// <summary>
 /// Coordinates all work with snapshots. The store holds one snapshot and writes at most one more, so taking, fetching and
 /// restoring are mutually exclusive. This class arbitrates between them and dispatches each completion to its owner.
