@@ -11,7 +11,7 @@ RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 COPY --from=build /app /opt/raftsim
 ENV PATH=/opt/raftsim:$PATH
-# A new volume gets the owner of this folder. Kubernetes needs the user as a number.
+# A new volume gets the owner of this directory. Kubernetes needs the user as a number.
 RUN install -d -o $APP_UID -g $APP_UID -m 700 /data
 USER $APP_UID
 VOLUME /data

@@ -13,8 +13,8 @@ internal static class PlantedBugBenchmark
     /// <summary>Interleaves the checkouts, so that machine load affects them equally.</summary>
     public static void Run(IReadOnlyList<Simulator> simulators, IReadOnlyList<string> names, ulong first, int seeds)
     {
-        _ = RatesOf(simulators, first + RateSeeds, WarmUpSeeds);
-        Print("virtual seconds per second", RatesOf(simulators, first, RateSeeds), rate => $"{rate:F0}");
+        _ = MeasureRates(simulators, first + RateSeeds, WarmUpSeeds);
+        Print("virtual seconds per second", MeasureRates(simulators, first, RateSeeds), rate => $"{rate:F0}");
         List<Search[]> rows = [];
         for (int bug = 0; bug < names.Count; bug++)
         {
@@ -33,7 +33,7 @@ internal static class PlantedBugBenchmark
         }
     }
 
-    private static double[] RatesOf(IReadOnlyList<Simulator> simulators, ulong first, int seeds)
+    private static double[] MeasureRates(IReadOnlyList<Simulator> simulators, ulong first, int seeds)
     {
         (double Virtual, double Spent)[] sums = new (double, double)[simulators.Count];
         for (ulong seed = first; seed < first + (ulong)seeds; seed++)

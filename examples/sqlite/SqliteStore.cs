@@ -61,7 +61,7 @@ public sealed class SqliteStore : IDiskStateMachine
         try { Array.ForEach([file, file + "-wal", file + "-shm"], File.Delete); } catch (IOException) { }
     }
 
-    // Setting the version is a write, so SQLite syncs the folder and whatever a killed process has left in the WAL.
+    // Setting the version is a write, so SQLite syncs the directory and whatever a killed process has left in the WAL.
     private void Use(string file) => Run(_db = Connect(_state = file, "PRAGMA journal_mode = WAL"), """
         CREATE TABLE IF NOT EXISTS items (key BLOB PRIMARY KEY, writes INTEGER, value BLOB);
         CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, data BLOB); PRAGMA user_version = 1; BEGIN

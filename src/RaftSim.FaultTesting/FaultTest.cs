@@ -131,7 +131,8 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
             await new ConvergenceCheck(run).RunAsync();
 
             // Before an upgrade, all new commands are refused.
-            CheckFailedException.ThrowIf(Model is null || UpgradedStateMachine is not null ? null : run.History.FindVacuity());
+            CheckFailedException.ThrowIf(
+                Model is null || UpgradedStateMachine is not null ? null : run.History.DescribeIfAllRefused());
             Model?.Check(run.Operations.History());
             await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
             return null;

@@ -461,7 +461,7 @@ public sealed class SimWorld
     /// The number of the server that the disk belongs to. The seed and the number of disk operations so far decide
     /// which bit changes.
     /// </param>
-    public void Rot(int server) => Disks.Rot(server);
+    public void Rot(int server) => Disks.InjectBitRot(server);
 
     /// <summary>
     /// Disposes every <see cref="IDiskStateMachine"/> of the world, and deletes their temporary directories. The world must
@@ -572,7 +572,7 @@ public sealed class SimWorld
     /// The clone's number, from <see cref="ServerCount"/> on, for <see cref="Crash"/>, <see cref="Request"/> and other
     /// methods.
     /// </returns>
-    public int CopyDisk(int server, bool isInPlace = false) => Clones.CopyDisk(server, isInPlace);
+    public int CopyDisk(int server, bool isInPlace = false) => Clones.StartClone(server, isInPlace);
 
     /// <summary>Removes a clone permanently. Does nothing if it is already removed.</summary>
     /// <param name="copy">
@@ -625,7 +625,7 @@ public sealed class SimWorld
     internal void Fail(string checker, string explanation) =>
         RunChecked(() => throw new ViolationException(checker, explanation));
 
-    internal void Count(FaultKind kind) => Faults.Fired(kind);
+    internal void Count(FaultKind kind) => Faults.Increment(kind);
 
     /// <summary>Returns an action that counts a fault kind on its first call only.</summary>
     internal Action CountOnce(FaultKind kind)
@@ -669,7 +669,7 @@ public sealed class SimWorld
         OnSendAttempt = Has(Profile.Checked) ? Tracer.RecordSent : null,
         OnReroute = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
         OnSent = Observer.Observe,
-        FaultFilter = Filter.Affects,
+        FaultFilter = Filter.TryRecordMessageFault,
         OnStatsSent = Has(Profile.Checked) ? from => Observer.RecordStats(At(from)) : null,
         IsUp = number => At(number).IsUp,
     };

@@ -17,10 +17,10 @@ public sealed class DrawKeyTests
         // that injection and its severity are correlated.
         "EventFaultKey.Occasion = InjectionKey.FirstGap",
         "ConfigureKey.LastContact = InjectionKey.FirstGap",
-        "CopyKey.IsInPlace = InjectionKey.FirstGap",
+        "CloneKey.IsInPlace = InjectionKey.FirstGap",
         "InjectionKey.FirstGap = SeverityKey.Severity",
         "InjectionKey.FirstGap = JumpKey.Jump",
-        "InjectionKey.FirstGap = MidUpgradeKey.IsPatient",
+        "InjectionKey.FirstGap = MidUpgradeKey.AwaitsMigration",
         "InjectionKey.FirstGap = MoveKey.Moved",
         "InjectionKey.FirstGap = RestoreKey.Pause",
         "InjectionKey.FirstGap = TransferKey.HasNoTarget",

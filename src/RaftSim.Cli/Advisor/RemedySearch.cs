@@ -47,7 +47,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         int target = _working.Count + limit;
         foreach (Remedy remedy in remedies)
         {
-            if (Works(remedy) && _working.Count == target)
+            if (TryRemedy(remedy) && _working.Count == target)
             {
                 return;
             }
@@ -55,7 +55,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
     }
 
     // Runs a remedy, and adds it to the working ones if it passes.
-    private bool Works(Remedy remedy)
+    private bool TryRemedy(Remedy remedy)
     {
         if (runner.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
             || !_attempted.Add(whatIf.Scenario.ToString()))

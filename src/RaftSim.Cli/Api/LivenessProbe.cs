@@ -37,7 +37,7 @@ internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool Is
             TimeSpan elapsed = _pollInterval * (poll + 1);
             isRefreshed |= !next.Servers.ToHashSet().SetEquals(first.Servers);
             unresponsive.RemoveAll(before => next.Of(before.Peer.Id) is { } now && (now.LastIndex > before.LastIndex
-                || (now.LastIndex >= committed && HasHeardLeader(before, now, elapsed))));
+                || (now.LastIndex >= committed && HasHeardFromLeader(before, now, elapsed))));
         }
 
         // A single report shows only which servers are behind.
@@ -48,7 +48,7 @@ internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool Is
 
     // In RaftSim, the last contact of a dead server grows with each health check. However short their interval is, it has then
     // grown by at least half of the elapsed time.
-    private static bool HasHeardLeader(PeerHealth before, PeerHealth now, TimeSpan elapsed)
+    private static bool HasHeardFromLeader(PeerHealth before, PeerHealth now, TimeSpan elapsed)
     {
         TimeSpan? growth = now.LastContact - (before.LastContact ?? TimeSpan.Zero);
         return now.LastContact != before.LastContact && growth < _contactJitter && growth < elapsed / 4;

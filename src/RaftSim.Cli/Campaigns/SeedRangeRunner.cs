@@ -161,7 +161,7 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
         {
             reportProgress();
             SaveIfDue();
-            if (Array.Find(_workers, worker => worker.IsHung()) is { } hanging)
+            if (Array.Find(_workers, worker => worker.PollForHang()) is { } hanging)
             {
                 return hanging;
             }

@@ -49,7 +49,7 @@ internal sealed class SeedWorker(TimeProvider time)
     /// Records the progress of the current world, and returns whether it has not advanced for <see cref="HangTimeout"/>.
     /// Only the monitoring thread calls this.
     /// </summary>
-    public bool IsHung()
+    public bool PollForHang()
     {
         SimWorld? world = _world;
         long events = world?.Events ?? 0;

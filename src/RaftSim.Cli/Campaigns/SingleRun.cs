@@ -29,7 +29,7 @@ internal static class SingleRun
         bool isWaiting = false;
         while (Task.WaitAny([task], _pollInterval) < 0)
         {
-            if (worker.IsHung())
+            if (worker.PollForHang())
             {
                 worker.ReportHang(replay, terminal);
                 return null;

@@ -43,7 +43,7 @@ internal sealed class EventPrinter(Terminal terminal)
         DateTimeOffset now = terminal.Time.GetLocalNow();
         lock (_gate)
         {
-            if (!IsNew(server, raised))
+            if (!TryRecordAsNew(server, raised))
             {
                 return;
             }
@@ -78,7 +78,7 @@ internal sealed class EventPrinter(Terminal terminal)
         && (raised.Kind != ServerEventKind.RoleChanged || raised.Code.Action != EventAction.Follow);
 
     // An event is new if no server has reported it yet, or if the same server reports it again, which means that it recurred.
-    private bool IsNew(string server, in ServerEvent raised)
+    private bool TryRecordAsNew(string server, in ServerEvent raised)
     {
         (ServerEventKind, string) key = (raised.Kind, raised.Text);
         if (!_reportedBy.TryGetValue(key, out HashSet<string>? servers))

@@ -36,7 +36,7 @@ internal sealed class GroupSignalProbe : IDisposable
     /// <summary>
     /// Whether the shell received the signal, too. Must be called once for each signal that this process receives.
     /// </summary>
-    public async Task<bool> HasReceivedAsync(int signal)
+    public async Task<bool> TryTakeSignalAsync(int signal)
     {
         try
         {

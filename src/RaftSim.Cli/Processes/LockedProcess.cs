@@ -69,7 +69,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
             signals = [.. signals, .. Signals.Unused, .. Signals.Aborting, .. Signals.JobControl, Signals.SigWinch];
             _groupProbe = new(signals);
-            await _groupProbe.HasReceivedAsync(0);
+            await _groupProbe.TryTakeSignalAsync(0);
             _adoptsOrphans = Posix.BecomeSubreaper();
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.SigChld, _ => LiveProcesses()));
             _registrations.Add(Signals.Catch(Signals.SigCont, Resume));
@@ -186,7 +186,7 @@ internal sealed class LockedProcess : IAsyncDisposable
     {
         await foreach (int signal in _caughtSignals.Reader.ReadAllAsync())
         {
-            bool sentToGroup = _groupProbe is not null && await _groupProbe.HasReceivedAsync(signal);
+            bool sentToGroup = _groupProbe is not null && await _groupProbe.TryTakeSignalAsync(signal);
             lock (_gate)
             {
                 List<int> receivers = _child is { HasExited: false } ? [_child.Id] : LiveProcesses();

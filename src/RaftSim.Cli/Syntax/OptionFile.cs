@@ -12,7 +12,7 @@ internal static class OptionFile
     /// </summary>
     public static string PathOf(string file, string directory) => directory.Length > 0 || Path.IsPathFullyQualified(file)
         ? Path.GetFullPath(Path.Combine(directory, file))
-        : throw new UsageException($"\"{file}\": must be a full path, because the current folder was deleted");
+        : throw new UsageException($"\"{file}\": must be a full path, because the current directory was deleted");
 
     /// <summary>
     /// Calls a function with the resolved path. Turns a failure into a one-line error with the option, the path as typed, and the

@@ -83,7 +83,7 @@ public sealed partial class AutopilotDriver
 
     private void RaiseRefusal(AutopilotRefusal refusal)
     {
-        if (_roundRefusals.IsNew(refusal.Reason))
+        if (_roundRefusals.TryAdd(refusal.Reason))
         {
             _events.Add(new(AutopilotEventKind.Refusal, refusal.Server, refusal.Reason) { Code = refusal.Code });
         }
@@ -164,7 +164,7 @@ public sealed partial class AutopilotDriver
         }
 
         // Records a refusal. Returns false if this round or the previous one has reported it.
-        public bool IsNew(string text) => _current.Add(text) && !_previous.Contains(text);
+        public bool TryAdd(string text) => _current.Add(text) && !_previous.Contains(text);
 
         public void Clear()
         {

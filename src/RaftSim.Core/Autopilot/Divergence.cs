@@ -37,5 +37,5 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     /// <summary>Describes the divergence of the named server, with the remedy.</summary>
     public string DescribeFor(string server) => IsVersionSkew
         ? $"{server} disagrees with other servers: {Text}; finish the upgrade if that is intended, or go back to one version"
-        : $"{server} has diverged: {Text}; replace its data folder or restore an archive";
+        : $"{server} has diverged: {Text}; replace its data directory or restore an archive";
 }

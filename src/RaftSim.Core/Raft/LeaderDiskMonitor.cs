@@ -2,6 +2,11 @@ namespace RaftSim.Raft;
 
 // Deviation: the paper has no rule for a leader with a disk that hangs while its heartbeats still go out. Stepping down is always
 // safe, so only liveness could break, by a leader that is deposed too readily.
+//
+// The leader steps down when another voter has written more of its log than its own disk for an election timeout. Its heartbeats
+// would otherwise keep it leader although the other server would be a faster leader. A follower may also need a snapshot next,
+// which the leader could not read. If every majority already waits for entries or a snapshot from that disk, no voter can get
+// ahead, and the leader steps down when a write has hung for five election timeouts.
 
 /// <summary>Detects a slow or hung disk on the leader, which then steps down. One instance per term.</summary>
 internal sealed class LeaderDiskMonitor(Duration electionTimeout)
@@ -33,7 +38,7 @@ internal sealed class LeaderDiskMonitor(Duration electionTimeout)
     /// Returns whether the disk has blocked the quorum for too long without completing a write. Voters that wait for entries or a
     /// snapshot from that disk can never get ahead of it.
     /// </summary>
-    public bool IsHung(LogIndex durable, bool blocksQuorum, MonoTime now)
+    public bool DetectHang(LogIndex durable, bool blocksQuorum, MonoTime now)
     {
         if (!blocksQuorum)
         {

@@ -2,7 +2,7 @@ namespace RaftSim.Raft;
 
 /// <summary>
 /// The Raft state of one server. Not thread-safe, never blocks, performs no I/O. Source: Raft dissertation, chapters 3,
-/// 4 and 9.6; docs/RAFT.md lists the file for each section and the deviations from it.
+/// 4 and 9.6; docs/RAFT.md lists the deviations from it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftNode : IConsensus
@@ -142,7 +142,7 @@ public sealed partial class RaftNode : IConsensus
 
         if (_role == RaftRole.Leader
             && (_now >= _diskMonitor.Deadline
-                || _diskMonitor.IsHung(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
+                || _diskMonitor.DetectHang(_durability.DurableIndex, IsMajorityWaitingForDisk(), _now)))
         {
             TransferToSuccessor();
             BecomeFollower(_term);

@@ -91,7 +91,7 @@ public sealed class ServerNode
         disk = _disk = new WatchedDisk(disk);
         _self = new ThisServer(options, engine, now)
         {
-            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, DiskStallAt = _disk.StallAt,
+            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall,
         };
         _events = new Reporter(_self, events);
         IdGenerator ids = new(prng.Derive(IdentityStream));
@@ -300,7 +300,7 @@ public sealed class ServerNode
 
     private void Receive(in Envelope received, MonoTime now)
     {
-        if (!_self.HasConsensus || _log.IsBootstrapping || !_gate.IsForThisServer(received, now))
+        if (!_self.HasConsensus || _log.IsBootstrapping || !_gate.TryAcceptRecipient(received, now))
         {
             return;
         }

@@ -143,7 +143,7 @@ public sealed record ServerOptions
     /// that had this address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative;
     /// default 0.
     /// </summary>
-    [Description("How long a server with an empty data folder listens for its former cluster before it forms one")]
+    [Description("How long a server with an empty data directory listens for its former cluster before it forms one")]
     public Duration FormationDelay { get; init; }
 
     /// <summary>Time without contact after which the leader treats a server as failed. Positive; default 5 s.</summary>

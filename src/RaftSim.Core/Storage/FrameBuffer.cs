@@ -76,7 +76,7 @@ internal sealed class FrameBuffer
         for (int i = _next; i < _next + count; i++)
         {
             Frame frame = _frames[i];
-            LogIndex last = frame.Checkpoint.Last.Index;
+            LogIndex last = frame.LogCheckpoint.Last.Index;
             extents.Add(new(segment, offset, offset + frame.Length, new(last.Next.Value - (ulong)frame.Entries), last));
             offset += frame.Length;
         }
@@ -224,5 +224,5 @@ internal sealed class FrameBuffer
     }
 
     internal readonly record struct Frame(
-        int Start, int Length, int BodyLength, ulong Sequence, int Entries, LogCheckpoint Checkpoint);
+        int Start, int Length, int BodyLength, ulong Sequence, int Entries, LogCheckpoint LogCheckpoint);
 }

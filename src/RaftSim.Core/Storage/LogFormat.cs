@@ -41,9 +41,9 @@ internal readonly record struct FrameHeader(
 /// The ordinal of the segment's first frame. All earlier frames were synced when this header was written.
 /// </param>
 /// <param name="AllocatedTo">The length of the file when this header was written.</param>
-/// <param name="Checkpoint">The state of the log after all earlier frames.</param>
+/// <param name="LogCheckpoint">The state of the log after all earlier frames.</param>
 internal readonly record struct SegmentHeader(
-    ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long AllocatedTo, LogCheckpoint Checkpoint);
+    ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long AllocatedTo, LogCheckpoint LogCheckpoint);
 
 /// <summary>
 /// The binary format of the log: segments, their headers, and the headers of frames. Little-endian. See docs/STORAGE.md.
@@ -152,7 +152,7 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[32..], header.Disk.Low);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[40..], header.FirstOrdinal);
         BinaryPrimitives.WriteInt64LittleEndian(bytes[48..], header.AllocatedTo);
-        LogCheckpoint checkpoint = header.Checkpoint;
+        LogCheckpoint checkpoint = header.LogCheckpoint;
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[56..], checkpoint.Cluster.High);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[64..], checkpoint.Cluster.Low);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], checkpoint.HardState.Term.Value);

@@ -41,15 +41,15 @@ internal sealed class LogReplay(LogPaging? paging = null)
     internal LogIndex LastIndex => _start.Index + _count;
 
     /// <summary>The state described by everything read so far.</summary>
-    internal LogCheckpoint Checkpoint => new(_cluster, _hardState, _count == 0 ? _start : PositionAt(LastIndex));
+    internal LogCheckpoint LogCheckpoint => new(_cluster, _hardState, _count == 0 ? _start : PositionAt(LastIndex));
 
     /// <summary>Starts with a segment that is not the first one of the log.</summary>
     internal void Begin(in SegmentHeader header)
     {
         NextOrdinal = header.FirstOrdinal;
-        _cluster = header.Checkpoint.Cluster;
-        _hardState = header.Checkpoint.HardState;
-        _start = header.Checkpoint.Last;
+        _cluster = header.LogCheckpoint.Cluster;
+        _hardState = header.LogCheckpoint.HardState;
+        _start = header.LogCheckpoint.Last;
         AppendedFrom = LastIndex.Next;
     }
 
@@ -67,7 +67,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
         RecoveredState state = new() { Cluster = _cluster, HardState = _hardState, LogStart = _start };
         return _outline is null
             ? state with { Entries = _entries }
-            : state with { Unloaded = new UnloadedLog(Checkpoint.Last, _outline.Runs, _entries) };
+            : state with { Unloaded = new UnloadedLog(LogCheckpoint.Last, _outline.Runs, _entries) };
     }
 
     /// <summary>Applies a frame with valid checksums; returns null, or the violated invariant.</summary>

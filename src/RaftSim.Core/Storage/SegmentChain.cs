@@ -133,7 +133,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         {
             if (!requested.IsNone && requested != header.Id)
             {
-                return Reject(File, 0, $"this folder belongs to server {header.Id}, not to the requested server {requested}");
+                return Reject(File, 0, $"this directory belongs to server {header.Id}, not to the requested server {requested}");
             }
 
             Id = header.Id;
@@ -161,7 +161,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
                     $"{_lastEnd.Corruption ?? "the frames end"}; {detail}, which proves that all earlier frames were synced");
         }
 
-        LogIndex previousIndex = header.Checkpoint.Last.Index;
+        LogIndex previousIndex = header.LogCheckpoint.Last.Index;
         return previousIndex == Replay.LastIndex
             || Reject(File, 0, $"it continues a log that ends at {previousIndex}, not at {Replay.LastIndex}");
     }

@@ -1,5 +1,20 @@
 namespace RaftSim.Storage;
 
+// At startup the server reads its directory:
+// 1. It deletes unfinished segments and syncs the directory. Segments must be numbered without a gap.
+// 2. Without a segment, it takes its identity from the options (RequestedId or NewId, NewDisk) and creates segment 1.
+// 3. It reads each segment completely. The header must be intact and continue the previous segment: same server and disk, the
+//    next ordinal, the matching last index.
+// 4. It applies frames while both checksums and the ordinal are valid. LogReplay checks their content: terms do not decrease,
+//    truncations are inside the log, entries follow without a gap, and each batch has the length of its parts.
+// 5. After the last valid frame it looks for frame headers with a valid checksum, at every multiple of 8 bytes. Such a header
+//    proves how far the log was synced and how long the file was when the header was written.
+// 6. It truncates the last segment to the length that was known to be durable, rewrites frames that are not proven to be synced,
+//    and overwrites everything after the last valid frame with zeros. Then it syncs the file, and only then is the log open.
+// 7. If the segment before the last has no continuation frame, it adds one.
+// 8. It reads the newest snapshot, checks every chunk, and restores it. The snapshot must reach at least to the start of the log.
+//    If a segment truncates entries of deleted segments, the log starts after the first entry that replaced them.
+
 public sealed partial class WriteAheadLog
 {
     private SegmentChain _chain = new();
@@ -103,7 +118,7 @@ public sealed partial class WriteAheadLog
             _readBytes.AsSpan(0, _readLength), length, out SegmentHeader header, out SegmentEnd end, RecordExtent);
         Id = _chain.Id;
         Disk = _chain.Disk;
-        _segments.Add((header.Number, header.Checkpoint.CoveredThrough));
+        _segments.Add((header.Number, header.LogCheckpoint.CoveredThrough));
         if (!isValid)
         {
             FailRecovery();
@@ -157,7 +172,7 @@ public sealed partial class WriteAheadLog
         _syncedThrough = _nextOrdinal - 1;
         _lastBatchOrdinal = _chain.Replay.LastBatchOrdinal;
         _recordedSynced = end.SyncedThrough;
-        _appended = _written = _chain.Replay.Checkpoint;
+        _appended = _written = _chain.Replay.LogCheckpoint;
         _recoveryStep = RecoveryStep.Repair;
         Submit(Purpose.Recovery, DiskOpKind.Sync, _file);
     }

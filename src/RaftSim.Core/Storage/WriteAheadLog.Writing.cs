@@ -1,5 +1,14 @@
 namespace RaftSim.Storage;
 
+// A new segment begins when the next frame and a continuation frame no longer fit. When a segment is half full, the file of the
+// next one is created under its temporary name, filled with 1 MiB of zeros and synced. Each further step waits for the one
+// before:
+// 1. Sync the old segment, if it has an unsynced mark: the new header says that everything before it is durable.
+// 2. Allocate enough zeros for the header and the waiting frame.
+// 3. Write the header and sync the file: only a complete file gets the final name.
+// 4. Rename it and sync the directory: the name must be durable before a frame depends on it.
+// 5. Write a continuation frame at the end of the old segment, and sync. Only now does the next segment exist.
+
 public sealed partial class WriteAheadLog
 {
     // Segments are preallocated with zeros in steps of this size. A step then delays a batch by a few milliseconds at most, and a
@@ -127,7 +136,7 @@ public sealed partial class WriteAheadLog
         _nextOrdinal += (ulong)count;
         _flushingThrough = _lastBatchOrdinal = _nextOrdinal - 1;
         _flushingSequence = last.Sequence;
-        _written = last.Checkpoint;
+        _written = last.LogCheckpoint;
         _position += bytes;
         _recordedSynced = _syncedThrough;
         _preallocStep = Math.Max(PreallocStepBytes, Math.Min(WritesPerStep * bytes, _capacity / PreallocStepsMin));

@@ -281,7 +281,7 @@ public sealed partial class WriteAheadLog
             // Never retry a failed operation: after a failed sync, the content of the disk is unknown, and the next
             // sync may well report success for data that is lost (Rebello et al., "Can Applications Recover from fsync
             // Failures?", 2020).
-            string file = operation.File == default ? "the data folder" : operation.File.ToString();
+            string file = operation.File == default ? "the data directory" : operation.File.ToString();
             Fail($"{file}: {operation.Kind} failed: {completion.Status}: {completion.Detail ?? "no detail given"}");
             return;
         }

@@ -6,9 +6,9 @@ namespace RaftSim.Wire;
 /// <summary>Converts autopilot's settings and state to and from their generated classes.</summary>
 internal static class AutopilotMap
 {
-    public static Proto.SetAutopilotConfigRequest To(AutopilotConfig config, ulong? cas, bool isCasShifted = false)
+    public static Proto.SetAutopilotConfigRequest To(AutopilotConfig config, ulong? cas, bool isCasClientIndex = false)
     {
-        Proto.SetAutopilotConfigRequest result = new() { Config = To(config), IsCasShifted = isCasShifted };
+        Proto.SetAutopilotConfigRequest result = new() { Config = To(config), IsCasShifted = isCasClientIndex };
         if (cas is { } index)
         {
             result.Cas = index;

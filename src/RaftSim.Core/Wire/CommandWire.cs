@@ -178,7 +178,7 @@ internal static class CommandWire
                     SessionMap.From(session), session.Payload.Memory) { Id = id, Time = time, Clock = clock };
             case WriteRecords:
                 Proto.WriteRecordsRequest write = EnvelopeWire.Parse(Proto.WriteRecordsRequest.Parser, body);
-                return new WriteRecordsCommand(RecordMap.From(write)) { Id = id, Time = time };
+                return new WriteRecordsCommand(AclRecordMap.From(write)) { Id = id, Time = time };
             case Restore:
                 ReadOnlyMemory<byte> part = ExtractField(Proto.RestoreCommand.PayloadFieldNumber, ref body);
                 Proto.RestoreCommand restore = EnvelopeWire.Parse(Proto.RestoreCommand.Parser, body);
@@ -223,7 +223,7 @@ internal static class CommandWire
         SessionCommand session =>
             (session.RequiredVersion > 0 ? VersionedSession : Session, SessionMap.To(session), session.Payload),
         RestoreCommand restore => (Restore, SnapshotMap.To(restore.Step, restore.Payload), restore.Payload),
-        WriteRecordsCommand write => (WriteRecords, RecordMap.To(write.Writes), NoPayload),
+        WriteRecordsCommand write => (WriteRecords, AclRecordMap.To(write.Writes), NoPayload),
         InitializeAutopilotCommand initialize => (InitializeAutopilot, AutopilotMap.To(initialize.Config), NoPayload),
         SetAutopilotCommand set => (SetAutopilot, AutopilotMap.To(set.Config, set.Cas), NoPayload),
         _ => throw new ArgumentException($"{command} is not in the schema", nameof(command)),

@@ -69,12 +69,12 @@ internal static class RequestMap
             wire => new(wire.GetAutopilotConfig.Stale)),
         Request<SetAutopilotConfigRequest>(
             RequestCase.SetAutopilotConfig,
-            (set, wire) => wire.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas, set.IsCasShifted),
+            (set, wire) => wire.SetAutopilotConfig = AutopilotMap.To(set.Config, set.Cas, set.IsCasClientIndex),
             wire => new(
                 AutopilotMap.From(wire.SetAutopilotConfig.Config),
                 wire.SetAutopilotConfig.HasCas ? wire.SetAutopilotConfig.Cas : null)
             {
-                IsCasShifted = wire.SetAutopilotConfig.IsCasShifted,
+                IsCasClientIndex = wire.SetAutopilotConfig.IsCasShifted,
             }),
         Request<GetAutopilotHealthRequest>(
             RequestCase.GetAutopilotHealth, (_, wire) => wire.GetAutopilotHealth = new(), _ => new()),
@@ -82,12 +82,12 @@ internal static class RequestMap
             RequestCase.GetAutopilotExplanation, (_, wire) => wire.GetAutopilotExplanation = new(), _ => new()),
         Request<GetRecordsRequest>(
             RequestCase.GetRecords,
-            (get, wire) => wire.GetRecords = RecordMap.To(get),
-            wire => RecordMap.From(wire.GetRecords)),
+            (get, wire) => wire.GetRecords = AclRecordMap.To(get),
+            wire => AclRecordMap.From(wire.GetRecords)),
         Request<WriteRecordsRequest>(
             RequestCase.WriteRecords,
-            (write, wire) => wire.WriteRecords = RecordMap.To(write.Writes),
-            wire => new(RecordMap.From(wire.WriteRecords))),
+            (write, wire) => wire.WriteRecords = AclRecordMap.To(write.Writes),
+            wire => new(AclRecordMap.From(wire.WriteRecords))),
         Request<SaveSnapshotRequest>(
             RequestCase.SaveSnapshot,
             (save, wire) => wire.SaveSnapshot = new() { Stale = save.Stale, Save = save.Save, Part = save.Part },
@@ -156,8 +156,8 @@ internal static class RequestMap
             wire => ExplanationMap.From(wire.AutopilotExplanation)),
         Reply<RecordsReply>(
             ReplyCase.Records,
-            (records, wire) => wire.Records = RecordMap.To(records),
-            wire => RecordMap.From(wire.Records)),
+            (records, wire) => wire.Records = AclRecordMap.To(records),
+            wire => AclRecordMap.From(wire.Records)),
         Reply<WriteRecordsReply>(
             ReplyCase.WriteRecords,
             (written, wire) => wire.WriteRecords = new() { Applied = written.Applied, Index = written.Index.Value },
@@ -188,7 +188,7 @@ internal static class RequestMap
         forwarded.Reply,
         new()
         {
-            Command = To(forwarded.Command), Term = forwarded.Term.Value, IndexShift = forwarded.Reply.IndexShift,
+            Command = To(forwarded.Command), Term = forwarded.Term.Value, IndexShift = forwarded.Reply.RestoreIndexOffset,
         })
         ?? throw new ArgumentException($"{forwarded.Reply} is not in the schema", nameof(forwarded));
 
@@ -206,7 +206,7 @@ internal static class RequestMap
         CommandId command = From(forwarded.Command);
         ServerReply reply = Read(_replies, (int)forwarded.ReplyCase, forwarded)
             ?? throw new WireFormatException("the reply is missing or of an unknown kind");
-        reply = forwarded.IndexShift == 0 ? reply : reply with { IndexShift = forwarded.IndexShift };
+        reply = forwarded.IndexShift == 0 ? reply : reply with { RestoreIndexOffset = forwarded.IndexShift };
         return new(command, reply) { Term = new(forwarded.Term) };
     }
 

@@ -24,7 +24,7 @@ internal static class SessionMap
         Lifetime = command.Use.Lifetime.Nanos,
         ClusterTime = command.Use.ClusterTime.Nanos,
         Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
-        KeepsGaps = command.Use is { Verb: SessionVerb.Propose, EvictsGaps: false },
+        KeepsGaps = command.Use is { Verb: SessionVerb.Propose, EvictsLowerNumbers: false },
     };
 
     public static SessionUse From(Proto.SessionCommand command) => command.Verb is >= 1 and <= (uint)SessionVerb.Close
@@ -34,7 +34,7 @@ internal static class SessionMap
             new(command.Lifetime),
             new(command.ClusterTime))
         {
-            EvictsGaps = command is { Verb: (uint)SessionVerb.Propose, KeepsGaps: false },
+            EvictsLowerNumbers = command is { Verb: (uint)SessionVerb.Propose, KeepsGaps: false },
         }
         : throw new WireFormatException($"verb {command.Verb} for a session");
 

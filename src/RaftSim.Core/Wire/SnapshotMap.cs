@@ -135,11 +135,11 @@ internal static class SnapshotMap
             CommonLevel = (uint)manifest.CommonVersion.CommandLevel,
             CommonCodeVersion = (uint)manifest.CommonVersion.CodeVersion,
             Skips = Skip.Join(manifest.Skips),
-            Records = { manifest.Records.Select(RecordMap.To) },
+            Records = { manifest.Records.Select(AclRecordMap.To) },
             RecordsIndex = manifest.RecordsIndex.Value,
             Clock = (ulong)manifest.Clock.Nanos,
             Checksum = manifest.Checksum is { } checksum ? ChecksumMap.To(checksum) : null,
-            IndexShift = manifest.IndexShift,
+            IndexShift = manifest.RestoreIndexOffset,
         };
         return result.ToByteArray();
     }
@@ -165,7 +165,7 @@ internal static class SnapshotMap
                 new(manifest.AutopilotModifyIndex),
                 new(manifest.ClusterTime))
             {
-                Records = [.. manifest.Records.Select(RecordMap.From)],
+                Records = [.. manifest.Records.Select(AclRecordMap.From)],
                 RecordsIndex = new(manifest.RecordsIndex),
                 Clock = ClusterState.ClockOf(manifest.Clock),
                 Checksum = manifest.Checksum is null ? null : ChecksumMap.From(manifest.Checksum),
@@ -173,7 +173,7 @@ internal static class SnapshotMap
                 CommonVersion = SupportedVersion.Of(manifest.CommonLevel, manifest.CommonCodeVersion),
                 Skips = SkipMap.ParseList(manifest.Skips),
                 IsMetadataOnly = manifest.Content == NoContent,
-                IndexShift = manifest.IndexShift,
+                RestoreIndexOffset = manifest.IndexShift,
             };
         }
         catch (WireFormatException e)

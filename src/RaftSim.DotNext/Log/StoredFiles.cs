@@ -56,7 +56,7 @@ internal sealed class StoredFiles(string path)
             ?? Array.Find(pages, static directory => !Directory.Exists(directory));
         if (missing is not null)
         {
-            return isRequired ? throw Lacks(missing) : false;
+            return isRequired ? throw MissingFileError(missing) : false;
         }
 
         if (MemberFileFormat.Read(_members) is not { } members)
@@ -66,7 +66,7 @@ internal sealed class StoredFiles(string path)
 
         if (isRequired && members.HasChecksum && !File.Exists(MarkerFile))
         {
-            throw Lacks(MarkerFile);
+            throw MissingFileError(MarkerFile);
         }
 
         if (isRequired && new FileInfo(StateFile).Length == 0)
@@ -81,7 +81,7 @@ internal sealed class StoredFiles(string path)
         return true;
     }
 
-    private ServerFailedException Lacks(string file) =>
+    private ServerFailedException MissingFileError(string file) =>
         new($"{path} is missing or corrupt. It lacks {file}. {Corruption.Advice}");
 
     private void CheckCheckpoint(StoredEntries entries, LogPosition snapshot, long membersVersion)

@@ -49,7 +49,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         {
             throw new ServerFailedException(
                 $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
-                + "entries. Empty the whole data folder, so that it joins as a new server");
+                + "entries. Empty the whole data directory, so that it joins as a new server");
         }
 
         if (initial is var (list, version) && Members.Version < MemberFile.Provisional)
@@ -130,7 +130,7 @@ internal sealed class DotNextNode : IAsyncDisposable
                     : new(Log, Log.ElectedTerm, _options, _services.Clock)
                     {
                         Members = () => Volatile.Read(ref _cluster)?.Members ?? [],
-                        RequestRound = RequestRound,
+                        RequestReplicationRound = RequestReplicationRound,
                         HigherTermSeen = term => _ = ObserveTermAsync(term),
                     };
             }
@@ -209,7 +209,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             // won without noticing.
             CancellationToken leading = Volatile.Read(ref _cluster)?.LeadershipToken ?? new(canceled: true);
             long first = Log.AppendAsLeaderAsync(entries, leading).AsTask().GetAwaiter().GetResult();
-            RequestRound();
+            RequestReplicationRound();
             return new((ulong)first);
         }
         catch (OperationCanceledException)
@@ -302,7 +302,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     };
 
     // The wait for the round fails if this server does not lead.
-    private void RequestRound() => _ = Volatile.Read(ref _cluster)?.ForceReplicationAsync().AsTask().ContinueWith(
+    private void RequestReplicationRound() => _ = Volatile.Read(ref _cluster)?.ForceReplicationAsync().AsTask().ContinueWith(
         static round => _ = round.Exception,
         CancellationToken.None,
         TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously,

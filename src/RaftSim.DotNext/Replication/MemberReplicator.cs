@@ -81,7 +81,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             RecordResponse(response.Term, rpc.AckedIndex, read);
             if (rpc is { IsPartial: true, AckedIndex: > 0 })
             {
-                all.RequestRound();
+                all.RequestReplicationRound();
             }
 
             return response;

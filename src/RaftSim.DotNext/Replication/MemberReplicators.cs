@@ -44,7 +44,7 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
     public required Func<IEnumerable<IRaftClusterMember>> Members { get; init; }
 
     /// <summary>Makes DotNext begin a round without waiting for the next heartbeat.</summary>
-    public required Action RequestRound { get; init; }
+    public required Action RequestReplicationRound { get; init; }
 
     /// <summary>Called when a member has responded with a higher term.</summary>
     public required Action<long> HigherTermSeen { get; init; }
@@ -92,7 +92,7 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
     public async Task ConfirmLeadershipAsync(CancellationToken token)
     {
         long read = Interlocked.Increment(ref _latestRead);
-        RequestRound();
+        RequestReplicationRound();
         while (true)
         {
             TaskCompletionSource signal = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -85,7 +85,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     }
 
     /// <summary>Describes a run in which all commands or all queries were refused.</summary>
-    public string? FindVacuity() => Locked(() => _refusals.GroupBy(static refusal => refusal.Request.IsQuery)
+    public string? DescribeIfAllRefused() => Locked(() => _refusals.GroupBy(static refusal => refusal.Request.IsQuery)
         .Where(kind => kind.Skip(RefusalsMin - 1).Any()
             && !_requests.Exists(request => request.IsQuery == kind.Key && request.Outcome == RequestOutcome.Succeeded))
         .Select(static kind => $"every {(kind.Key ? "query" : "command")} was refused; "

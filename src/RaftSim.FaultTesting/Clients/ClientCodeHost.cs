@@ -108,7 +108,7 @@ internal sealed class ClientCodeHost : IOperator
     public bool TryAddPending()
     {
         Interlocked.Increment(ref _pending);
-        return IsOnItsThread();
+        return CheckSimulatorThread();
     }
 
     /// <summary>Ends what <see cref="TryAddPending"/> has counted.</summary>
@@ -154,13 +154,13 @@ internal sealed class ClientCodeHost : IOperator
             _run.Operations.Fail($"the client code threw for \"{_call}\": {failure}");
         }
 
-        if (IsOnItsThread())
+        if (CheckSimulatorThread())
         {
             _run.Cluster.After(0, done);
         }
     }
 
-    private bool IsOnItsThread()
+    private bool CheckSimulatorThread()
     {
         if (_simulator is null || (_simulator == Thread.CurrentThread && Volatile.Read(ref _depth) > 0))
         {

@@ -11,7 +11,7 @@ internal sealed class Operation(string client, ClientRequest call, HistoryTime c
     private readonly Lock _gate = new();
     private readonly List<LogIndex> _commands = [];
     private readonly List<ReadOnlyMemory<byte>> _unknownCommands = [];
-    private LogPlace? _lastQuery;
+    private LinearizationPoint? _lastQuery;
     private (ClientRequest Operation, HistoryTime At)? _returned;
 
     /// <summary>The indexes of its acknowledged commands.</summary>
@@ -58,7 +58,7 @@ internal sealed class Operation(string client, ClientRequest call, HistoryTime c
         lock (_gate)
         {
             LogIndex[] applied = [.. _commands, .. _unknownCommands.Select(unacknowledged.Claim).OfType<LogIndex>()];
-            LogPlace? position = applied.Length > 0 ? new(applied.Max(), IsQuery: false) : _lastQuery;
+            LinearizationPoint? position = applied.Length > 0 ? new(applied.Max(), IsQuery: false) : _lastQuery;
             if (_returned is var (operation, at))
             {
                 return new(client, operation, called, at, position);

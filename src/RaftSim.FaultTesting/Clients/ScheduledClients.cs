@@ -13,7 +13,7 @@ internal sealed class ScheduledClients(ScheduleRun run)
     public const int IntervalMilliseconds = 19;
 
     private readonly ConcurrentQueue<Operation> _operations = new();
-    private long _moments;
+    private long _logicalClock;
     private int _clients;
     private int _calls;
     private int _running;
@@ -71,7 +71,7 @@ internal sealed class ScheduledClients(ScheduleRun run)
     public void Fail(string failure) => Interlocked.CompareExchange(ref _failure, failure, null);
 
     /// <summary>Returns the current moment.</summary>
-    public HistoryTime Now() => new(Interlocked.Increment(ref _moments), run.Cluster.Elapsed);
+    public HistoryTime Now() => new(Interlocked.Increment(ref _logicalClock), run.Cluster.Elapsed);
 
     /// <summary>Returns the operations that may have taken effect, in the order of their calls.</summary>
     public HistoryEntry[] History()

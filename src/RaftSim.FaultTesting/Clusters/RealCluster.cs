@@ -208,7 +208,7 @@ internal class RealCluster : ClusterDriver
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
         options.ApplyObserver = _observers[server];
-        options.RoundObserver = node => _invariants.Observe(options.Name, node);
+        options.IterationObserver = node => _invariants.Observe(options.Name, node);
         options.BeforeSync = () => Task.Delay(_syncLatencies.GetValueOrDefault(server), TimeProvider.System).Wait();
     }
 

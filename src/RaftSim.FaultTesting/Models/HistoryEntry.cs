@@ -7,7 +7,7 @@ namespace RaftSim.Testing;
 /// <param name="Returned">When it returned; <see langword="null"/> if its outcome is unknown.</param>
 /// <param name="Position">Where it probably took effect in the log; <see langword="null"/> if it probably did not.</param>
 internal sealed record HistoryEntry(
-    string Client, ClientRequest Operation, HistoryTime Called, HistoryTime? Returned, LogPlace? Position);
+    string Client, ClientRequest Operation, HistoryTime Called, HistoryTime? Returned, LinearizationPoint? Position);
 
 /// <summary>The moment of a call or a return.</summary>
 /// <param name="Order">Orders all moments of a run.</param>
@@ -15,4 +15,4 @@ internal sealed record HistoryEntry(
 internal readonly record struct HistoryTime(long Order, TimeSpan Elapsed);
 
 /// <summary>The index of a command, or the index after which a query was executed.</summary>
-internal readonly record struct LogPlace(LogIndex Index, bool IsQuery);
+internal readonly record struct LinearizationPoint(LogIndex Index, bool IsQuery);

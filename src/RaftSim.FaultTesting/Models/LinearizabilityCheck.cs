@@ -23,7 +23,8 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
             .Where(entry => Includes(entry.Operation)).GroupBy(entry => model.ObjectOf(entry.Operation), StringComparer.Ordinal))
         {
             HistoryEntry[] entries = [.. key];
-            if (FindMismatchInLogOrder(entries) is not { } mismatch || Judge(entries) is not { IsLinearizable: false } verdict)
+            if (FindMismatchInLogOrder(entries) is not { } mismatch
+                || SearchLinearization(entries) is not { IsLinearizable: false } verdict)
             {
                 continue;
             }
@@ -51,13 +52,13 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
         + $"{HistoryTable.Of(history)}\n{FindMismatchInLogOrder(history)} Possible causes: the state machine or the model "
         + "computes a wrong result; or client code reads stale state, acts on an earlier read, or retries outside a session";
 
-    private HistoryVerdict Judge(HistoryEntry[] history) => HistorySearch.Judge(
+    private HistoryVerdict SearchLinearization(HistoryEntry[] history) => HistorySearch.Judge(
         model,
         Array.ConvertAll<HistoryEntry, RecordedOperation<ClientRequest>>(
             history, static entry => new(entry.Operation, entry.Called.Order, entry.Returned?.Order)));
 
     private bool IsIllegal(HistoryEntry[] history) =>
-        FindMismatchInLogOrder(history) is not null && Judge(history) is { IsDecided: true, IsLinearizable: false };
+        FindMismatchInLogOrder(history) is not null && SearchLinearization(history) is { IsDecided: true, IsLinearizable: false };
 
     // Returns the shortest illegal prefix, without the queries that it does not need. Removing a command could make a legal
     // history illegal.

@@ -19,7 +19,7 @@ public sealed class FaultScheduleGenerator
     private static readonly FaultStep[] _deposedLeader =
         [FaultStep.Wait(200), FaultStep.Pause(FaultStep.Leader, 1_500), FaultStep.Wait(1_500)];
 
-    private bool _namesKinds;
+    private bool _hasExplicitKinds;
 
     /// <summary>The number of servers at the start. Default: 3, and sometimes 5.</summary>
     public Gen<int> Servers { get; set; } = Gen.Elements(3, 3, 5);
@@ -51,7 +51,7 @@ public sealed class FaultScheduleGenerator
             Weights[other] = 0;
         }
 
-        _namesKinds = true;
+        _hasExplicitKinds = true;
         return this;
     }
 
@@ -105,7 +105,7 @@ public sealed class FaultScheduleGenerator
 
     private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0
         && (kind is not (FaultStepKind.CrashDuringWrite or FaultStepKind.PowerLoss or FaultStepKind.FailDisk
-            or FaultStepKind.FillDisk) || _namesKinds || weight != DefaultWeightOf(kind) || IsAllowed(FaultStepKind.Crash));
+            or FaultStepKind.FillDisk) || _hasExplicitKinds || weight != DefaultWeightOf(kind) || IsAllowed(FaultStepKind.Crash));
 
     private string? Validate(Func<FaultStepKind, bool> canApply)
     {
@@ -133,7 +133,7 @@ public sealed class FaultScheduleGenerator
     private Gen<FaultStep>? Clients(int servers)
     {
         FaultStepKind[] kinds = [FaultStepKind.Command, FaultStepKind.Query];
-        bool hasShares = !_namesKinds || kinds.Any(IsAllowed);
+        bool hasShares = !_hasExplicitKinds || kinds.Any(IsAllowed);
         (int Weight, Gen<FaultStep> Steps)[] operations =
         [
             .. kinds.Where(kind => !hasShares || IsAllowed(kind))

@@ -149,7 +149,7 @@ public sealed class FaultyLink
     {
         lock (_gate)
         {
-            if (_unblocked is not null || IsLost())
+            if (_unblocked is not null || DrawLoss())
             {
                 return true;
             }
@@ -203,7 +203,7 @@ public sealed class FaultyLink
         TimeSpan delay = isPipelined ? TimeSpan.Zero : Latency;
         lock (_gate)
         {
-            delay += IsLost() ? _retransmission : TimeSpan.Zero;
+            delay += DrawLoss() ? _retransmission : TimeSpan.Zero;
             delay += BytesPerSecond > 0 ? TimeSpan.FromMilliseconds(1_000L * bytes / BytesPerSecond) : TimeSpan.Zero;
         }
 
@@ -214,7 +214,7 @@ public sealed class FaultyLink
         }
     }
 
-    private bool IsLost() => LossPercent > 0 && _random.Chance((ulong)LossPercent, 100);
+    private bool DrawLoss() => LossPercent > 0 && _random.Chance((ulong)LossPercent, 100);
 
     private void BreakStreams()
     {

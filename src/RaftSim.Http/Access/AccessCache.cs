@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Http.Access;
 
 /// <summary>
-/// Caches one server's tokens and policies. <see cref="RecordCache{T}"/> decides which requests to send; this class sends them.
-/// Thread-safe.
+/// Caches one server's tokens and policies. <see cref="AclRecordCache{T}"/> decides which requests to send; this class sends
+/// them. Thread-safe.
 /// </summary>
 /// <param name="server">The server.</param>
 /// <param name="time">The clock for timeouts and polling.</param>
@@ -15,13 +15,13 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private volatile RecordCache<AccessState> _latest = new(AccessRecords.Prefix, AccessState.None);
+    private volatile AclRecordCache<AccessState> _latest = new(AclRecords.Prefix, AccessState.None);
 
     /// <summary>The server.</summary>
     public IOperator Server => server;
 
     /// <summary>The latest cached state.</summary>
-    public RecordCache<AccessState> Latest => _latest;
+    public AclRecordCache<AccessState> Latest => _latest;
 
     /// <summary>Refreshes the cache. Returns the error on failure.</summary>
     /// <param name="isStale">Whether the server's local ACL records suffice; otherwise reads from the leader.</param>
@@ -30,8 +30,8 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     {
         // The server publishes this index before it replies to the client that wrote the ACL records, so most requests need no
         // round trip through the server's event loop.
-        RecordCache<AccessState> cached = _latest;
-        if (isStale && server is ServerHost { Status: { IsStarted: true } status } && cached.Includes(status.RecordsIndex))
+        AclRecordCache<AccessState> cached = _latest;
+        if (isStale && server is ServerHost { Status: { IsStarted: true } status } && cached.Includes(status.AclRecordsIndex))
         {
             return null;
         }
@@ -79,7 +79,7 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     public Task WhenChangedAsync(LogIndex index, TimeSpan wait, CancellationToken cancellation) => WithTimeoutAsync(
         wait,
         token =>
-            server is ServerHost host ? host.WhenStatusAsync(now => now.RecordsIndex > index, token) : PollAsync(index, token),
+            server is ServerHost host ? host.WhenStatusAsync(now => now.AclRecordsIndex > index, token) : PollAsync(index, token),
         cancellation);
 
     private async Task PollAsync(LogIndex index, CancellationToken cancellation)

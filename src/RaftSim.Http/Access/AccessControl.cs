@@ -78,7 +78,7 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
 
         AccessCache cache = CacheOf(server);
         await cache.UpdateAsync(isStale: true, context.RequestAborted).ConfigureAwait(false);
-        RecordCache<AccessState> local = cache.Latest;
+        AclRecordCache<AccessState> local = cache.Latest;
         ClientIdentity client = Identify(context, local.View);
         bool isBehind = server is ServerHost { Status.HasApplyBacklog: true } or LocalServer { Status.HasApplyBacklog: true };
         if (isAllowed is null || (local.IsSufficient(isAllowed: true, isWrite || isBehind) && isAllowed(client)))

@@ -54,8 +54,8 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
                     : ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"not written: {overLimit}"));
             }
 
-            BlockingQuery.SetIndex(request, reply.Index + reply.IndexShift);
-            return respond(reply.Index + reply.IndexShift);
+            BlockingQuery.SetIndex(request, reply.Index + reply.RestoreIndexOffset);
+            return respond(reply.Index + reply.RestoreIndexOffset);
         });
     }
 
@@ -126,7 +126,7 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
                 return ApiResult.Error(StatusCodes.Status500InternalServerError, ErrorText.Of(failure));
             }
 
-            RecordCache<AccessState> latest = cache.Latest;
+            AclRecordCache<AccessState> latest = cache.Latest;
             ClientIdentity client = api.Access.Identify(context, latest.View);
             LookupResult result = client.Has(ApiRequest.RequiredBy(context)) ? find(latest.View, client) : Denied;
             if (result.Index is not { } index)

@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using RaftSim.Http.Access.Policies;
 using RaftSim.Server;
-using static RaftSim.Http.Access.AccessRecords;
+using static RaftSim.Http.Access.AclRecords;
 
 namespace RaftSim.Http.Access;
 
 /// <summary>
 /// An immutable view of a cluster's tokens and policies as of one log entry. Lookups and updates need no full scan.
 /// </summary>
-internal sealed record AccessState : IRecordView<AccessState>
+internal sealed record AccessState : IAclRecordView<AccessState>
 {
     private static readonly Comparer<Stored<StoredToken>> _byExpiry = Comparer<Stored<StoredToken>>.Create(static (one, other) =>
         Nullable.Compare(one.Value.ExpirationTime, other.Value.ExpirationTime) is not 0 and var order

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftSim.Server;
 using static RaftSim.Http.Access.AccessPipeline;
-using static RaftSim.Http.Access.AccessRecords;
+using static RaftSim.Http.Access.AclRecords;
 
 namespace RaftSim.Http.Access;
 

@@ -178,7 +178,7 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
             cas = index;
         }
 
-        SetAutopilotConfigRequest set = new(config, cas) { IsCasShifted = cas > 0 };
+        SetAutopilotConfigRequest set = new(config, cas) { IsCasClientIndex = cas > 0 };
         return await CallAsync(request, set, (SetAutopilotConfigReply reply) =>
             Json(request, json => json.Bool(reply.Applied))).ConfigureAwait(false);
     }

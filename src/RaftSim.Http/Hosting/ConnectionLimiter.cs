@@ -138,7 +138,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         {
             if (_open == slotsMax)
             {
-                evicted = FindEvictable(out TimeSpan wait);
+                evicted = AdvanceToEvictable(out TimeSpan wait);
                 if (evicted is null)
                 {
                     _slotFreed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -158,7 +158,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     }
 
     // After a pause or under overload, a connection looks idle although its request has arrived.
-    private Slot? FindEvictable(out TimeSpan wait)
+    private Slot? AdvanceToEvictable(out TimeSpan wait)
     {
         while (_idle.First?.Value is { } oldest)
         {

@@ -133,6 +133,6 @@ internal static class ClusterViewBuilder
         EnableRedundancyZones = reply.Config.EnableRedundancyZones,
         DisableUpgradeMigration = reply.Config.DisableUpgradeMigration,
         EnableCustomUpgrades = reply.Config.EnableCustomUpgrades,
-        ModifyIndex = reply.ModifyIndex.Value + reply.IndexShift,
+        ModifyIndex = reply.ModifyIndex.Value + reply.RestoreIndexOffset,
     };
 }

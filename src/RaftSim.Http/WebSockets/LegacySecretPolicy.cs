@@ -63,7 +63,7 @@ internal sealed class LegacySecretPolicy
     }
 
     /// <summary>Returns whether an address may have the credential, after it has refused a hello as version 0.4.0 does.</summary>
-    public bool AllowsAfterRefusal(ServerAddress address)
+    public bool TryFallBackAfterRefusal(ServerAddress address)
     {
         lock (_gate)
         {

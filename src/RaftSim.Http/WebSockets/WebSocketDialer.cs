@@ -27,7 +27,7 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
         Uri url = await urls.OfAsync(peer, credentials.Options, cancellation).ConfigureAwait(false);
         HandshakeMessage hello = new(self, peer, legacy is { Retired.IsCancellationRequested: true });
         bool sendsLegacySecret = legacy is not null && credentials.LegacySecret is not null
-            && (legacy.IsNeededBy(peer) || (_refusedHello.ContainsKey(peer) && legacy.AllowsAfterRefusal(peer)));
+            && (legacy.IsNeededBy(peer) || (_refusedHello.ContainsKey(peer) && legacy.TryFallBackAfterRefusal(peer)));
         ClientWebSocket socket = NewSocket(hello, credentials, sendsLegacySecret);
         try
         {
@@ -88,7 +88,8 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
             urls.RecordMiss(peer, request.Url);
         }
 
-        if (request is not { Status: HttpStatusCode.Forbidden, HasVersion: false } || legacy?.AllowsAfterRefusal(peer) != true)
+        if (request is not { Status: HttpStatusCode.Forbidden, HasVersion: false }
+            || legacy?.TryFallBackAfterRefusal(peer) != true)
         {
             _refusedHello.TryRemove(peer, out _);
         }

@@ -14,9 +14,9 @@ public sealed class DataFolder : IDisposable
     private readonly IDisk _disk;
     private readonly Func<DiskCompletion> _nextCompletion;
 
-    private DataFolder(string folder, IDisk disk, Func<DiskCompletion> nextCompletion)
+    private DataFolder(string directory, IDisk disk, Func<DiskCompletion> nextCompletion)
     {
-        _directory = folder;
+        _directory = directory;
         _disk = disk;
         _nextCompletion = nextCompletion;
     }
@@ -28,12 +28,12 @@ public sealed class DataFolder : IDisposable
     public static DataFolder OpenToRead(string folder) => OpenToRead(folder, isExclusive: false);
 
     /// <summary>Opens a directory for reading. Exclusive access also locks out other tools, and creates the lock file.</summary>
-    internal static DataFolder OpenToRead(string folder, bool isExclusive)
+    internal static DataFolder OpenToRead(string directory, bool isExclusive)
     {
-        ArgumentException.ThrowIfNullOrEmpty(folder);
-        EngineMarker.RequireNone(folder);
-        ReadOnlyFileDisk disk = new(folder, isExclusive);
-        return new DataFolder(Path.GetFullPath(folder), disk, disk.TakeCompletion);
+        ArgumentException.ThrowIfNullOrEmpty(directory);
+        EngineMarker.RequireNone(directory);
+        ReadOnlyFileDisk disk = new(directory, isExclusive);
+        return new DataFolder(Path.GetFullPath(directory), disk, disk.TakeCompletion);
     }
 
     /// <summary>

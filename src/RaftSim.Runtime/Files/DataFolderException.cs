@@ -8,7 +8,7 @@ public sealed class DataFolderException : Exception
 {
     /// <summary>Creates an exception that names the directory and the reason.</summary>
     public DataFolderException(string folder, string reason, Exception? inner = null)
-        : base($"data folder {folder}: {reason}", inner) => Folder = folder;
+        : base($"data directory {folder}: {reason}", inner) => Folder = folder;
 
     /// <summary>Creates an exception without a particular directory.</summary>
     public DataFolderException() : this("", "cannot be used") { }

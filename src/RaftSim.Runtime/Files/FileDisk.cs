@@ -104,29 +104,29 @@ public sealed class FileDisk : IDisk, IDisposable
     }
 
     /// <summary>Lists the files of a directory in ordinal order, without the lock file.</summary>
-    internal static FileId[] List(string folder)
+    internal static FileId[] List(string directory)
     {
-        FileId[] files = [.. Directory.EnumerateFiles(folder)
+        FileId[] files = [.. Directory.EnumerateFiles(directory)
             .Select(path => new FileId(Path.GetFileName(path)))
             .Where(file => !DirectoryLock.IsLockFile(file.Name))];
         Array.Sort(files);
         return files;
     }
 
-    private static SafeFileHandle OpenDirectory(string folder)
+    private static SafeFileHandle OpenDirectory(string directory)
     {
         try
         {
-            PrivateFiles.CreateDirectory(folder);
-            return DirectoryLock.LockExclusive(folder);
+            PrivateFiles.CreateDirectory(directory);
+            return DirectoryLock.LockExclusive(directory);
         }
         catch (IOException e) when (IsInUse(e))
         {
-            throw new DataFolderException(folder, "is in use by another server", e);
+            throw new DataFolderException(directory, "is in use by another server", e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
         {
-            throw new DataFolderException(folder, "cannot be used: " + e.Message, e);
+            throw new DataFolderException(directory, "cannot be used: " + e.Message, e);
         }
     }
 

@@ -54,7 +54,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
     {
         if (!Directory.Exists(directory))
         {
-            throw new DataFolderException(directory, File.Exists(directory) ? "is a file, not a folder" : "does not exist");
+            throw new DataFolderException(directory, File.Exists(directory) ? "is a file, not a directory" : "does not exist");
         }
 
         try
@@ -80,7 +80,7 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
 
         if (op.Kind is not (DiskOpKind.Size or DiskOpKind.Read))
         {
-            return new(op.Ticket, DiskStatus.Failed, Detail: "the folder is open for reading only");
+            return new(op.Ticket, DiskStatus.Failed, Detail: "the directory is open for reading only");
         }
 
         string path = Path.Combine(_directory, op.File.Name);

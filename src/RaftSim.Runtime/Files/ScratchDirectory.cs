@@ -31,7 +31,8 @@ internal sealed class ScratchDirectory
         {
             string parent = System.IO.Path.GetTempPath();
             throw new IOException(
-                $"no folder can be created in {parent}: specify a data folder, or set {EnvironmentVariable}. {e.Message}", e);
+                $"no directory can be created in {parent}: specify a data directory, or set {EnvironmentVariable}. {e.Message}",
+                e);
         }
     }
 }

@@ -72,7 +72,7 @@ internal static class TemporaryFile
                 ? value
                 : throw new IOException(
                     $"more than {BytesMax} bytes need a temporary file; set {ScratchDirectory.EnvironmentVariable} to a "
-                        + $"folder. {fileErrors}");
+                        + $"directory. {fileErrors}");
         }
     }
 }

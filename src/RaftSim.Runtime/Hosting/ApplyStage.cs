@@ -282,7 +282,7 @@ internal sealed class ApplyStage : IApplyStage
         Post(ServerInput.Queried(id, (_machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null) ?? continuation())));
 
     private static QueryResult? ResultIfAbandoned(QueryRequest request) =>
-        request.IsAbandoned?.Invoke() == true ? new(null, "the caller no longer waits") : null;
+        request.IsAbandoned?.Invoke() == true ? new(null, "the client no longer waits") : null;
 
     private void Post(in ServerInput result)
     {

@@ -153,7 +153,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
             {
                 MonoTime now = clock.Now;
                 MonoTime timeout = _inputs.Expire(now);
-                _isAsleep = _isBorrowed || (!_inputs.IsRoundDue && !_isClosed && now < _deadline);
+                _isAsleep = _isBorrowed || (!_inputs.IsIterationDue && !_isClosed && now < _deadline);
                 if (!_isAsleep)
                 {
                     inputs = Take();
@@ -201,7 +201,7 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
             _deadline = deadline;
             if (!_isSignaled && !_isClosed && MonoTime.Min(deadline, _inputs.BatchDeadline) >= _sleepsUntil)
             {
-                return _inputs.IsRoundDue;
+                return _inputs.IsIterationDue;
             }
         }
 

@@ -341,7 +341,7 @@ public sealed class RaftServerOptions
         List<string> problems = [.. Engine?.Problems(this) ?? []];
         if (DataFolder is { Length: 0 })
         {
-            problems.Add("DataFolder \"\": must name a folder, or be null to keep everything in memory");
+            problems.Add("DataFolder \"\": must name a directory, or be null to keep everything in memory");
         }
 
         if (Ephemeral && DataFolder is not null)
@@ -420,7 +420,7 @@ public sealed class RaftServerOptions
     internal IApplyObserver? ApplyObserver { get; set; }
 
     /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
-    internal Action<ServerNode>? RoundObserver { get; set; }
+    internal Action<ServerNode>? IterationObserver { get; set; }
 
     /// <summary>In a fault test, is called before the log is synced, and may block to simulate a slow disk.</summary>
     internal Action? BeforeSync { get; set; }

@@ -6,6 +6,9 @@ namespace RaftSim.Runtime;
 // The event loop. Only one thread at a time accesses the server: the loop, or a thread that handles inputs inline while the loop
 // sleeps. Output is buffered during an iteration and delivered afterwards, so an observer never sees a status older than the
 // event it received.
+//
+// Inputs are handled inline by a lone caller, a thread-pool thread with a batch, a connection's reader, or the disk or state
+// machine thread. On a follower without clients, the commands of about 2 ms share one wake-up of the state machine thread.
 public sealed partial class ServerHost
 {
     private readonly List<(ulong RequestId, ServerReply Reply)> _replies = [];
@@ -130,7 +133,7 @@ public sealed partial class ServerHost
         _node!.Handle(inputs, now);
         (_transport as TcpTransport)?.Flush();
         PublishStatus();
-        _options.RoundObserver?.Invoke(_node);
+        _options.IterationObserver?.Invoke(_node);
         _metrics.RecordRound(_node, now);
         if (tracedAt != default && _node.Consensus is { } raft)
         {
@@ -196,7 +199,7 @@ public sealed partial class ServerHost
                 LastIndex = now.LastIndex,
                 Commit = now.Commit,
                 Applied = now.Applied,
-                RecordsIndex = _node.State.RecordsIndex,
+                AclRecordsIndex = _node.State.RecordsIndex,
                 HasApplyBacklog = raft.HasApplyBacklog,
                 Divergence = _node.Divergence,
                 ConfigurationIndex = now.ConfigurationIndex,

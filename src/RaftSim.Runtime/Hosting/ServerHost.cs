@@ -351,7 +351,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             await WaitForApplyThreadAsync(_apply).ConfigureAwait(false);
         }
 
-        await DisposeAsync(_disk, "the data folder").ConfigureAwait(false);
+        await DisposeAsync(_disk, "the data directory").ConfigureAwait(false);
         _resources.Release();
         _metrics.Dispose();
         if (_failure is null)

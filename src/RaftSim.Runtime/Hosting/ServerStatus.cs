@@ -49,7 +49,7 @@ public sealed record ServerStatus
     public LogIndex Applied { get; init; }
 
     /// <summary>The index at which the ACL records last changed; 0 if there are none.</summary>
-    internal LogIndex RecordsIndex { get; init; }
+    internal LogIndex AclRecordsIndex { get; init; }
 
     /// <summary>Whether it defers committed entries, including ACL changes, for example behind a slow state machine.</summary>
     internal bool HasApplyBacklog { get; init; }

@@ -50,7 +50,7 @@ internal sealed partial class LeaderJobRunner(
         // If the inbox is closed, the server has stopped, and the stopping token is about to be cancelled.
         inbox.TryPost(ServerInput.TenureWanted(holder));
         await Task.WhenAny(holder.Started, ended).ConfigureAwait(false);
-        if (!holder.IsCurrent())
+        if (!holder.Revalidate())
         {
             return null;
         }

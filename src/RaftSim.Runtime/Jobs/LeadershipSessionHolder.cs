@@ -42,7 +42,7 @@ internal sealed class LeadershipSessionHolder : ILeadershipSessionHolder, IAsync
     public bool IsActive => _cancelTask is null;
 
     /// <summary>Returns whether the session is still valid, and ends it if it has expired.</summary>
-    public bool IsCurrent()
+    public bool Revalidate()
     {
         lock (_gate)
         {

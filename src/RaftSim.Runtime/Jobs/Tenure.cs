@@ -29,5 +29,5 @@ public sealed class Tenure
     /// Whether the session is still valid. This reads the clock, so right after a process pause it is already false, even if the
     /// cancellation token has not fired yet. Once false, it stays false, and the cancellation token is cancelled.
     /// </summary>
-    public bool IsCurrent => _holder.IsCurrent();
+    public bool IsCurrent => _holder.Revalidate();
 }

@@ -62,11 +62,11 @@ public sealed partial class ServerMetrics : IDisposable
         _requests = _meter.CreateCounter<long>(
             "raftsim.requests", "{request}", "Requests completed, by kind and outcome.");
         _requestSeconds = NewHistogram("raftsim.request.duration", "Request latency, by kind.");
-        _roundSeconds = NewHistogram("raftsim.round.duration", "Duration of one round of the server's loop.");
+        _roundSeconds = NewHistogram("raftsim.round.duration", "Duration of one iteration of the server's loop.");
         _commitSeconds = NewHistogram("raftsim.commit.duration",
             "Time on the leader from accepting an entry to committing it.");
         _applySeconds = NewHistogram("raftsim.apply.duration", "Time to apply one batch of commands to the state machine.");
-        _syncSeconds = NewHistogram("raftsim.disk.sync.duration", "Duration of one sync of a file or of the data folder.");
+        _syncSeconds = NewHistogram("raftsim.disk.sync.duration", "Duration of one sync of a file or of the data directory.");
         ObserveLog();
         ObserveQueues();
         _followerGauges = ObserveFollowers();

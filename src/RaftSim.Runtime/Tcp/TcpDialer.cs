@@ -34,7 +34,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         }
         catch (RedialException redial)
         {
-            TcpDialer dialer = redial.Address.IsNone ? this : owner.DialerOf(redial.Address);
+            TcpDialer dialer = redial.Address.IsNone ? this : owner.GetOrAddDialer(redial.Address);
             try
             {
                 return await dialer.AttemptAsync(new(purpose, redial.IsVersion1), closing).ConfigureAwait(false);

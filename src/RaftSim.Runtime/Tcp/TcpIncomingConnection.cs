@@ -133,7 +133,7 @@ internal sealed class TcpIncomingConnection
     public void CheckTimeout()
     {
         TimeSpan limit = _owner.Options.FrameTimeout;
-        if (!_isStream && _progress.HasTimedOut(_owner.Time, limit))
+        if (!_isStream && _progress.PollTimeout(_owner.Time, limit))
         {
             Reject(TcpRejection.Timeout, IsEstablished
                 ? $"the rest of a frame did not arrive within {limit.TotalSeconds:0.###} s"

@@ -47,7 +47,7 @@ internal sealed class TcpReadProgress(long startedAt)
     public void OnKeepAliveReceived() => Volatile.Write(ref _hasKeepAlive, true);
 
     /// <summary>Whether expected data has not arrived within the timeout. Called periodically, never concurrently.</summary>
-    public bool HasTimedOut(TimeProvider time, TimeSpan timeout)
+    public bool PollTimeout(TimeProvider time, TimeSpan timeout)
     {
         long now = time.GetTimestamp();
         bool isExpecting = Volatile.Read(ref _isExpecting);

@@ -14,7 +14,7 @@ public sealed partial class TcpTransport
     /// <inheritdoc/>
     public async Task<Stream> OpenStreamAsync(ServerAddress address, CancellationToken cancellationToken = default)
     {
-        TcpDialer dialer = DialerOf(address);
+        TcpDialer dialer = GetOrAddDialer(address);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
         TransportChannel channel = await dialer.ConnectAsync(TcpHandshake.Stream, linked.Token).ConfigureAwait(false);
         return ToStream(channel);

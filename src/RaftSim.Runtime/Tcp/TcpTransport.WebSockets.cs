@@ -23,7 +23,7 @@ public sealed partial class TcpTransport
         try
         {
             TransportChannel channel =
-                await DialerOf(address).ConnectAsync(TcpHandshake.NameOf(Lane.Datagram), Closing).ConfigureAwait(false);
+                await GetOrAddDialer(address).ConnectAsync(TcpHandshake.NameOf(Lane.Datagram), Closing).ConfigureAwait(false);
             channel.Close();
             return channel.HasKeepAlives;
         }

@@ -118,7 +118,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// <inheritdoc/>
     public bool TrySend(in Envelope envelope)
     {
-        if (envelope.ToAddress.IsNone || PeerAt(envelope.ToAddress) is not { } peer)
+        if (envelope.ToAddress.IsNone || GetOrAddPeer(envelope.ToAddress) is not { } peer)
         {
             return false;
         }
@@ -229,8 +229,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     }
 
     /// <summary>Returns the dialer for an address. Throws <see cref="IOException"/> if there can be none.</summary>
-    internal TcpDialer DialerOf(ServerAddress address) =>
-        PeerAt(address)?.Dialer ?? throw new IOException($"{address} cannot be reached by this transport");
+    internal TcpDialer GetOrAddDialer(ServerAddress address) =>
+        GetOrAddPeer(address)?.Dialer ?? throw new IOException($"{address} cannot be reached by this transport");
 
     internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulkSender! : _urgentSender!;
 
@@ -276,7 +276,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         StartKeepAlives();
     }
 
-    private TcpPeer? PeerAt(ServerAddress name)
+    private TcpPeer? GetOrAddPeer(ServerAddress name)
     {
         if (_peers.TryGetValue(name, out TcpPeer? peer))
         {

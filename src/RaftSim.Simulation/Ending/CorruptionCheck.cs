@@ -37,7 +37,7 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
             DataDirectoryCopy corrupt = intact.Copy();
             if (Corrupt(corrupt.Files, foreign.Files, random) is { } corruption && Evaluate(intact, corrupt) is { } problem)
             {
-                world.Fail(Name, $"in a copy of the data folder of server {server.Number}, {corruption}: {problem}");
+                world.Fail(Name, $"in a copy of the data directory of server {server.Number}, {corruption}: {problem}");
             }
         }
     }
@@ -50,7 +50,7 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
         {
             if (intact.Open(out string error) is not var (before, snapshot))
             {
-                return $"even the intact data folder is rejected: {error}";
+                return $"even the intact data directory is rejected: {error}";
             }
 
             LogReading inspection = corrupt.Inspect();
@@ -144,7 +144,7 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
             case 3 when foreign.Keys.Where(IsFinished).ToArray() is [_, ..] others:
                 FileId foreignFile = others.Contains(name) ? name : Pick(others, random);
                 files[foreignFile] = foreign[foreignFile];
-                return $"{foreignFile} comes from another data folder";
+                return $"{foreignFile} comes from another data directory";
             default:
                 files[name] = [.. bytes];
                 files[name][at] ^= (byte)(1 << (int)random.Below(8));

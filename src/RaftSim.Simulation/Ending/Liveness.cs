@@ -237,7 +237,7 @@ internal sealed class Liveness(SimWorld world)
     {
         if (world.Membership.IsHeterogeneous)
         {
-            return _policy.IsSatisfied();
+            return _policy.RemoveRetiredAndCheck();
         }
 
         // The leader's configuration is checked first, because that is fast and usually enough to return false.

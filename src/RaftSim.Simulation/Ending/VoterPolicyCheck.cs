@@ -42,9 +42,9 @@ internal sealed class VoterPolicyCheck(SimWorld world)
     /// Requests the removal of a retired server, if the leader's configuration still has one.
     /// Returns whether every server's configuration has exactly the servers that are present, with the correct suffrage.
     /// </summary>
-    public bool IsSatisfied()
+    public bool RemoveRetiredAndCheck()
     {
-        if (world.Leader is not int leader || IsRemovingRetired(leader) || FindViolation().Reason.Length > 0)
+        if (world.Leader is not int leader || RemoveNextRetired(leader) || FindViolation().Reason.Length > 0)
         {
             return false;
         }
@@ -115,7 +115,7 @@ internal sealed class VoterPolicyCheck(SimWorld world)
     }
 
     // Returns whether a retired server is still a member. Only one removal request is pending at a time.
-    private bool IsRemovingRetired(int leader)
+    private bool RemoveNextRetired(int leader)
     {
         for (int server = 0; server < world.ServerCount; server++)
         {

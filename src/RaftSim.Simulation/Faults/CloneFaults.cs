@@ -23,14 +23,14 @@ internal static class CloneFaults
     {
         SimWorld world = fault.World;
         int original = fault.LeaderOrServer;
-        bool isInPlace = fault.Draw.PerMille(CopyKey.IsInPlace, 500) && world.Clones.CanClone(original, isInPlace: true);
+        bool isInPlace = fault.Draw.PerMille(CloneKey.IsInPlace, 500) && world.Clones.CanClone(original, isInPlace: true);
         if (world.Committed == LogIndex.Zero || !world.Clones.CanClone(original, isInPlace))
         {
             return;
         }
 
         int clone = world.CopyDisk(original, isInPlace);
-        fault.EndLater(_lifetimeMin + fault.Draw.Around(CopyKey.Lifetime, _lifetimeMean), () => world.EndCopy(clone));
+        fault.EndLater(_lifetimeMin + fault.Draw.Around(CloneKey.Lifetime, _lifetimeMean), () => world.EndCopy(clone));
         Disturb(fault, original, clone, 1);
         SendRequests(fault, clone, 1);
     }
@@ -89,7 +89,7 @@ internal static class CloneFaults
     }
 
     // Draw keys for a clone.
-    private abstract class CopyKey : InjectionKey
+    private abstract class CloneKey : InjectionKey
     {
         public const ushort IsInPlace = 5;
         public const ushort Lifetime = 6;

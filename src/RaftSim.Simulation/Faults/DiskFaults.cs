@@ -81,7 +81,7 @@ internal static class DiskFaults
 
     private static void InjectBitRot(FaultContext context) => WhenAllowed(context, () =>
     {
-        context.World.Disks.Rot(context.Server, context.Draw.Stream());
+        context.World.Disks.InjectBitRot(context.Server, context.Draw.Stream());
         EndLatentFault(context);
     });
 

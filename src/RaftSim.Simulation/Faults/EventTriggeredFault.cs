@@ -102,8 +102,8 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
         if (draw.PerMille(ActionKey.IsInjected, 500))
         {
             // In one of four cases, the target is a random server instead of the subject of the event.
-            int victim = draw.PerMille(ActionKey.IsAnywhere, 250)
-                ? draw.Below(ActionKey.Anywhere, fault.World.ServerCount)
+            int victim = draw.PerMille(ActionKey.HasRandomTarget, 250)
+                ? draw.Below(ActionKey.RandomTarget, fault.World.ServerCount)
                 : subject;
             fault.Later(draw.Around(ActionKey.Delay, _delay), () => Inject(victim, part));
             if (_secondAction is not null && fault.World.ServerCount > 1)
@@ -226,7 +226,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     // Three of ten event-triggered faults couple two faults. The others are drawn as if coupled faults did not exist.
     private static TriggerEvent DrawTrigger(Draw draw) => draw.PerMille(EventFaultKey.IsCoupled, 300)
         ? TriggerEvent.Promoted + draw.Below(EventFaultKey.Coupled, CoupledTriggers)
-        : (TriggerEvent)draw.Below(EventFaultKey.Occasion, PlainTriggers);
+        : (TriggerEvent)draw.Below(EventFaultKey.Trigger, PlainTriggers);
 
     private static int PartOf(int family, int number) => 2 * ((family * FamilyStride) + number);
 
@@ -236,7 +236,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     // Draw keys for the event-triggered fault as a whole.
     private abstract class EventFaultKey : TriggerKey
     {
-        public const ushort Occasion = 5;
+        public const ushort Trigger = 5;
         public const ushort FirstAction = 6;
         public const ushort Delay = 7;
         public const ushort ActionSpan = 8;
@@ -251,8 +251,8 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
     private static class ActionKey
     {
         public const ushort IsInjected = 1;
-        public const ushort IsAnywhere = 2;
-        public const ushort Anywhere = 3;
+        public const ushort HasRandomTarget = 2;
+        public const ushort RandomTarget = 3;
         public const ushort Delay = 4;
         public const ushort Span = 5;
         public const ushort Operation = 6;

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation;
 public sealed class FaultCounts
 {
     private static readonly FaultKind[] _kinds = Enum.GetValues<FaultKind>();
-    private static readonly string[] _names = [.. _kinds.Select(kind => Kebab(kind.ToString()))];
+    private static readonly string[] _names = [.. _kinds.Select(kind => ToKebabCase(kind.ToString()))];
 
     private readonly long[] _counts = new long[_kinds.Length];
 
@@ -64,12 +64,12 @@ public sealed class FaultCounts
         return text.Length == 0 ? "none" : text.ToString();
     }
 
-    internal void Fired(FaultKind kind) => _counts[(int)kind]++;
+    internal void Increment(FaultKind kind) => _counts[(int)kind]++;
 
     internal void Add(FaultKind kind, long count) => _counts[(int)kind] += count;
 
     // Converts a name: PowerLoss becomes power-loss.
-    internal static string Kebab(string name)
+    internal static string ToKebabCase(string name)
     {
         StringBuilder text = new();
         foreach (char letter in name)

@@ -93,7 +93,7 @@ internal static class PolicyFaults
         }
 
         SimWorld world = fault.World;
-        bool awaitsMigration = fault.Draw.PerMille(MidUpgradeKey.IsPatient, 500) && !fault.MustInject;
+        bool awaitsMigration = fault.Draw.PerMille(MidUpgradeKey.AwaitsMigration, 500) && !fault.MustInject;
         fault.When(() => IsUpgrading(world, awaitsMigration), _reactionMax, () =>
         {
             int leader = world.Leader!.Value;
@@ -185,7 +185,7 @@ internal static class PolicyFaults
     // Draw keys for a transfer of leadership during an upgrade.
     private abstract class MidUpgradeKey : InjectionKey
     {
-        public const ushort IsPatient = 5;
+        public const ushort AwaitsMigration = 5;
         public const ushort Target = 6;
     }
 

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Simulation.Faults;
 
 /// <summary>
-/// The access control of one server's API, from its start to its stop. It sends the requests that <see cref="RecordCache{T}"/>
+/// The access control of one server's API, from its start to its stop. It sends the requests that <see cref="AclRecordCache{T}"/>
 /// decides on, as the HTTP layer does.
 /// </summary>
 internal sealed class SimAccessControl(SimWorld world, int server)
@@ -19,7 +19,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     public bool IsRunning => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
 
     /// <summary>The cache of the ACL records.</summary>
-    public RecordCache<RecordSet> Cache { get; private set; } = new(Prefix, RecordSet.None);
+    public AclRecordCache<AclRecordSet> Cache { get; private set; } = new(Prefix, AclRecordSet.None);
 
     /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
     public void Check(FaultContext fault, string token, bool isWrite, Action onDone)

@@ -107,8 +107,9 @@ internal static class TokenFaults
         private void Fill()
         {
             SimServer server = fault.World.At(_server);
-            long free = server.Options.StateLimits.RecordBytes - Encoding.UTF8.GetByteCount(_policy) - RecordModel.SizeOf(
-                server.Node!.State.Records.All.Where(record => !string.Equals(record.Name, _policy, StringComparison.Ordinal)));
+            long free = server.Options.StateLimits.RecordBytes - Encoding.UTF8.GetByteCount(_policy) - AclRecordModel.SizeOf(
+                server.Node!.State.AclRecords.All.Where(
+                    record => !string.Equals(record.Name, _policy, StringComparison.Ordinal)));
             if (free is >= 0 and <= FilledBytesMax)
             {
                 Write(new RecordWrite(_policy, new byte[free + draw.Below(OperatorKey.Excess, 2)]));

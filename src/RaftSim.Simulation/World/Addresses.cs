@@ -75,7 +75,7 @@ internal sealed class Addresses(SimWorld world)
             RefreshPeers(server);
         }
 
-        world.Faults.Fired(FaultKind.NewAddress);
+        world.Faults.Increment(FaultKind.NewAddress);
     }
 
     /// <summary>

@@ -13,20 +13,20 @@ internal sealed class Clocks(SimWorld world)
         int drift = DriftOf(server, clock);
         if (drift != 0)
         {
-            world.Faults.Fired(FaultKind.Drift);
+            world.Faults.Increment(FaultKind.Drift);
         }
 
         server.Clock = new SimClock(world.Timeline.Now, (long)clock.Below(ClockKey.Origin, ClockOriginMax), drift);
     }
 
-    public Duration SkewOf(int server)
+    public Duration InjectSkew(int server)
     {
         if (world.Options.WallSkewMax == Duration.Zero)
         {
             return Duration.Zero;
         }
 
-        world.Faults.Fired(FaultKind.Skew);
+        world.Faults.Increment(FaultKind.Skew);
         return Draw.Of(world.Seed, RandomStream.Clock).At(server).Between(
             ClockKey.Skew, world.Options.WallSkewMax * -1, world.Options.WallSkewMax);
     }

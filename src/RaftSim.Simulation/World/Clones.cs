@@ -19,12 +19,12 @@ internal sealed class Clones(SimWorld world)
     public IReadOnlyList<SimServer> All => _clones;
 
     /// <inheritdoc cref="SimWorld.CopyDisk"/>
-    public int CopyDisk(int server, bool isInPlace = false)
+    public int StartClone(int server, bool isInPlace = false)
     {
         Rule.RequireServer(server, world.Servers.Length, nameof(server));
         if (_clones.Count == ClonesMax)
         {
-            throw new InvalidOperationException($"a world has at most {ClonesMax} copies");
+            throw new InvalidOperationException($"a world has at most {ClonesMax} clones");
         }
 
         SimServer original = world.Servers[server];
@@ -43,10 +43,10 @@ internal sealed class Clones(SimWorld world)
         _clones.Add(copy);
         world.Network.Connect(address);
         world.Record?.AddClone(number);
-        Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server).At(Disks.DiskKey.Copy).At(number);
-        copy.Disk.CopyFrom(original.Disk, draw.Stream());
-        world.StateDirectories.CopyStateDirectory(original, copy);
-        world.Faults.Fired(FaultKind.CopiedDisk);
+        Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server).At(Disks.DiskKey.Clone).At(number);
+        copy.Disk.CloneFrom(original.Disk, draw.Stream());
+        world.StateDirectories.CloneStateDirectory(original, copy);
+        world.Faults.Increment(FaultKind.CopiedDisk);
         world.Log(copy, $"is a copy of s{server} at {address}");
         world.Restart(number);
         return number;
@@ -57,7 +57,7 @@ internal sealed class Clones(SimWorld world)
     {
         if (!world.IsClone(world.ServerOf(copy, nameof(copy)).Number))
         {
-            throw new ArgumentException($"server {copy} is not a copy", nameof(copy));
+            throw new ArgumentException($"server {copy} is not a clone", nameof(copy));
         }
 
         if (world.IsPresent(copy))
@@ -82,7 +82,7 @@ internal sealed class Clones(SimWorld world)
     public bool CanClone(int server, bool isInPlace) => _clones.Count < ClonesMax
         && world.IsPresent(server)
         && world.Servers[server].PendingLoss == PendingDiskLoss.None
-        && world.Servers[server].StateDirectory is not { CanBeCopied: false }
+        && world.Servers[server].StateDirectory is not { CanBeCloned: false }
         && world.Servers[server].Status.Configuration.VoterCount > (isInPlace ? 2 : 1);
 
     public bool IsCloneAt(ServerAddress address)

@@ -170,17 +170,18 @@ internal sealed class Disks(SimWorld world)
     }
 
     /// <inheritdoc cref="SimWorld.Rot"/>
-    public void Rot(int server) => Rot(
-        server, Draw.Of(world.Seed, RandomStream.Disk).At(server).At(DiskKey.Rot).At((ulong)DiskOperations(server)).Stream());
+    public void InjectBitRot(int server) => InjectBitRot(
+        server,
+        Draw.Of(world.Seed, RandomStream.Disk).At(server).At(DiskKey.InjectBitRot).At((ulong)DiskOperations(server)).Stream());
 
-    public void Rot(int server, Prng prng)
+    public void InjectBitRot(int server, Prng prng)
     {
         SimServer target = world.Servers[server];
         if (target.PendingLoss == PendingDiskLoss.None && target.Disk.InjectBitRot(prng))
         {
             target.PendingLoss = PendingDiskLoss.BitRot;
             target.BitRotIncarnation = target.Incarnation;
-            world.Faults.Fired(FaultKind.BitRot);
+            world.Faults.Increment(FaultKind.BitRot);
             world.Log(target, "has bit rot on its disk");
         }
     }
@@ -237,7 +238,7 @@ internal sealed class Disks(SimWorld world)
         server.HasDiskFailed |= fault is SimDiskFault.SyncFailure or SimDiskFault.Failure;
         if (kind is { } fired)
         {
-            world.Faults.Fired(fired);
+            world.Faults.Increment(fired);
         }
         else if (fault == SimDiskFault.Full)
         {
@@ -270,7 +271,7 @@ internal sealed class Disks(SimWorld world)
 
         Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);
         server.Disk.CrashImmediately(draw.At((ulong)point.Operation).Stream(), point.Loss);
-        world.Faults.Fired(FaultKind.CrashAtIo);
+        world.Faults.Increment(FaultKind.CrashAtIo);
         if (server.PendingLoss == PendingDiskLoss.Lost)
         {
             ReplaceDisk(server);
@@ -286,7 +287,7 @@ internal sealed class Disks(SimWorld world)
             // The operation was executed, but the server never sees the completion.
             if (server.CrashAtIo == 1)
             {
-                world.Faults.Fired(FaultKind.CrashAtIo);
+                world.Faults.Increment(FaultKind.CrashAtIo);
                 server.CrashAtIoEffect.Fire();
             }
 
@@ -308,7 +309,7 @@ internal sealed class Disks(SimWorld world)
         public const ushort Crash = 1;
         public const ushort Kill = 2;
         public const ushort CrashAtPoint = 3;
-        public const ushort Rot = 4;
-        public const ushort Copy = 5;
+        public const ushort InjectBitRot = 4;
+        public const ushort Clone = 5;
     }
 }

@@ -115,7 +115,7 @@ internal sealed class EventLoop(SimWorld world)
             throw ToViolation(server, exception);
         }
 
-        Duration busy = server.StepTime(world.Options.StepMean);
+        Duration busy = server.InjectStepSlowdown(world.Options.StepMean);
         if (busy > Duration.Zero)
         {
             Draw draw = Draw.Of(world.Seed, RandomStream.StepTime).At(server.Number).At(server.Incarnation);

@@ -40,7 +40,7 @@ internal sealed class Processes(SimWorld world)
         };
         return new SimServer(number, options, disk)
         {
-            WallSkew = world.Clocks.SkewOf(number),
+            WallSkew = world.Clocks.InjectSkew(number),
             Code = { IsNewInstalled = world.Options.OldRelease?.Upgraded.Contains(number) == true },
         };
     }
@@ -106,7 +106,7 @@ internal sealed class Processes(SimWorld world)
             Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes; unsynced data: {loss}");
             Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(crashed.Number).At(crashed.Incarnation);
             crashed.Disk.Crash(draw.At(Disks.DiskKey.Crash).Stream(), loss);
-            world.Faults.Fired(FaultKind.Crash);
+            world.Faults.Increment(FaultKind.Crash);
             if (crashed.PendingLoss == PendingDiskLoss.Lost)
             {
                 world.Disks.ReplaceDisk(crashed);
@@ -134,7 +134,7 @@ internal sealed class Processes(SimWorld world)
         world.Disks.ReplaceDisk(world.Servers[server]);
         if (!isEmpty)
         {
-            world.Faults.Fired(FaultKind.Wipe);
+            world.Faults.Increment(FaultKind.Wipe);
         }
     }
 
@@ -175,7 +175,7 @@ internal sealed class Processes(SimWorld world)
         Stop(killed, "is killed");
         killed.Disk.Kill(
             Draw.Of(world.Seed, RandomStream.Disk).At(server).At(killed.Incarnation).At(Disks.DiskKey.Kill).Stream());
-        world.Faults.Fired(FaultKind.Kill);
+        world.Faults.Increment(FaultKind.Kill);
     });
 
     /// <inheritdoc cref="SimWorld.Shutdown"/>

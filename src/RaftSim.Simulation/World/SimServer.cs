@@ -236,7 +236,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     }
 
     /// <summary>Returns the mean busy time after a step. Counts the effect of a fault that has raised it.</summary>
-    public Duration StepTime(Duration baseline)
+    public Duration InjectStepSlowdown(Duration baseline)
     {
         if (StepMean <= baseline)
         {
@@ -248,7 +248,7 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     }
 
     /// <summary>Returns the mean time to apply a batch. Counts the effect of a fault that has raised it.</summary>
-    public Duration ApplyTime(Duration baseline)
+    public Duration InjectApplySlowdown(Duration baseline)
     {
         if (ApplyMean <= baseline)
         {

@@ -240,7 +240,7 @@ public abstract class TransportConformance : IAsyncLifetime
     [Fact]
     public Task Bulk_does_not_delay_control() => CheckAsync(async (a, b) =>
     {
-        SentMessage large = await StickAsync(a, b, Lane.Bulk, Payloads.Append(3 * Limits.CommandBytesMax));
+        SentMessage large = await BlockReceiverAsync(a, b, Lane.Bulk, Payloads.Append(3 * Limits.CommandBytesMax));
         await Driver.DeliverAsync(IndependentLanes, a, b, Lane.Control);
         b.Unblock();
         await Driver.ExpectAsync(Delivery, large);
@@ -256,7 +256,7 @@ public abstract class TransportConformance : IAsyncLifetime
         {
             TransportEndpoint b = await Driver.StartAsync();
             await Driver.RetransmitAsync(Delivery, a, b, lane);
-            await (stuck ? StickAsync(a, b, lane, Ping(1)) : Driver.CloseAsync(b));
+            await (stuck ? BlockReceiverAsync(a, b, lane, Ping(1)) : Driver.CloseAsync(b));
             List<SentMessage> flood = await FloodAsync(a, b, lane);
             await Driver.RetransmitAsync(IndependentServers, a, other, lane);
             foreach (Lane free in Enum.GetValues<Lane>().Where(free => stuck && free != lane))
@@ -393,7 +393,8 @@ public abstract class TransportConformance : IAsyncLifetime
         Driver.ExpectAsync(Delivery, Array.ConvertAll(batch, message => Driver.Send(from, to.Address, lane, message)));
 
     // Sends a message at which the receiver's callback blocks.
-    private async Task<SentMessage> StickAsync(TransportEndpoint from, TransportEndpoint to, Lane lane, ServerMessage message)
+    private async Task<SentMessage> BlockReceiverAsync(
+        TransportEndpoint from, TransportEndpoint to, Lane lane, ServerMessage message)
     {
         if (!RunsInRealTime)
         {
@@ -403,7 +404,7 @@ public abstract class TransportConformance : IAsyncLifetime
         to.Block(lane);
         SentMessage sent = Driver.Send(from, to.Address, lane, message);
         Watchdog.Require(!sent.IsRefused, Refusal, $"TrySend returned false for {sent}");
-        await Driver.WaitAsync(Delivery, $"the wait for {sent}", () => to.IsStuck);
+        await Driver.WaitAsync(Delivery, $"the wait for {sent}", () => to.IsReceiverBlocked);
         return sent;
     }
 

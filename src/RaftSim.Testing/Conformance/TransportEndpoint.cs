@@ -19,7 +19,7 @@ internal sealed class TransportEndpoint
     public Action<Envelope>? Receiver { get; set; }
 
     /// <summary>Whether a message waits at a blocked lane.</summary>
-    public bool IsStuck => Volatile.Read(ref _waiting) > 0;
+    public bool IsReceiverBlocked => Volatile.Read(ref _waiting) > 0;
 
     public ServerId Id { get; }
 

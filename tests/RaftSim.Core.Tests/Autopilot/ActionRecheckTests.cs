@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -18,7 +18,7 @@ public sealed class ActionRecheckTests
     [InlineData("other policy", "the policy no longer requires it", ReasonCode.Policy)]
     public void A_promotion_is_dropped_when_its_reason_no_longer_holds(string meanwhile, string why, ReasonCode reason)
     {
-        var bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
+        var bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
         Meanwhile(bench, bench => Change(bench, bench["s3"], meanwhile));
         Assert.Equal(["s2"], bench.Actions.Select(action => action.Server.ToString()));
@@ -39,7 +39,7 @@ public sealed class ActionRecheckTests
     [InlineData("spared", "the policy does not allow its removal", ReasonCode.Policy)]
     public void A_removal_is_dropped_when_its_reason_no_longer_holds(string meanwhile, string why, ReasonCode reason)
     {
-        var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
+        var bench = new DriverRig(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
         Meanwhile(bench, bench => Change(bench, bench["s5"], meanwhile));
         Assert.Equal(["s4"], bench.Actions.Select(action => action.Server.ToString()));
         Assert.Contains($"did not remove failed server s5: {why}", bench.Events);
@@ -50,11 +50,11 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Nothing_is_dropped_when_nothing_changed()
     {
-        var promotions = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
+        var promotions = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3"));
         Meanwhile(promotions, static _ => { });
         Assert.Equal(2, promotions.Actions.Count);
 
-        var removals = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
+        var removals = new DriverRig(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5"));
         Meanwhile(removals, static _ => { });
         Assert.Equal(2, removals.Actions.Count);
     }
@@ -62,7 +62,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Stale_server_that_became_known_is_left_to_the_next_round()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Stale("s4"), Stale("s5"));
+        var bench = new DriverRig(new("s1"), new("s2"), new("s3"), Stale("s4"), Stale("s5"));
         Meanwhile(bench, static bench => bench["s5"].Status = NodeStatus.Failed);
         Assert.Equal(AutopilotActionKind.RemoveStale, Assert.Single(bench.Actions).Kind);
         Assert.Contains("did not remove stale server s5: it is in the member list again", bench.Events);
@@ -76,7 +76,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Removal_that_leaves_no_live_majority_is_not_issued()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), Failed("s3"), Failed("s4"), Failed("s5"));
+        var bench = new DriverRig(new("s1"), new("s2"), Failed("s3"), Failed("s4"), Failed("s5"));
         bench.Started();
         bench.Run(Duration.Seconds(10));
         Assert.Empty(bench.Actions);
@@ -93,7 +93,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Leader_is_not_removed()
     {
-        var bench = new DriverBench(Stale("s1"), new("s2"), new("s3"));
+        var bench = new DriverRig(Stale("s1"), new("s2"), new("s3"));
         bench.Started();
         bench.Run(Duration.Seconds(10));
         Assert.Empty(bench.Actions);
@@ -104,7 +104,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void A_pending_removal_is_counted()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5")) { CarriesOut = false };
+        var bench = new DriverRig(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5")) { CarriesOut = false };
         bench.Started();
         bench.Run(Duration.Seconds(10));
         bench.Peers.Remove(new("s3"));
@@ -125,7 +125,7 @@ public sealed class ActionRecheckTests
     [InlineData("s2", "only 1 of the 2 remaining voters would be healthy, which is not a majority")]
     public void Demotion_is_dropped_when_it_would_do_harm(string server, string why)
     {
-        var bench = new DriverBench(new("s1"), new("s2"), Failed("s3"));
+        var bench = new DriverRig(new("s1"), new("s2"), Failed("s3"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
         bench.Promoter.Fixed = new() { Changes = new([], [new(server)], default) };
         bench.Started();
@@ -137,7 +137,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Unhealthy_voter_is_demoted_once()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), Failed("s3"));
+        var bench = new DriverRig(new("s1"), new("s2"), Failed("s3"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
         bench.Promoter.Fixed = new() { Changes = new([], [new("s3")], default) };
         bench.Started();
@@ -151,7 +151,7 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Healthy_voter_is_not_demoted_before_one_that_has_failed_since()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), new("s3"), new("s4"), new("s5"));
+        var bench = new DriverRig(new("s1"), new("s2"), new("s3"), new("s4"), new("s5"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
         bench.Promoter.Fixed = new() { Changes = new([], [new("s2"), new("s3")], default) };
         Meanwhile(bench, static bench =>
@@ -172,7 +172,7 @@ public sealed class ActionRecheckTests
     [InlineData("s3", "it is not a voter")]
     public void A_transfer_to_a_server_that_cannot_lead_is_dropped(string server, string why)
     {
-        var bench = new DriverBench(new("s1"), Failed("s2"), NonVoter("s3"), new("s4"));
+        var bench = new DriverRig(new("s1"), Failed("s2"), NonVoter("s3"), new("s4"));
         bench.Config = bench.Config! with { CleanupDeadServers = false };
         bench.Promoter.Fixed = new() { Changes = new([], [], new(server)) };
         bench.Started();
@@ -190,12 +190,12 @@ public sealed class ActionRecheckTests
     [Fact]
     public void Old_stats_are_not_compared_with_a_newer_log_index()
     {
-        var bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3"));
+        var bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3"));
         Meanwhile(bench, static bench => bench.LastIndex += 100_000);
         Assert.Equal(2, bench.Actions.Count);
     }
 
-    private static void Meanwhile(DriverBench bench, Action<DriverBench> change)
+    private static void Meanwhile(DriverRig bench, Action<DriverRig> change)
     {
         bench.CarriesOut = false;
         bench.Started();
@@ -208,7 +208,7 @@ public sealed class ActionRecheckTests
         bench.Run(Duration.Zero);
     }
 
-    private static void Change(DriverBench bench, Peer peer, string what)
+    private static void Change(DriverRig bench, Peer peer, string what)
     {
         AutopilotConfig config = bench.Config!;
         switch (what)

@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -9,7 +9,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void First_round_of_actions_comes_one_interval_after_the_start()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2")).Started();
         MonoTime start = bench.Now;
 
         bench.Run(Duration.Seconds(10) - new Duration(1));
@@ -28,7 +28,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Newcomer_waits_for_its_stabilization_time()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2")).Started();
         bench.Run(Duration.Seconds(25));
         bench.Peers.Add(new("s3"), NonVoter("s3"));
 
@@ -44,7 +44,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Newcomer_that_flaps_waits_again()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2")).Started();
         bench.Run(Duration.Seconds(25));
         bench.Peers.Add(new("s3"), NonVoter("s3"));
         bench.Run(Duration.Seconds(8));
@@ -64,7 +64,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Busy_log_does_not_hold_up_a_promotion()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2")).Started();
         bench.Run(Duration.Seconds(9));
         bench.LastIndex += 100_000;
         bench.Run(Duration.Seconds(1));
@@ -76,7 +76,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void One_action_is_in_flight()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(15));
         Assert.Equal(["s2"], bench.Actions.Select(action => action.Server.ToString()));
@@ -91,7 +91,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Dead_servers_are_removed_after_the_promotions()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3"), NonVoter("s4")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), Failed("s3"), NonVoter("s4")).Started();
         bench.Run(Duration.Seconds(10));
         Assert.Equal(
             [AutopilotActionKind.Promote, AutopilotActionKind.RemoveFailed], bench.Actions.Select(action => action.Kind));
@@ -103,7 +103,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void No_server_is_removed_before_a_health_check_has_found_it_dead()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), new("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), new("s3")).Started();
         bench.Run(Duration.Milliseconds(9_500));
         bench["s3"].Status = NodeStatus.Failed;
 
@@ -123,7 +123,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Failed_action_ends_the_round_but_not_the_prune()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), NonVoter("s3"), NonVoter("s4"), Stale("s5"));
+        var bench = new DriverRig(new("s1"), new("s2"), NonVoter("s3"), NonVoter("s4"), Stale("s5"));
         bench.CarriesOut = false;
         bench.Started();
         bench.Run(Duration.Seconds(10));
@@ -146,14 +146,14 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void A_removal_that_membership_refuses_does_not_end_the_round()
     {
-        var bench = new DriverBench(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5")) { CarriesOut = false };
+        var bench = new DriverRig(new("s1"), new("s2"), new("s3"), Failed("s4"), Failed("s5")) { CarriesOut = false };
         bench.Started();
         bench.Run(Duration.Seconds(10));
         bench.Driver.ActionCompleted(bench.Actions[0].Id, false, "not now", bench.Now);
         bench.Run(Duration.Zero);
         Assert.Equal(["s4", "s5"], bench.Actions.Select(action => action.Server.ToString()));
 
-        bench = new DriverBench(new("s1"), new("s2"), new("s3"), Stale("s4"), Stale("s5")) { CarriesOut = false };
+        bench = new DriverRig(new("s1"), new("s2"), new("s3"), Stale("s4"), Stale("s5")) { CarriesOut = false };
         bench.Started();
         bench.Run(Duration.Seconds(10));
         bench.Driver.ActionCompleted(bench.Actions[0].Id, false, "not now", bench.Now);
@@ -164,7 +164,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Overdue_rounds_merge_into_one()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(45));
         Assert.Single(bench.Actions);
@@ -181,7 +181,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Stop_in_the_middle_drops_the_round()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(10));
         AutopilotAction first = Assert.Single(bench.Actions);
@@ -198,7 +198,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Completion_of_an_earlier_run_is_ignored()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(10));
         bench.Driver.Stop();
@@ -217,7 +217,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Prune_requests_merge()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), Stale("s3"), NonVoter("s4")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), Stale("s3"), NonVoter("s4")).Started();
         bench.Driver.RequestPrune(bench.Now);
         bench.Driver.RequestPrune(bench.Now);
         Assert.Equal(bench.Now, bench.Driver.NextDeadline);
@@ -233,11 +233,11 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Prune_request_waits_for_the_action_in_flight()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), new("s3"), NonVoter("s4")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), new("s3"), NonVoter("s4")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(10));
         bench["s3"].Status = null;
-        bench.Run(DriverBench.StateInterval);
+        bench.Run(DriverRig.StateInterval);
         bench.Driver.RequestPrune(bench.Now);
         bench.Run(Duration.Zero);
         Assert.Single(bench.Actions);
@@ -251,7 +251,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Prune_request_while_stopped_is_dropped()
     {
-        DriverBench bench = new(new("s1"), new("s2"), Stale("s3"));
+        DriverRig bench = new(new("s1"), new("s2"), Stale("s3"));
         bench.Driver.RequestPrune(bench.Now);
         bench.Started();
         Assert.Empty(bench.Actions);
@@ -262,7 +262,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Reconciliation_can_be_switched_off_and_on()
     {
-        DriverBench bench = new(new("s1"), new("s2"), Stale("s3"), NonVoter("s4")) { ReconciliationEnabled = false };
+        DriverRig bench = new(new("s1"), new("s2"), Stale("s3"), NonVoter("s4")) { ReconciliationEnabled = false };
         bench.Started();
         bench.Driver.RequestPrune(bench.Now);
         bench.Run(Duration.Seconds(30));
@@ -277,7 +277,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Switching_off_in_the_middle_drops_the_rest()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2"), NonVoter("s3")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(10));
         bench.ReconciliationEnabled = false;
@@ -290,7 +290,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void Refusal_is_reported_once()
     {
-        DriverBench bench = new(new("s1"), new("s2"), Failed("s3"));
+        DriverRig bench = new(new("s1"), new("s2"), Failed("s3"));
         bench.Config = bench.Config! with { MinQuorum = 3 };
         bench.Started();
         bench.Run(Duration.Seconds(60));
@@ -306,7 +306,7 @@ public sealed class AutopilotDriverActionTests
     [Fact]
     public void A_round_without_a_state_reports_the_problem()
     {
-        DriverBench bench = new(new("s2"), new("s3"));
+        DriverRig bench = new(new("s2"), new("s3"));
         bench.Started();
         bench.Run(Duration.Seconds(30));
         Assert.Single(bench.Events, text => text == "cannot reconcile: the autopilot state has no leader yet");

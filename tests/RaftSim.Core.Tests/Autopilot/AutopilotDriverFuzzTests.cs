@@ -1,7 +1,7 @@
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -50,7 +50,7 @@ public sealed class AutopilotDriverFuzzTests
     // within about an interval, and after every tick the deadline is in the future.
     [Fact]
     public void Invariants_hold_in_every_order_of_events() =>
-        Prop.ForAll(Steps.ListOf(60).ToArbitrary(), static steps => new Walk().Hold(steps))
+        Prop.ForAll(Steps.ListOf(60).ToArbitrary(), static steps => new Walk().RunAndCheck(steps))
             .Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(400).WithReplay(77, 13));
 
     private readonly record struct Step(StepKind Kind, int Server, int Amount);
@@ -58,7 +58,7 @@ public sealed class AutopilotDriverFuzzTests
     /// <summary>A random sequence of steps for one driver.</summary>
     private sealed class Walk
     {
-        private readonly DriverBench _bench = new(
+        private readonly DriverRig _bench = new(
             new("s1"),
             new("s2"),
             new("s3"),
@@ -72,7 +72,7 @@ public sealed class AutopilotDriverFuzzTests
         private AutopilotAction? _inFlight;
         private int _seen;
 
-        public bool Hold(IEnumerable<Step> steps)
+        public bool RunAndCheck(IEnumerable<Step> steps)
         {
             _bench.OnIssue = Check;
             _bench.Started();
@@ -138,12 +138,12 @@ public sealed class AutopilotDriverFuzzTests
                     _bench.Config = step.Amount % 2 == 0 ? null : AutopilotConfig.Default;
                     break;
                 default:
-                    Tell(step, peer);
+                    NotifyDriver(step, peer);
                     break;
             }
         }
 
-        private void Tell(Step step, Peer peer)
+        private void NotifyDriver(Step step, Peer peer)
         {
             switch (step.Kind)
             {
@@ -176,7 +176,7 @@ public sealed class AutopilotDriverFuzzTests
             {
                 Assert.DoesNotContain(
                     _bench.Asked,
-                    asked => asked.Server == server && _bench.Now < asked.At + (DriverBench.StateInterval / 8 * 7)
+                    asked => asked.Server == server && _bench.Now < asked.At + (DriverRig.StateInterval / 8 * 7)
                         && asked.Round != ready.StatsRound && !_bench.Replied.Contains((server, asked.Round)));
             }
 
@@ -185,11 +185,11 @@ public sealed class AutopilotDriverFuzzTests
                 Assert.Null(_inFlight);
                 _inFlight = action;
                 Assert.Equal(++_seen, _bench.Actions.Count + 1);
-                Justify(action);
+                AssertJustified(action);
             }
         }
 
-        private void Justify(AutopilotAction action)
+        private void AssertJustified(AutopilotAction action)
         {
             Peer peer = _bench.Peers[action.Server];
             Assert.NotNull(_bench.Config);

@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -12,7 +12,7 @@ public sealed class AutopilotDriverRemovalTests
     [Fact]
     public void A_removed_server_that_returns_has_no_health_history()
     {
-        DriverBench bench = new DriverBench(new Peer("s1"), new Peer("s2"), new Peer("s3")).Started();
+        DriverRig bench = new DriverRig(new Peer("s1"), new Peer("s2"), new Peer("s3")).Started();
         bench.Run(Duration.Seconds(21));
         bench.Driver.ServerRemoved(new("s3"));
         WallTime back = bench.Wall;
@@ -31,7 +31,7 @@ public sealed class AutopilotDriverRemovalTests
     [Fact]
     public void A_server_that_was_added_again_is_not_removed_for_an_earlier_failure()
     {
-        DriverBench bench = new DriverBench(new Peer("s1"), new Peer("s2"), new Peer("s3"), new Peer("s4")).Started();
+        DriverRig bench = new DriverRig(new Peer("s1"), new Peer("s2"), new Peer("s3"), new Peer("s4")).Started();
         bench["s4"].Status = NodeStatus.Failed;
         bench.Run(Duration.Seconds(3));
         bench.Driver.ServerRemoved(new("s4"));

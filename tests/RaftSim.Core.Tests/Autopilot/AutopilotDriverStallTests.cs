@@ -1,11 +1,11 @@
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
 /// <summary>s3 lacks ten committed entries. Rounds are 2 s apart, so the timeout of 15 s is reached after 16 s.</summary>
 public sealed class AutopilotDriverStallTests
 {
-    private readonly DriverBench _bench = new(new Peer("s1"), new Peer("s2"), new Peer("s3")) { Commit = new(1_000) };
+    private readonly DriverRig _bench = new(new Peer("s1"), new Peer("s2"), new Peer("s3")) { Commit = new(1_000) };
 
     public AutopilotDriverStallTests()
     {
@@ -35,7 +35,7 @@ public sealed class AutopilotDriverStallTests
         AssertStalledAfter(16);
 
         Report(index);
-        _bench.Run(DriverBench.StateInterval);
+        _bench.Run(DriverRig.StateInterval);
 
         Assert.True(_bench.Driver.State!.Healthy);
     }

@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -12,7 +12,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Single_server_has_its_state_at_once()
     {
-        DriverBench bench = new DriverBench(new Peer("s1")).Started();
+        DriverRig bench = new DriverRig(new Peer("s1")).Started();
 
         Assert.Empty(bench.Asked);
         AutopilotServerState leader = Assert.Single(bench.Driver.State!.Servers);
@@ -25,7 +25,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void A_round_ends_after_half_an_interval_even_if_replies_are_missing()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         MonoTime start = bench.Now;
@@ -43,7 +43,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Rounds_keep_a_fixed_cadence()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         MonoTime start = bench.Now;
@@ -61,7 +61,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Missed_intervals_are_skipped()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         MonoTime start = bench.Now;
         bench.Sleep(Duration.Milliseconds(7_500));
 
@@ -75,7 +75,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Early_ticks_are_harmless()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         MonoTime deadline = bench.Driver.NextDeadline;
         for (int i = 0; i < 19; i++)
         {
@@ -91,7 +91,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Lost_reply_is_asked_for_again_in_the_next_round()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         bench.Run(Duration.Milliseconds(1_500));
@@ -107,7 +107,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Lost_reply_costs_one_round_whenever_that_round_began()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         bench.Sleep(Duration.Milliseconds(2_001));
         bench["s3"].Answers = false;
         bench.Run(Duration.Milliseconds(1_900));
@@ -123,7 +123,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Late_reply_of_an_older_round_is_ignored()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         ulong first = bench.Asked[^1].Round;
@@ -147,7 +147,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Late_reply_does_not_end_a_later_round()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         bench.Sleep(Duration.Milliseconds(3_900));
@@ -170,7 +170,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Replies_count_once_and_only_from_servers_that_were_asked()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s2"].Answers = false;
         bench["s3"].Answers = false;
         bench.Started();
@@ -190,7 +190,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Server_with_a_fresh_request_outstanding_is_skipped()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         bench.Sleep(Duration.Milliseconds(3_900));
@@ -207,7 +207,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Only_servers_that_have_left_are_not_asked()
     {
-        var bench = new DriverBench(
+        var bench = new DriverRig(
             new("s1"),
             new("s2") { Status = NodeStatus.Failed },
             new("s3") { Status = NodeStatus.Unknown },
@@ -223,7 +223,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Servers_outside_the_configuration_are_neither_asked_nor_awaited()
     {
-        DriverBench bench = new(new("s1"), new("s2"), new("s3") { Suffrage = null, Answers = false });
+        DriverRig bench = new(new("s1"), new("s2"), new("s3") { Suffrage = null, Answers = false });
         bench.Started();
         bench.Run(Duration.Milliseconds(50));
         Assert.Equal(["s2"], bench.Asked.Select(asked => asked.Server.ToString()));
@@ -236,7 +236,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Replies_are_compared_with_the_last_index_at_the_time_of_the_request()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         bench.LastIndex += 10_000;
@@ -251,7 +251,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void A_failed_computation_keeps_the_state_and_is_reported_once()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         AutopilotState before = bench.Driver.State!;
         bench.Config = null;
 
@@ -270,7 +270,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Health_is_reported_when_it_changes()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         Assert.Equal(["the cluster is healthy: failure tolerance 1"], bench.Events);
         bench.Events.Clear();
 
@@ -298,7 +298,7 @@ public sealed class AutopilotDriverStateTests
     [InlineData(200_000_001, 3, 1_000, "last contact 201ms ago, more than LastContactThreshold 200ms")]
     public void An_unhealthy_server_has_a_reason(long contact, ulong term, ulong index, string reason)
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Stats = new(new(contact), new(term), new(index));
         bench.Started();
         bench.Run(Duration.Seconds(1));
@@ -310,7 +310,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void The_first_state_waits_for_servers_that_are_still_in_the_previous_term()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Stats = new(Duration.Zero, new(2), new(1_000));
         bench.Started();
         bench.Run(Duration.Milliseconds(120));
@@ -326,7 +326,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Server_that_announces_itself_in_the_first_round_is_asked_again()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         bench.Run(Duration.Milliseconds(100));
@@ -350,7 +350,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void The_first_state_waits_for_servers_without_contact()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Stats = new(new(-1), new(3), new(1_000));
         bench.Started();
         Assert.Empty(bench.States);
@@ -362,7 +362,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Lost_reply_to_a_repeated_request_costs_one_round()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Stats = new(Duration.Zero, new(2), new(1_000));
         bench.Started();
         bench.Run(Duration.Milliseconds(30));
@@ -380,7 +380,7 @@ public sealed class AutopilotDriverStateTests
     [Fact]
     public void Server_that_is_not_alive_is_reported_as_such()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Status = NodeStatus.Failed;
         bench.Started();
         Assert.Contains("s3 is unhealthy: it is marked as failed", bench.Events);
@@ -394,5 +394,5 @@ public sealed class AutopilotDriverStateTests
         Assert.Throws<ArgumentOutOfRangeException>(
             () => new AutopilotDriver(new(state), new(reconcile), new StablePromoter()));
 
-    private static DriverBench Three() => new(new("s1"), new("s2"), new("s3"));
+    private static DriverRig Three() => new(new("s1"), new("s2"), new("s3"));
 }

@@ -1,5 +1,5 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
@@ -9,7 +9,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void The_explanation_shows_what_a_new_server_waits_for()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2")).Started();
         WallTime began = bench.Wall;
         bench.Run(Duration.Seconds(25));
         bench.Peers.Add(new("s3"), NonVoter("s3"));
@@ -43,7 +43,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void The_explanation_shows_why_a_dead_server_stays()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), Failed("s3")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), Failed("s3")).Started();
         bench.Run(Duration.Seconds(2));
         ServerExplanation dead = OutlookOf(bench, "s3");
         Assert.Equal("it is marked as failed", dead.HealthReason);
@@ -60,7 +60,7 @@ public sealed class AutopilotExplanationTests
         bench.Promoter.Fixed = new() { Spared = { new("s3") } };
         Assert.Equal("kept s3: the policy does not allow its removal", OutlookOf(bench, "s3").Outlook);
 
-        DriverBench worse = new DriverBench(new("s1"), new("s2"), Failed("s3"), Failed("s4"), Failed("s5")).Started();
+        DriverRig worse = new DriverRig(new("s1"), new("s2"), Failed("s3"), Failed("s4"), Failed("s5")).Started();
         worse.Run(Duration.Seconds(2));
         Assert.Equal(
             "will not remove failed server s3: only 2 of the 4 remaining voters would be alive, which is not a majority",
@@ -73,7 +73,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void The_explanation_shows_the_plans_of_a_custom_policy()
     {
-        DriverBench bench = new DriverBench(new("s1"), new("s2"), new("s3"), NonVoter("s4")).Started();
+        DriverRig bench = new DriverRig(new("s1"), new("s2"), new("s3"), NonVoter("s4")).Started();
         bench["s3"].Stats = new(Duration.Seconds(1), new(3), bench.LastIndex);
         bench.Run(Duration.Seconds(2));
         bench.Promoter.Fixed = new() { Changes = new([], [new("s1"), new("s3")], default) };
@@ -98,7 +98,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void The_explanation_shows_why_the_last_server_of_a_zone_stays()
     {
-        DriverBench bench = new(new("s1"), new("s2"), Failed("s3"), Failed("s4"));
+        DriverRig bench = new(new("s1"), new("s2"), Failed("s3"), Failed("s4"));
         bench.Promoter.Standard = new AutopilotPromoter();
         bench.Config = bench.Config! with { EnableRedundancyZones = true };
         foreach ((Peer peer, string zone) in bench.Peers.Values.Zip(["a", "b", "c", "c"]))
@@ -122,7 +122,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void An_invalid_version_is_reported_once()
     {
-        DriverBench bench = new(new("s1"), new("s2"), new("s3"));
+        DriverRig bench = new(new("s1"), new("s2"), new("s3"));
         bench.Promoter.Standard = new AutopilotPromoter();
         bench["s1"].Tags[ServerTraits.VersionTag] = "2.1";
         bench["s2"].Tags[ServerTraits.VersionTag] = "v2";
@@ -144,16 +144,16 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void The_number_of_policy_calls_does_not_depend_on_the_number_of_dead_servers()
     {
-        DriverBench bench = new(
+        DriverRig bench = new(
             [new("s1"), .. Enumerable.Range(2, 399).Select(i => i % 5 < 2 ? Failed($"s{i}") : new Peer($"s{i}"))]);
         bench.Config = bench.Config! with { MinQuorum = 300 };
         bench.Promoter.Standard = new AutopilotPromoter();
         bench.Started().Run(Duration.Seconds(2));
 
-        int before = bench.Promoter.Questions;
+        int before = bench.Promoter.PolicyCalls;
         AutopilotExplanation why = Explain(bench);
 
-        Assert.InRange(bench.Promoter.Questions - before, 1, 6);
+        Assert.InRange(bench.Promoter.PolicyCalls - before, 1, 6);
         string[] outlooks = [.. why.Servers.Select(server => server.Outlook)];
         Assert.Equal(100, outlooks.Count(text => text.StartsWith("will remove", StringComparison.Ordinal)));
         Assert.Equal(59, outlooks.Count(text => text.EndsWith("fewer than MinQuorum 300", StringComparison.Ordinal)));
@@ -162,7 +162,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void An_action_in_progress_is_reported()
     {
-        DriverBench bench = new DriverBench(new("s1"), NonVoter("s2")).Started();
+        DriverRig bench = new DriverRig(new("s1"), NonVoter("s2")).Started();
         bench.CarriesOut = false;
         bench.Run(Duration.Seconds(10));
         Assert.Equal("promoting s2: healthy for 10s", OutlookOf(bench, "s2").Outlook);
@@ -171,7 +171,7 @@ public sealed class AutopilotExplanationTests
     [Fact]
     public void A_problem_that_blocks_all_actions_is_reported()
     {
-        DriverBench bench = new(new("s1"), NonVoter("s2"));
+        DriverRig bench = new(new("s1"), NonVoter("s2"));
         Assert.Equal("autopilot is not running on this leader yet", Explain(bench).Problem);
         Assert.Empty(Explain(bench).Servers);
 
@@ -196,7 +196,7 @@ public sealed class AutopilotExplanationTests
         int foretold = 0;
         for (ulong seed = 0; seed < 300; seed++)
         {
-            DriverBench asked = Drawn(seed);
+            DriverRig asked = RandomCluster(seed);
             asked.Run(Duration.Seconds(9));
             string[] expected = [.. Explain(asked).Servers.SelectMany(server => Enumerable.Repeat(
                 server.Id.ToString(), server.Outlook.Split(" in the next round: ").Length - 1))];
@@ -204,7 +204,7 @@ public sealed class AutopilotExplanationTests
             Assert.Equal(expected, asked.Actions.Select(action => action.Server.ToString()).Order(StringComparer.Ordinal));
             foretold += expected.Length;
 
-            DriverBench unasked = Drawn(seed);
+            DriverRig unasked = RandomCluster(seed);
             unasked.Run(Duration.Seconds(10));
             Assert.Equal(unasked.Events, asked.Events);
         }
@@ -218,7 +218,7 @@ public sealed class AutopilotExplanationTests
         AutopilotHistory history = new();
         for (int i = 0; i < Limits.AutopilotEventsMax + 3; i++)
         {
-            history.Add(Told($"event {i}"));
+            history.Add(EventWith($"event {i}"));
         }
 
         Assert.Equal(Limits.AutopilotEventsMax, history.Events.Count);
@@ -226,9 +226,9 @@ public sealed class AutopilotExplanationTests
         Assert.Equal($"event {Limits.AutopilotEventsMax + 2}", history.Events[^1].Text);
 
         string fits = new('x', Limits.AutopilotEventCharsMax);
-        history.Add(Told(fits));
-        history.Add(Told(fits + "x"));
-        history.Add(Told(new string('x', Limits.AutopilotEventCharsMax - 2) + "\U0001F600\U0001F600"));
+        history.Add(EventWith(fits));
+        history.Add(EventWith(fits + "x"));
+        history.Add(EventWith(new string('x', Limits.AutopilotEventCharsMax - 2) + "\U0001F600\U0001F600"));
         Assert.Equal(
             [fits, fits[1..] + "…", fits[2..] + "…"], history.Events.Skip(Limits.AutopilotEventsMax - 3).Select(one => one.Text));
 
@@ -236,9 +236,9 @@ public sealed class AutopilotExplanationTests
         Assert.Empty(history.Events);
     }
 
-    private static PastAutopilotEvent Told(string text) => new(new(7), AutopilotEventKind.Action, new("s1"), "", text);
+    private static PastAutopilotEvent EventWith(string text) => new(new(7), AutopilotEventKind.Action, new("s1"), "", text);
 
-    private static DriverBench Drawn(ulong seed)
+    private static DriverRig RandomCluster(ulong seed)
     {
         Prng prng = new(seed);
         Peer[] peers = [.. Enumerable.Range(2, (int)prng.Below(7)).Select(i => prng.Below(6) switch
@@ -249,7 +249,7 @@ public sealed class AutopilotExplanationTests
             3 => new($"s{i}") { Status = NodeStatus.Failed, Suffrage = RaftSuffrage.NonVoter },
             _ => new Peer($"s{i}"),
         })];
-        DriverBench bench = new([new("s1"), .. peers]);
+        DriverRig bench = new([new("s1"), .. peers]);
         bench.Config = bench.Config! with { MinQuorum = prng.Below(5), CleanupDeadServers = prng.Chance(4, 5) };
         if (prng.Chance(1, 2))
         {
@@ -266,9 +266,9 @@ public sealed class AutopilotExplanationTests
         return bench.Started();
     }
 
-    private static AutopilotExplanation Explain(DriverBench bench) => bench.Driver.Explain(bench.View, bench.Now);
+    private static AutopilotExplanation Explain(DriverRig bench) => bench.Driver.Explain(bench.View, bench.Now);
 
-    private static ServerExplanation OutlookOf(DriverBench bench, string id) =>
+    private static ServerExplanation OutlookOf(DriverRig bench, string id) =>
         Explain(bench).Servers.Single(server => server.Id == new ServerId(id));
 
     private static Peer NonVoter(string id) => new(id) { Suffrage = RaftSuffrage.NonVoter };

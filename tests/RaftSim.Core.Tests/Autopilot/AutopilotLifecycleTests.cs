@@ -30,7 +30,7 @@ public sealed class AutopilotLifecycleTests
     public void The_first_state_is_available_as_soon_as_all_servers_have_replied()
     {
         JsonElement expected = VectorTable.Load("lifecycle", "start-computes-state-synchronously").Expected;
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
 
         Assert.Equal(expected.Text("status") == "running", bench.Driver.IsRunning);
         Assert.Equal(expected.Flag("state_available_on_return"), bench.Driver.State is not null);
@@ -47,7 +47,7 @@ public sealed class AutopilotLifecycleTests
     public void Stopping_twice_is_harmless()
     {
         JsonElement expected = VectorTable.Load("lifecycle", "stop-when-stopped-returns-closed-channel").Expected;
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         bench.Driver.Stop();
         bench.Driver.Stop();
         Assert.Equal(expected.Flag("done_channel_closed"), !bench.Driver.IsRunning);
@@ -59,9 +59,9 @@ public sealed class AutopilotLifecycleTests
     [Fact]
     public void Stop_erases_everything()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         Assert.NotNull(bench.Driver.State);
-        bench.Sleep(DriverBench.StateInterval);
+        bench.Sleep(DriverRig.StateInterval);
         bench.Driver.Tick(bench.View, bench.Now);
         bench.Driver.Stop();
 
@@ -76,7 +76,7 @@ public sealed class AutopilotLifecycleTests
     {
         VectorTable.Case one = VectorTable.Load("lifecycle", "restart-resets-first-state-time-and-stable-since");
         WallTime published = VectorReader.Time(one.Input.Text("first_start"));
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         WallTime start = bench.Wall;
         bench.Run(VectorReader.Time(one.Input.Text("restart")) - published);
         Assert.Equal(start, bench.Driver.State!.FirstStateTime);
@@ -93,7 +93,7 @@ public sealed class AutopilotLifecycleTests
     [Fact]
     public void Reply_of_an_earlier_run_is_ignored()
     {
-        DriverBench bench = Three();
+        DriverRig bench = Three();
         bench["s3"].Answers = false;
         bench.Started();
         ulong old = bench.Asked[^1].Round;
@@ -110,7 +110,7 @@ public sealed class AutopilotLifecycleTests
     [Fact]
     public void Start_while_running_does_nothing()
     {
-        DriverBench bench = Three().Started();
+        DriverRig bench = Three().Started();
         bench.Run(Second);
         MonoTime deadline = bench.Driver.NextDeadline;
         bench.Driver.Start(bench.Now);
@@ -118,5 +118,5 @@ public sealed class AutopilotLifecycleTests
         Assert.NotNull(bench.Driver.State);
     }
 
-    private static DriverBench Three() => new(new("s1"), new("s2"), new("s3"));
+    private static DriverRig Three() => new(new("s1"), new("s2"), new("s3"));
 }

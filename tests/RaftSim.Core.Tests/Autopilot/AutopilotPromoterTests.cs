@@ -238,7 +238,7 @@ public sealed class AutopilotPromoterTests
             "s1 leader zone=a; s2 voter unheard; s3 voter zone=c; s4 nonvoter unheard; s5 nonvoter zone=b unheard");
         Assert.Empty(model.Settle().Done);
         Assert.Equal(UpgradeStatus.Idle, model.State.Upgrade!.Status);
-        model["s4"].IsUnheard = false;
+        model["s4"].LacksMetadata = false;
         Assert.Equal(["promote s4"], model.Settle().Done);
     }
 

@@ -17,7 +17,7 @@ public sealed class MembershipPlanTests
     {
         VectorTable.Case one = VectorTable.Load("add-server", name);
         JsonElement server = one.Input.GetProperty("server");
-        Hold(one.Expected, AutopilotEngine.PlanAddServer(
+        AssertPlan(one.Expected, AutopilotEngine.PlanAddServer(
             one.Input.RaftServers("raft_servers"),
             new(server.Text("id")),
             new(server.Text("address")),
@@ -29,7 +29,7 @@ public sealed class MembershipPlanTests
     public void Servers_are_removed_as_published(string name)
     {
         VectorTable.Case one = VectorTable.Load("remove-server", name);
-        Hold(one.Expected, AutopilotEngine.PlanRemoveServer(
+        AssertPlan(one.Expected, AutopilotEngine.PlanRemoveServer(
             one.Input.RaftServers("raft_servers"), new(one.Input.Text("id")), one.Input.Text("raft_configuration_error")));
     }
 
@@ -53,7 +53,7 @@ public sealed class MembershipPlanTests
     [InlineData("a voter 1, b voter 2, c voter 3, d nonvoter 4", "d 3", "Remove c, AddNonVoter d 3, prune")]
     [InlineData("a voter 1, b nonvoter 2, c nonvoter 3, d nonvoter 2", "e 2", "Remove b, Remove d, AddNonVoter e 2, prune")]
     public void Admitting_a_server_takes_the_expected_changes(string cluster, string server, string changes) =>
-        Assert.Equal(changes, Done(Plan(cluster, server)));
+        Assert.Equal(changes, Execute(Plan(cluster, server)));
 
     [Theory]
     [InlineData("a voter 1", "b 1", 1, 1, 0)]
@@ -68,7 +68,7 @@ public sealed class MembershipPlanTests
 
         Assert.Equal(
             $"refused: would remove too many voters ({voters} voters, quorum {quorum}, {removable} removable)", plan.Error);
-        Assert.Equal("failed", Done(plan));
+        Assert.Equal("failed", Execute(plan));
     }
 
     [Theory]
@@ -76,14 +76,14 @@ public sealed class MembershipPlanTests
     [InlineData("Remove n", "Remove b, Remove n, failed")]
     [InlineData("AddNonVoter x 9", "Remove b, Remove n, AddNonVoter x 9, failed")]
     public void A_failed_change_ends_the_plan_without_a_prune(string failing, string changes) =>
-        Assert.Equal(changes, Done(Plan("n nonvoter 9, b voter 9, c voter 1, d voter 2", "x 9"), failing));
+        Assert.Equal(changes, Execute(Plan("n nonvoter 9, b voter 9, c voter 1, d voter 2", "x 9"), failing));
 
     [Fact]
     public void No_server_is_added_to_a_configuration_that_cannot_be_read()
     {
         MembershipPlan plan = AutopilotEngine.PlanAddServer([], new("a"), new("1"), "gone");
 
-        Assert.Equal(("gone", "failed"), (plan.Error, Done(plan)));
+        Assert.Equal(("gone", "failed"), (plan.Error, Execute(plan)));
     }
 
     [Theory]
@@ -92,13 +92,13 @@ public sealed class MembershipPlanTests
     [InlineData("s", "Remove s")]
     [InlineData("c", "")]
     public void A_server_in_the_configuration_can_be_removed(string id, string changes) => Assert.Equal(
-        changes, Done(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3"), new(id))));
+        changes, Execute(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3"), new(id))));
 
     [Fact]
     public void A_server_to_add_needs_an_id() =>
         Assert.Throws<ArgumentException>(() => AutopilotEngine.PlanAddServer([], default, new("1")));
 
-    private static void Hold(JsonElement expected, MembershipPlan plan)
+    private static void AssertPlan(JsonElement expected, MembershipPlan plan)
     {
         JsonElement[] calls = [.. expected.List("calls")];
         var made = new List<(string, string, string)>();
@@ -145,7 +145,7 @@ public sealed class MembershipPlanTests
     ];
 
     // Carries out the plan and lists the changes in order, with "failed" at the end if it ended with an error.
-    private static string Done(MembershipPlan plan, string failing = "")
+    private static string Execute(MembershipPlan plan, string failing = "")
     {
         var done = new List<string>();
         string error = plan.CarryOut(

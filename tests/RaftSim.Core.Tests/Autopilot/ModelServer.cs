@@ -17,7 +17,7 @@ internal sealed class ModelServer
     public bool IsSilent { get; set; }
 
     /// <summary>Whether the leader does not know its version and tags yet.</summary>
-    public bool IsUnheard { get; set; }
+    public bool LacksMetadata { get; set; }
 
     public string Version { get; set; } = "1.0.0";
 
@@ -54,7 +54,7 @@ internal sealed class ModelServer
                     server.IsAlive = false;
                     break;
                 case ["unheard"]:
-                    server.IsUnheard = true;
+                    server.LacksMetadata = true;
                     break;
                 case ["silent"]:
                     server.IsSilent = true;
@@ -80,7 +80,7 @@ internal sealed class ModelServer
     {
         string role = Votes ? "voter" : "nonvoter";
         string rest = (IsReplica ? " replica" : "") + (IsAlive ? "" : " dead") + (IsSilent ? " silent" : "")
-            + (IsUnheard ? " unheard" : "");
+            + (LacksMetadata ? " unheard" : "");
         return $"{Id} {(IsLeader ? "leader" : role)} {Version} zone={Zone}{rest}";
     }
 
@@ -94,13 +94,13 @@ internal sealed class ModelServer
         {
             Id = new(Id),
             NodeStatus = IsAlive ? NodeStatus.Alive : NodeStatus.Failed,
-            Version = IsUnheard ? "" : Version,
+            Version = LacksMetadata ? "" : Version,
             Meta = meta,
         };
 
         void Tag(string key, string value)
         {
-            if (value.Length > 0 && !IsUnheard)
+            if (value.Length > 0 && !LacksMetadata)
             {
                 meta[key] = value;
             }

@@ -51,7 +51,7 @@ internal sealed class PolicyModel
 
     public IEnumerable<string> Voters => Servers.Where(server => server.Votes).Select(server => server.Id);
 
-    public AutopilotState State => Look(Inputs());
+    public AutopilotState State => UpdateState(Inputs());
 
     /// <summary>Copies the cluster without its history.</summary>
     public PolicyModel Copy()
@@ -124,7 +124,7 @@ internal sealed class PolicyModel
     public (AutopilotInputs Inputs, AutopilotState State) Snapshot()
     {
         AutopilotInputs inputs = Inputs();
-        return (inputs, Look(inputs));
+        return (inputs, UpdateState(inputs));
     }
 
     private void Run(Func<AutopilotInputs, AutopilotState, ReconcilePlan> plan)
@@ -135,12 +135,12 @@ internal sealed class PolicyModel
         }
 
         AutopilotInputs inputs = Inputs();
-        ReconcilePlan planned = plan(inputs, Look(inputs));
+        ReconcilePlan planned = plan(inputs, UpdateState(inputs));
         Refused.UnionWith(planned.Refusals.Select(refusal => refusal.Reason));
         foreach (AutopilotAction action in planned.Actions)
         {
             AutopilotInputs view = Inputs();
-            AutopilotState before = Look(view);
+            AutopilotState before = UpdateState(view);
             if (ActionRecheck.CheckAction(action, view, before, _policy).IsNone)
             {
                 // A leader records this with each change of the configuration.
@@ -193,7 +193,7 @@ internal sealed class PolicyModel
         _ => "remove",
     };
 
-    private AutopilotState Look(AutopilotInputs inputs)
+    private AutopilotState UpdateState(AutopilotInputs inputs)
     {
         _state = AutopilotEngine.ComputeState(inputs, _state, _policy).State!;
         return _state;

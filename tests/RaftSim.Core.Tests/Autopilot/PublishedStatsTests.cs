@@ -1,12 +1,12 @@
 using RaftSim.Autopilot;
-using Peer = RaftSim.Tests.Autopilot.DriverBench.Peer;
+using Peer = RaftSim.Tests.Autopilot.DriverRig.Peer;
 
 namespace RaftSim.Tests.Autopilot;
 
 /// <summary>Servers report a last contact of 10 ms. Rounds are 2 s apart, and wait 1 s for a missing response.</summary>
 public sealed class PublishedStatsTests
 {
-    private readonly DriverBench _bench = new(new Peer("s1"), new Peer("s2"), new Peer("s3")) { Commit = new(1_000) };
+    private readonly DriverRig _bench = new(new Peer("s1"), new Peer("s2"), new Peer("s3")) { Commit = new(1_000) };
 
     [Fact]
     public void The_last_contact_grows_until_the_server_responds_and_does_not_decide_its_health()

@@ -10,12 +10,12 @@ namespace RaftSim.Core.Tests.Raft;
 /// </summary>
 public sealed class LogMergePropertyTests
 {
-    private static readonly Gen<Reign> Reigns =
+    private static readonly Gen<LeaderTerm> LeaderTerms =
         from parent in Gen.Choose(0, 3)
         from kept in Gen.Frequency((1, Gen.Constant(0)), (1, Gen.Choose(1, 7)))
         from added in Gen.Frequency((1, Gen.Constant(0)), (8, Gen.Choose(1, 5)))
         from committed in Gen.Frequency((3, Gen.Constant(0)), (1, Gen.Choose(1, 4)))
-        select new Reign(parent, kept, added, committed);
+        select new LeaderTerm(parent, kept, added, committed);
 
     private static readonly Gen<Step> Steps =
         from kind in Gen.Frequency(
@@ -32,8 +32,8 @@ public sealed class LogMergePropertyTests
         from commit in Gen.Choose(0, 20)
         select new Step(kind, leader, previous, count, commit);
 
-    private static readonly Arbitrary<Reign[]> Histories = Arb.From(
-        Gen.Choose(1, 9).SelectMany(count => Reigns.ArrayOf(count)), Reigns.ToArbitrary().Array().Shrinker);
+    private static readonly Arbitrary<LeaderTerm[]> Histories = Arb.From(
+        Gen.Choose(1, 9).SelectMany(count => LeaderTerms.ArrayOf(count)), LeaderTerms.ToArbitrary().Array().Shrinker);
 
     private static readonly Config Runs = Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(600).WithEndSize(80);
 
@@ -77,10 +77,10 @@ public sealed class LogMergePropertyTests
 
     // Simulates elections that could really happen. A leader's log continues that of an earlier leader, or a part of
     // it, and contains everything committed (§3.6.1). The leader commits through an entry of its own term (§3.6.2).
-    private static Leader[] Leaders(Reign[] reigns)
+    private static Leader[] Leaders(LeaderTerm[] reigns)
     {
         List<Leader> leaders = [new(1, [1], 1)];
-        foreach (Reign reign in reigns)
+        foreach (LeaderTerm reign in reigns)
         {
             Leader last = leaders[^1];
             ulong[] committedBefore = last.Terms[..last.Commit];
@@ -103,7 +103,7 @@ public sealed class LogMergePropertyTests
     {
         if (index > 1 && (index + term) % 3 != 0)
         {
-            return Lone.Entry(index, term);
+            return SingleServer.Entry(index, term);
         }
 
         LogEntry first = TestCluster.Bootstrap(Enumerable.Range(1, index == 1 ? 3 : 4 + (int)term)
@@ -114,7 +114,7 @@ public sealed class LogMergePropertyTests
     private static string Text(LogEntry entry) =>
         $"{entry.Index} {entry.Term} {entry.Kind} {Convert.ToHexString(entry.Payload.Span)}";
 
-    private readonly record struct Reign(int Parent, int Kept, int Added, int Committed);
+    private readonly record struct LeaderTerm(int Parent, int Kept, int Added, int Committed);
 
     private readonly record struct Step(StepKind Kind, int Leader, int Previous, int Count, int Commit);
 
@@ -189,8 +189,8 @@ public sealed class LogMergePropertyTests
         private readonly bool _writesAtOnce;
         private readonly TestServer _server;
         private readonly List<RaftMessage> _delivered = [];
-        private readonly List<RaftMessage> _owed = [];
-        private readonly List<RaftMessage> _said = [];
+        private readonly List<RaftMessage> _expectedReplies = [];
+        private readonly List<RaftMessage> _sentReplies = [];
         private Follower _naive = new(1, [1], 0);
         private Follower _naiveDisk;
         private ulong[] _snapshot = [];
@@ -202,7 +202,7 @@ public sealed class LogMergePropertyTests
             _writesAtOnce = writesAtOnce;
             _seen = seen;
             _naiveDisk = _naive;
-            _server = Lone.Follower(configure: o => o with { TrailingEntries = (ulong)leaders.Length % 3 });
+            _server = SingleServer.Follower(configure: o => o with { TrailingEntries = (ulong)leaders.Length % 3 });
             Compare();
         }
 
@@ -225,7 +225,7 @@ public sealed class LogMergePropertyTests
                     break;
                 case StepKind.Write:
                     Write();
-                    Hear();
+                    CheckReplies();
                     break;
                 case StepKind.Snapshot when _server.Status.Applied > LogIndex.Zero:
                     _server.TakeSnapshot();
@@ -247,7 +247,7 @@ public sealed class LogMergePropertyTests
             int count = Math.Min(step.Count, leader.Terms.Length - previous);
             ulong term = previous == 0 ? 0 : leader.Terms[previous - 1];
             ulong commit = (ulong)Math.Min(step.Commit, leader.Commit);
-            Deliver(Lone.Append(2 + (int)(leader.Term % 4), leader.Term, (ulong)previous, term, commit) with
+            Deliver(SingleServer.Append(2 + (int)(leader.Term % 4), leader.Term, (ulong)previous, term, commit) with
             {
                 Entries = Enumerable.Range(previous, count)
                     .Select(i => EntryOf((ulong)i + 1, leader.Terms[i])).ToArray(),
@@ -262,57 +262,57 @@ public sealed class LogMergePropertyTests
             if (after.Term > _naive.Term)
             {
                 // Pending answers belong to the old term and are no longer sent.
-                Forgive();
+                ClearReplies();
             }
 
             _naive = after;
-            _owed.Add(Answer(message, isSuccess));
+            _expectedReplies.Add(Answer(message, isSuccess));
             _server.Step(message);
             if (_writesAtOnce)
             {
                 Write();
             }
 
-            Hear();
+            CheckReplies();
         }
 
         // Checks that the server sends only expected answers. Once everything is durable, it has sent all of them, or
         // at least the acknowledgement with the highest index.
-        private void Hear()
+        private void CheckReplies()
         {
-            _said.AddRange(_server.TakeSent());
-            Assert.InRange(_said.Count, 0, _owed.Count);
-            Assert.All(_said, m => Assert.Contains(m, _owed));
+            _sentReplies.AddRange(_server.TakeSent());
+            Assert.InRange(_sentReplies.Count, 0, _expectedReplies.Count);
+            Assert.All(_sentReplies, m => Assert.Contains(m, _expectedReplies));
             if (_server.WritesUnderWay == 0)
             {
-                Assert.All(_owed, o => Assert.Contains(
-                    _said, m => m == o || (!m.Reject && !o.Reject && m.To == o.To && m.Index > o.Index)));
-                Forgive();
+                Assert.All(_expectedReplies, o => Assert.Contains(
+                    _sentReplies, m => m == o || (!m.Reject && !o.Reject && m.To == o.To && m.Index > o.Index)));
+                ClearReplies();
             }
         }
 
-        private void Forgive()
+        private void ClearReplies()
         {
-            _owed.Clear();
-            _said.Clear();
+            _expectedReplies.Clear();
+            _sentReplies.Clear();
         }
 
         // The hint of a refusal is the last entry that both logs may still have in common. This finds it with a simple
         // loop.
         private RaftMessage Answer(in RaftMessage message, bool isSuccess)
         {
-            RaftMessage answer = Lone.AppendReply(0, _naive.Term, message.Index.Value) with
+            RaftMessage result = SingleServer.AppendReply(0, _naive.Term, message.Index.Value) with
             {
-                From = Lone.Self, To = message.From, Reject = !isSuccess,
+                From = SingleServer.Self, To = message.From, Reject = !isSuccess,
             };
             if (isSuccess)
             {
-                return answer with { Index = message.Index + (ulong)message.Entries.Length };
+                return result with { Index = message.Index + (ulong)message.Entries.Length };
             }
 
             if (message.Term.Value < _naive.Term)
             {
-                return answer;
+                return result;
             }
 
             int hint = Math.Min((int)message.Index.Value, _naive.Log.Length);
@@ -321,7 +321,7 @@ public sealed class LogMergePropertyTests
                 hint--;
             }
 
-            return answer with
+            return result with
             {
                 Hint = new LogIndex((ulong)hint), LogTerm = new Term(hint == 0 ? 0 : _naive.Log[hint - 1]),
             };
@@ -342,7 +342,7 @@ public sealed class LogMergePropertyTests
         {
             _server.Crash();
             _server.Pump();
-            Forgive();
+            ClearReplies();
             bool hasEnd = _naiveDisk.Log.Length >= _snapshot.Length
                 && _naiveDisk.Log.Take(_snapshot.Length).SequenceEqual(_snapshot);
             ulong[] log = hasEnd ? _naiveDisk.Log : _snapshot;

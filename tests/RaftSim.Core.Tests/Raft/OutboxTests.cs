@@ -11,7 +11,7 @@ public sealed class OutboxTests
         var outbox = new Outbox();
         for (ulong i = 1; i <= 40; i++)
         {
-            outbox.Post(Lone.Vote(2, i, 1, 1), barrier: i % 3, durable: 0);
+            outbox.Post(SingleServer.Vote(2, i, 1, 1), barrier: i % 3, durable: 0);
         }
 
         Assert.All(Take(outbox), t => Assert.Equal(0UL, t % 3));
@@ -26,13 +26,13 @@ public sealed class OutboxTests
     public void Waiting_acknowledgements_merge()
     {
         var outbox = new Outbox();
-        outbox.Post(Lone.AppendReply(2, 1, 5), 1, 0);
-        outbox.Post(Lone.AppendReply(2, 1, 7), 1, 0);
-        outbox.Post(Lone.AppendReply(2, 1, 6), 1, 0);
-        outbox.Post(Lone.AppendReply(2, 1, 8), 2, 0);
-        outbox.Post(Lone.Rejection(2, 1, 9, 1, 1), 2, 0);
-        outbox.Post(Lone.AppendReply(2, 2, 9), 2, 0);
-        outbox.Post(Lone.AppendReply(2, 2, 9) with { AddedAt = new LogIndex(4) }, 2, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 5), 1, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 7), 1, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 6), 1, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 8), 2, 0);
+        outbox.Post(SingleServer.Rejection(2, 1, 9, 1, 1), 2, 0);
+        outbox.Post(SingleServer.AppendReply(2, 2, 9), 2, 0);
+        outbox.Post(SingleServer.AppendReply(2, 2, 9) with { AddedAt = new LogIndex(4) }, 2, 0);
         outbox.Release(2);
         Assert.Equal([7UL, 8UL, 9UL, 9UL, 9UL], outbox.Take().ToArray().Select(m => m.Index.Value));
     }
@@ -44,8 +44,8 @@ public sealed class OutboxTests
         var outbox = new Outbox();
         for (ulong round = 1; round <= 100; round++)
         {
-            outbox.Post(Lone.HeartbeatReply(2, 1) with { Round = round }, 1, 0);
-            outbox.Post(Lone.AppendReply(2, 1, round), 1, 0);
+            outbox.Post(SingleServer.HeartbeatReply(2, 1) with { Round = round }, 1, 0);
+            outbox.Post(SingleServer.AppendReply(2, 1, round), 1, 0);
         }
 
         outbox.Release(1);
@@ -56,8 +56,8 @@ public sealed class OutboxTests
     public void Acknowledgements_beyond_a_batch_wait_for_the_next()
     {
         var outbox = new Outbox();
-        outbox.Post(Lone.Vote(2, 5, 9, 1), 1, 0);
-        outbox.Post(Lone.AppendReply(2, 1, 7), 1, 0);
+        outbox.Post(SingleServer.Vote(2, 5, 9, 1), 1, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 7), 1, 0);
         outbox.Postpone(1, new LogIndex(6));
         outbox.Release(1);
         Assert.Equal(RaftMessageKind.Vote, Assert.Single(outbox.Take().ToArray()).Kind);
@@ -69,7 +69,7 @@ public sealed class OutboxTests
     public void A_new_term_drops_the_waiting_messages()
     {
         var outbox = new Outbox();
-        outbox.Post(Lone.AppendReply(2, 1, 7), 1, 0);
+        outbox.Post(SingleServer.AppendReply(2, 1, 7), 1, 0);
         outbox.DropDeferred();
         outbox.Release(1);
         Assert.True(outbox.IsEmpty);

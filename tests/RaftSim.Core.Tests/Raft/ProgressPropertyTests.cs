@@ -17,7 +17,7 @@ public sealed class ProgressPropertyTests
             (4, Gen.Constant(EventKind.Accept)),
             (2, Gen.Constant(EventKind.Reject)),
             (1, Gen.Constant(EventKind.Lose)),
-            (3, Gen.Constant(EventKind.Beat)),
+            (3, Gen.Constant(EventKind.ReceiveHeartbeatReply)),
             (4, Gen.Constant(EventKind.Grow)),
             (2, Gen.Constant(EventKind.Commit)),
             (2, Gen.Constant(EventKind.Compact)),
@@ -41,7 +41,7 @@ public sealed class ProgressPropertyTests
         Accept,
         Reject,
         Lose,
-        Beat,
+        ReceiveHeartbeatReply,
         Grow,
         Commit,
         Compact,
@@ -106,7 +106,7 @@ public sealed class ProgressPropertyTests
     private sealed class Walk
     {
         private readonly List<ulong> _inFlight = [];
-        private readonly List<ulong> _told = [];
+        private readonly List<ulong> _sentCommits = [];
         private readonly int _window;
         private ProgressState _state = ProgressState.Probe;
         private ulong _match;
@@ -140,10 +140,10 @@ public sealed class ProgressPropertyTests
             || (_state == ProgressState.Replicate && _inFlight.Count < _window);
 
         // The highest commit index sent to the follower since the leader last lost track of it.
-        private ulong Told => _told.Append(0UL).Max();
+        private ulong SentCommit => _sentCommits.Append(0UL).Max();
 
-        private bool IsCommitNews =>
-            _state == ProgressState.Replicate && MaySend && Math.Min(_commit, _next - 1) > Told;
+        private bool ShouldSendCommit =>
+            _state == ProgressState.Replicate && MaySend && Math.Min(_commit, _next - 1) > SentCommit;
 
         /// <summary>Makes an event happen if it is possible, and returns whether it was.</summary>
         public bool Take(Event happened)
@@ -172,8 +172,8 @@ public sealed class ProgressPropertyTests
                 case EventKind.Lose:
                     Lose();
                     return true;
-                case EventKind.Beat:
-                    Beat(amount);
+                case EventKind.ReceiveHeartbeatReply:
+                    ReceiveHeartbeatReply(amount);
                     return true;
                 case EventKind.Grow:
                     _last += amount * 2;
@@ -194,7 +194,7 @@ public sealed class ProgressPropertyTests
             Progress p = Progress;
             Assert.Equal((_state, _match, _next, MaySend), (p.State, p.Match.Value, p.Next.Value, p.MaySend));
             Assert.Equal(
-                (_waits, _isPingDue, Told, _round), (p.IsProbeInFlight, p.IsPingDue, p.CommitSent.Value, p.AckedRound));
+                (_waits, _isPingDue, SentCommit, _round), (p.IsProbeInFlight, p.IsPingDue, p.CommitSent.Value, p.AckedRound));
 
             // These conditions do not depend on the model, so they also catch bugs that it shares with the code.
             Assert.True(p.Match < p.Next && p.Next.Value <= _last + 1, $"{p.Match} < {p.Next} <= {_last} + 1");
@@ -261,7 +261,7 @@ public sealed class ProgressPropertyTests
 
         private bool SendEmpty()
         {
-            bool isDue = _state != ProgressState.Snapshot && !NeedsSnapshot && (_isPingDue || IsCommitNews);
+            bool isDue = _state != ProgressState.Snapshot && !NeedsSnapshot && (_isPingDue || ShouldSendCommit);
             if (isDue)
             {
                 Sent(0);
@@ -276,7 +276,7 @@ public sealed class ProgressPropertyTests
             Progress.Sent((int)count, new LogIndex(_commit));
             _sentMost = Math.Max(_sentMost, last);
             _isPingDue = false;
-            _told.Add(Math.Min(_commit, last));
+            _sentCommits.Add(Math.Min(_commit, last));
             if (_state == ProgressState.Probe)
             {
                 _waits = true;
@@ -341,7 +341,7 @@ public sealed class ProgressPropertyTests
             }
         }
 
-        private void Beat(ulong round)
+        private void ReceiveHeartbeatReply(ulong round)
         {
             Progress.RecordHeartbeatReply(round, new LogIndex(_last));
             _round = Math.Max(_round, round);
@@ -376,7 +376,7 @@ public sealed class ProgressPropertyTests
         {
             _state = state;
             _inFlight.Clear();
-            _told.Clear();
+            _sentCommits.Clear();
         }
     }
 }

@@ -30,7 +30,7 @@ public sealed class RaftLogTests
         log.Truncate(new LogIndex(62));
         for (ulong i = 62; i < 70; i++)
         {
-            log.Append(Lone.Entry(i, 9));
+            log.Append(SingleServer.Entry(i, 9));
         }
 
         Assert.Equal(before, slice.ToArray());
@@ -67,7 +67,7 @@ public sealed class RaftLogTests
         for (int i = 0; i < steps.Length; i++)
         {
             t += (ulong)(steps[i] % 3);
-            log.Append(Lone.Entry((ulong)i + 1, t));
+            log.Append(SingleServer.Entry((ulong)i + 1, t));
         }
 
         var expected = LogIndex.Min(new LogIndex(index), log.LastIndex);
@@ -83,9 +83,9 @@ public sealed class RaftLogTests
     public void Gaps_and_decreasing_terms_are_refused()
     {
         RaftLog log = Filled(3, term: 2);
-        Assert.Throws<InvariantException>(() => log.Append(Lone.Entry(5, 2)));
-        Assert.Throws<InvariantException>(() => log.Append(Lone.Entry(3, 2)));
-        Assert.Throws<InvariantException>(() => log.Append(Lone.Entry(4, 1)));
+        Assert.Throws<InvariantException>(() => log.Append(SingleServer.Entry(5, 2)));
+        Assert.Throws<InvariantException>(() => log.Append(SingleServer.Entry(3, 2)));
+        Assert.Throws<InvariantException>(() => log.Append(SingleServer.Entry(4, 1)));
         Assert.Throws<InvariantException>(() => log.Truncate(new LogIndex(4)));
         Assert.Throws<InvariantException>(() => log.Truncate(LogIndex.Zero));
         Assert.Throws<InvariantException>(() => log[new LogIndex(4)]);
@@ -98,7 +98,7 @@ public sealed class RaftLogTests
         RaftLog log = Filled(100);
         log.Truncate(new LogIndex(1));
         Assert.Equal((0UL, 0UL), (log.LastIndex.Value, log.LastTerm.Value));
-        log.Append(Lone.Entry(1, 1));
+        log.Append(SingleServer.Entry(1, 1));
         Assert.Equal(1UL, log.LastIndex.Value);
     }
 
@@ -107,7 +107,7 @@ public sealed class RaftLogTests
         var log = new RaftLog();
         for (int i = 1; i <= count; i++)
         {
-            log.Append(Lone.Entry((ulong)i, term));
+            log.Append(SingleServer.Entry((ulong)i, term));
         }
 
         return log;
@@ -127,7 +127,7 @@ public sealed class RaftLogTests
         ulong term = (model.Count == 0 ? 1 : model[^1].Term.Value) + (ulong)(size % 2);
         for (int i = 0; i < size; i++)
         {
-            LogEntry entry = Lone.Entry((ulong)model.Count + 1, term);
+            LogEntry entry = SingleServer.Entry((ulong)model.Count + 1, term);
             log.Append(entry);
             model.Add(entry);
         }

@@ -125,7 +125,7 @@ internal sealed class RandomWorld
 
                 break;
             case < 73:
-                CalmDown();
+                RunWithoutFaults();
                 break;
             case < 77:
                 Propose();
@@ -166,7 +166,7 @@ internal sealed class RandomWorld
     }
 
     // A period without faults ensures that there are elections and commits at all.
-    private void CalmDown()
+    private void RunWithoutFaults()
     {
         for (ulong rounds = _prng.Below(8); rounds > 0; rounds--)
         {

@@ -21,7 +21,7 @@ internal sealed partial class ScenarioCommands
             World.Settle();
         });
         _commands.Add("deliver", a => Take(a).ForEach(m => World.Deliver(m)));
-        _commands.Add("drop", a => Take(a).ForEach(m => Tell($"lost: {ScenarioText.Of(m)}")));
+        _commands.Add("drop", a => Take(a).ForEach(m => Print($"lost: {ScenarioText.Of(m)}")));
         _commands.Add("hold", a => Take(a).ForEach(Hold));
         _commands.Add("release", Release);
         _commands.Add("dup", a => Matching(a).ForEach(m => World.Cluster.Network.Add(m)));
@@ -120,7 +120,7 @@ internal sealed partial class ScenarioCommands
     private void Hold(RaftMessage message)
     {
         World.Held.Add(message);
-        Tell($"held: {ScenarioText.Of(message)}");
+        Print($"held: {ScenarioText.Of(message)}");
     }
 
     private void Release(ScenarioArguments a)
@@ -222,7 +222,7 @@ internal sealed partial class ScenarioCommands
     {
         string about = outcome.Server.IsNone ? "" : $" ({outcome.Server})";
         string at = outcome.First > LogIndex.Zero ? Text($" at {outcome.First}") : about;
-        Tell($"{server.Id} {(outcome.IsAccepted ? $"takes {what}{at}" : $"refuses {what}: {outcome.Result}{about}")}");
+        Print($"{server.Id} {(outcome.IsAccepted ? $"takes {what}{at}" : $"refuses {what}: {outcome.Result}{about}")}");
         server.Pump();
         World.Observe();
     }

@@ -23,7 +23,7 @@ internal sealed partial class ScenarioCommands
         AddTimeAndMessages();
         AddRequests();
         AddFaults();
-        AddQuestions();
+        AddQueries();
     }
 
     public IEnumerable<string> Names => _commands.Keys;
@@ -44,8 +44,8 @@ internal sealed partial class ScenarioCommands
     /// <summary>Returns the output and the effects of the commands since the last call.</summary>
     public string[] EndStep()
     {
-        TellChanges();
-        TellReads();
+        PrintChanges();
+        PrintReads();
         foreach (RaftMessage message in World.NewMessages)
         {
             _output.Add(ScenarioText.Of(message));
@@ -92,7 +92,7 @@ internal sealed partial class ScenarioCommands
         };
     }
 
-    private void TellChanges()
+    private void PrintChanges()
     {
         var statuses = new List<(string, string)>();
         var configurations = new List<(string, string)>();
@@ -135,7 +135,7 @@ internal sealed partial class ScenarioCommands
     }
 
     // A server that no longer leads never answers its pending reads, so this ends them.
-    private void TellReads()
+    private void PrintReads()
     {
         foreach (int number in World.Numbers)
         {
@@ -155,7 +155,7 @@ internal sealed partial class ScenarioCommands
         }
     }
 
-    private void Tell(string line) => _output.Add(line);
+    private void Print(string line) => _output.Add(line);
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 }

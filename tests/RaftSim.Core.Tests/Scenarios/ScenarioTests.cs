@@ -8,14 +8,14 @@ namespace RaftSim.Core.Tests.Scenarios;
 /// </summary>
 public sealed class ScenarioTests
 {
-    private const int StoriesMin = 40;
+    private const int ScenariosMin = 40;
 
-    public static TheoryData<string> Stories => new(Files().Select(f => Path.GetFileName(f)!));
+    public static TheoryData<string> ScenarioNames => new(Files().Select(f => Path.GetFileName(f)!));
 
     // Every scenario produces its expected output, and the five properties of figure 3.2 hold after each of its
     // events.
     [Theory]
-    [MemberData(nameof(Stories))]
+    [MemberData(nameof(ScenarioNames))]
     public void The_scenario_produces_its_expected_output(string name)
     {
         string path = Path.Combine(Folder(), name);
@@ -34,7 +34,7 @@ public sealed class ScenarioTests
     public void Every_scenario_has_a_title_and_names_its_section()
     {
         string[] files = Files();
-        Assert.InRange(files.Length, StoriesMin, int.MaxValue);
+        Assert.InRange(files.Length, ScenariosMin, int.MaxValue);
         Assert.All(files, f =>
         {
             string[] title = File.ReadLines(f).TakeWhile(l => l.Length > 0).ToArray();
@@ -85,8 +85,8 @@ public sealed class ScenarioTests
     [InlineData("progress 1", "s1 does not lead")]
     public void A_command_that_is_not_understood_is_refused(string command, string problem)
     {
-        string story = $"# Wrong.\n\ncluster voters=3\n----\n\n{command}\n----\n";
-        FormatException e = Assert.Throws<FormatException>(() => ScenarioFile.Run("wrong.txt", story));
+        string report = $"# Wrong.\n\ncluster voters=3\n----\n\n{command}\n----\n";
+        FormatException e = Assert.Throws<FormatException>(() => ScenarioFile.Run("wrong.txt", report));
         Assert.StartsWith($"wrong.txt:6: {problem}", e.Message);
     }
 

@@ -45,9 +45,9 @@ public sealed class FailureDetectorTests
         Assert.False(_detector.TakeChange(_other, At(120)));
     }
 
-    // A message from a server that came back with an empty folder does not make its predecessor count as alive.
+    // A message from a server that came back with an empty directory does not make its predecessor count as alive.
     [Fact]
-    public void Another_data_folder_is_another_server()
+    public void Another_data_directory_is_another_server()
     {
         _members.Heard(_other.Id, new DiskId(9, 9), _other.Address, At(110)).AnsweredAt = At(110);
         Assert.False(_detector.IsAlive(_other, At(110)));

@@ -13,7 +13,7 @@ public sealed class InputQueueTests
     public void Requests_keep_their_order()
     {
         Assert.Equal(
-            (true, false, false), (_inputs.AddToBatch(1, _command), _inputs.AddToBatch(2, _command), _inputs.IsRoundDue));
+            (true, false, false), (_inputs.AddToBatch(1, _command), _inputs.AddToBatch(2, _command), _inputs.IsIterationDue));
         _inputs.Post(ServerInput.Applied(new(9), []));
         _inputs.Post(ServerInput.Requested(3, _command));
         _inputs.AddToBatch(4, _command);
@@ -31,8 +31,8 @@ public sealed class InputQueueTests
         _inputs.AddToBatch(1, _command);
         _inputs.SetBatchDeadline(new(10), new(5));
 
-        Assert.Equal((new MonoTime(15), false), (_inputs.Expire(new(14)), _inputs.IsRoundDue));
-        Assert.Equal((MonoTime.Never, true), (_inputs.Expire(new(15)), _inputs.IsRoundDue));
+        Assert.Equal((new MonoTime(15), false), (_inputs.Expire(new(14)), _inputs.IsIterationDue));
+        Assert.Equal((MonoTime.Never, true), (_inputs.Expire(new(15)), _inputs.IsIterationDue));
     }
 
     [Fact]
@@ -41,8 +41,8 @@ public sealed class InputQueueTests
         Assert.Equal((true, true), (_inputs.Defer(default), _inputs.SetDeferralDeadline(new(10), new(5))));
         Assert.Equal((false, false), (_inputs.Defer(default), _inputs.SetDeferralDeadline(new(14), new(5))));
 
-        Assert.Equal((new MonoTime(15), false), (_inputs.Expire(new(14)), _inputs.IsRoundDue));
-        Assert.Equal((MonoTime.Never, true), (_inputs.Expire(new(15)), _inputs.IsRoundDue));
+        Assert.Equal((new MonoTime(15), false), (_inputs.Expire(new(14)), _inputs.IsIterationDue));
+        Assert.Equal((MonoTime.Never, true), (_inputs.Expire(new(15)), _inputs.IsIterationDue));
         Assert.True(_inputs.SetDeferralDeadline(new(15), new(5)));
     }
 

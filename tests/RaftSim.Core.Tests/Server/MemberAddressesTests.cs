@@ -32,7 +32,7 @@ public sealed class MemberAddressesTests
     }
 
     // For a server that joined by request, the list counts only if it has at least as many addresses as there are
-    // servers. An older list lacks that server even if it has not moved, and then a copy of its folder at a listed
+    // servers. An older list lacks that server even if it has not moved, and then a copy of its directory at a listed
     // address must not vote.
     [Theory]
     [InlineData("a1 b2", false)]
@@ -126,7 +126,7 @@ public sealed class MemberAddressesTests
     }
 
     // If any other server answers at an address, the configured one has left it. Its own successor with an empty
-    // folder does not count as another server.
+    // directory does not count as another server.
     [Theory]
     [InlineData("s3", true)]
     [InlineData("new", true)]

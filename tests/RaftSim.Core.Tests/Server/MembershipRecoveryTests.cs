@@ -50,10 +50,10 @@ public sealed class MembershipRecoveryTests
     public void The_listed_servers_are_kept_unchanged()
     {
         ConfiguredServer late = Configured(3, Suffrage.NonVoter, addedAt: 2);
-        MemoryDisk folder = Folder(
+        MemoryDisk directory = Folder(
             5, Entry(1, 1, Configured(1), Configured(2)), Entry(2, 4, Configured(1), Configured(2), late));
 
-        MembershipRecovery plan = Plan(folder, out _, 1, 3)!;
+        MembershipRecovery plan = Plan(directory, out _, 1, 3)!;
 
         Assert.Equal([Configured(1), late with { Suffrage = Suffrage.Voter }], plan.After.Servers.ToArray());
         Assert.Equal((new LogIndex(2), new LogIndex(3)), (plan.BeforeIndex, plan.Index));
@@ -68,14 +68,14 @@ public sealed class MembershipRecoveryTests
     [Fact]
     public void A_server_may_have_moved()
     {
-        MemoryDisk folder = Folder(5, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
-        MembershipRecovery alone = Plan(folder, out _, 9)!;
+        MemoryDisk directory = Folder(5, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
+        MembershipRecovery alone = Plan(directory, out _, 9)!;
         Assert.Equal([Configured(1) with { Address = Address(9) }], alone.After.Servers.ToArray());
-        MembershipRecovery two = Plan(folder, out _, 2, 9)!;
+        MembershipRecovery two = Plan(directory, out _, 2, 9)!;
         Assert.Equal([Configured(1) with { Address = Address(9) }, Configured(2)], two.After.Servers.ToArray());
-        Assert.Null(Plan(folder, out string problem, 1, 9));
+        Assert.Null(Plan(directory, out string problem, 1, 9));
         Assert.Contains("is not in the latest configuration", problem, StringComparison.Ordinal);
-        Assert.Null(Plan(folder, out problem, 8, 9));
+        Assert.Null(Plan(directory, out problem, 8, 9));
     }
 
     // The new term is higher than that of the last entry. That term can be later than the stored one, because
@@ -89,7 +89,7 @@ public sealed class MembershipRecoveryTests
         Assert.True(plan.Term > new Term(9));
     }
 
-    // Two recoveries from copies of one folder must not create two entries with the same index and term.
+    // Two recoveries from copies of one directory must not create two entries with the same index and term.
     [Fact]
     public void Each_recovery_draws_a_term_of_its_own()
     {
@@ -105,28 +105,28 @@ public sealed class MembershipRecoveryTests
     [Fact]
     public void A_list_with_a_majority_is_recognized()
     {
-        MemoryDisk folder = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
+        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
 
-        Assert.True(Plan(folder, out _, 1, 2)!.IsMajority);
-        Assert.False(Plan(folder, out _, 1)!.IsMajority);
+        Assert.True(Plan(directory, out _, 1, 2)!.IsMajority);
+        Assert.False(Plan(directory, out _, 1)!.IsMajority);
     }
 
     [Theory]
     [InlineData("1 4",
         "10.0.0.4:1 is not in the latest configuration in its log, at index 1; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
-    [InlineData("2", "must include 10.0.0.1:1, the server that this folder belongs to")]
+    [InlineData("2", "must include 10.0.0.1:1, the server that this directory belongs to")]
     [InlineData("3 2 1", "these are already the voters of the latest configuration in its log, at index 1: "
         + "there is nothing to recover")]
     public void A_wrong_list_is_refused(string listed, string rule)
     {
-        MemoryDisk folder = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
+        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
 
-        Assert.Null(Plan(folder, out string problem, [.. listed.Split(' ').Select(int.Parse)]));
+        Assert.Null(Plan(directory, out string problem, [.. listed.Split(' ').Select(int.Parse)]));
         Assert.Equal(rule, problem);
     }
 
     [Fact]
-    public void A_wrong_folder_is_refused()
+    public void A_wrong_directory_is_refused()
     {
         Assert.Null(Plan(Folder(2, Noop(1, 1)), out string problem, 1));
         Assert.Equal("the log of server s1 holds no configuration: it was never in a cluster", problem);
@@ -150,11 +150,11 @@ public sealed class MembershipRecoveryTests
     [Fact]
     public void The_server_leads_alone_and_commits_its_log()
     {
-        MemoryDisk folder = Folder(
+        MemoryDisk directory = Folder(
             2, Entry(1, 1, Configured(1), Configured(2), Configured(3)), Entry(2, 2, Set(77)),
             Entry(3, 2, Configured(1), Configured(2), Configured(3), Configured(4, Suffrage.NonVoter, addedAt: 3)));
-        MembershipRecovery plan = Plan(folder, out _, 1)!;
-        RecoveredState state = Append(folder, plan);
+        MembershipRecovery plan = Plan(directory, out _, 1)!;
+        RecoveredState state = Append(directory, plan);
         RaftOptions options = TestCluster.Options(1) with { Self = StoredLogs.S1, Codec = WireCodec.Configurations };
         TestServer server = new(options, new Prng(1), state.Entries, state.HardState);
 
@@ -176,22 +176,22 @@ public sealed class MembershipRecoveryTests
                 new(ConfigurationChangeKind.AddNonVoter, new("s2"), Address(2), new(8, 8)), server.Now).Result);
     }
 
-    private static MembershipRecovery? Plan(MemoryDisk folder, out string problem, params int[] listed) =>
-        MembershipRecovery.Plan(StoredLogs.Read(folder), [.. listed.Select(Address)], new Prng(1), out problem);
+    private static MembershipRecovery? Plan(MemoryDisk directory, out string problem, params int[] listed) =>
+        MembershipRecovery.Plan(StoredLogs.Read(directory), [.. listed.Select(Address)], new Prng(1), out problem);
 
-    private static RecoveredState Append(MemoryDisk folder, MembershipRecovery plan)
+    private static RecoveredState Append(MemoryDisk directory, MembershipRecovery plan)
     {
-        WriteAheadLog log = new(folder, StoredLogs.Options);
+        WriteAheadLog log = new(directory, StoredLogs.Options);
         log.Open();
         Run();
         log.Append(plan.Batch);
         log.Flush();
         Run();
-        return StoredLogs.Start(folder).State!;
+        return StoredLogs.Start(directory).State!;
 
         void Run()
         {
-            while (folder.TryTakeCompletion(out DiskCompletion completion))
+            while (directory.TryTakeCompletion(out DiskCompletion completion))
             {
                 log.Complete(completion);
             }

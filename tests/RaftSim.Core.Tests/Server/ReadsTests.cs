@@ -14,8 +14,8 @@ public sealed class ReadsTests
     [InlineData("new disk", 0)]
     public void Only_the_configured_voter_confirms_a_read_by_its_request(string sender, int confirmed)
     {
-        TestServer leader = Lone.Leader();
-        leader.Step(Lone.AppendReply(2, 2, 2));
+        TestServer leader = SingleServer.Leader();
+        leader.Step(SingleServer.AppendReply(2, 2, 2));
         ConfiguredServer own = TestCluster.Configured(1);
         ConfiguredServer voter = TestCluster.Configured(2);
         ServerOptions options = new() { Name = "s1", Address = own.Address, WallClockOrigin = default, Peers = [] };

@@ -137,7 +137,8 @@ public sealed class SessionTableTests
     // A command that version 0.1.0 wrote, which has no field for the rule, keeps the rule of that version.
     [Fact]
     public void An_entry_without_an_eviction_rule_also_evicts_lower_sequence_numbers() =>
-        Assert.True(SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).EvictsGaps);
+        Assert.True(
+            SessionMap.From(new RaftSim.Wire.Proto.SessionCommand { Verb = (uint)SessionVerb.Propose }).EvictsLowerNumbers);
 
     [Fact]
     public void Too_many_sessions_are_refused()
@@ -184,7 +185,7 @@ public sealed class SessionTableTests
                 }
 
                 past.Add((index, use));
-                if (Judge(past, out ulong repeatOf) is var expected
+                if (ExpectedOutcome(past, out ulong repeatOf) is var expected
                     && (expected, repeatOf) != (result?.Outcome ?? ApplyOutcome.Applied, result?.RepeatOf.Value ?? 0))
                 {
                     return false;
@@ -200,7 +201,7 @@ public sealed class SessionTableTests
         }).Check(Config.QuickThrowOnFailure.WithQuietOnSuccess(true).WithMaxTest(2_000).WithReplay(5, 11).WithEndSize(200));
 
     // Derives the outcome of the last entry from the entries before it alone.
-    private static ApplyOutcome Judge(List<(ulong Index, SessionUse Use)> past, out ulong repeatOf)
+    private static ApplyOutcome ExpectedOutcome(List<(ulong Index, SessionUse Use)> past, out ulong repeatOf)
     {
         repeatOf = 0;
         (ulong last, SessionUse lastUse) = past[^1];

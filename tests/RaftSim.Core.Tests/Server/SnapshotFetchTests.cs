@@ -303,9 +303,9 @@ public sealed class SnapshotFetchTests
 
             if (faultDraw is 4 or 5)
             {
-                byte[] damaged = [.. bytes];
-                damaged[(int)_prng.Below((ulong)bytes.Length)] ^= (byte)(1 << (int)_prng.Below(8));
-                Assert.True(_fetch.TryAccept(new(_snapshot, number, damaged, Count)), _hint);
+                byte[] corrupt = [.. bytes];
+                corrupt[(int)_prng.Below((ulong)bytes.Length)] ^= (byte)(1 << (int)_prng.Below(8));
+                Assert.True(_fetch.TryAccept(new(_snapshot, number, corrupt, Count)), _hint);
                 return;
             }
 

@@ -46,7 +46,7 @@ internal static class StoredClusters
     /// <summary>Creates a command for the user's state machine.</summary>
     public static UserCommand User() => new(new byte[] { 1 }) { Id = new(new("s1"), 1, 3), Time = default };
 
-    /// <summary>Creates a folder of server s1 with these entries.</summary>
+    /// <summary>Creates a directory of server s1 with these entries.</summary>
     public static MemoryDisk Folder(ulong term, params LogEntry[] entries) => StoredLogs.Of(
         new LogBatch(1, new ClusterId(7, 8), new HardState(new(term), new("s2")), null, StoredLogs.Slices(entries)));
 }

@@ -88,8 +88,8 @@ public sealed partial class TypedStateMachineTests
 
     private static string Ask(IStateMachine machine, string query)
     {
-        QueryResult answer = new StateMachineRunner(new SessionMachine(machine)).Query(Encoding.UTF8.GetBytes(query));
-        return answer.Result is { } result ? Encoding.UTF8.GetString(result.Span) : answer.Error;
+        QueryResult reply = new StateMachineRunner(new SessionMachine(machine)).Query(Encoding.UTF8.GetBytes(query));
+        return reply.Result is { } result ? Encoding.UTF8.GetString(result.Span) : reply.Error;
     }
 
     private static IStateMachine Copy(IStateMachine from, IStateMachine to)

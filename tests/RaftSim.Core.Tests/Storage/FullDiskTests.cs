@@ -144,7 +144,7 @@ public sealed class FullDiskTests
 
     private void Open(WriteAheadLogOptions options)
     {
-        _log = new(new Waiting(_waiting), options);
+        _log = new(new QueueingDisk(_waiting), options);
         _log.Open();
         RunAll();
         Assert.Equal([new(WriteAheadLogEventKind.Opened)], Events());
@@ -190,7 +190,7 @@ public sealed class FullDiskTests
         return events;
     }
 
-    private sealed class Waiting(Queue<DiskOp> operations) : IDisk
+    private sealed class QueueingDisk(Queue<DiskOp> operations) : IDisk
     {
         public void Submit(in DiskOp op) => operations.Enqueue(op);
     }

@@ -46,7 +46,7 @@ public sealed class LogCompactorTests
         }
     }
 
-    // A failed deletion leaves no gap before the remaining segments, so the folder can still be read.
+    // A failed deletion leaves no gap before the remaining segments, so the directory can still be read.
     [Fact]
     public void A_deletion_that_fails_leaves_no_gap()
     {

@@ -4,7 +4,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Core.Tests.Storage;
 
-/// <summary>Gives corrupt files to the reader of a data folder, with recomputed checksums.</summary>
+/// <summary>Gives corrupt files to the reader of a data directory, with recomputed checksums.</summary>
 public sealed class LogFuzzTests
 {
     private static readonly FileId _segment = LogFormat.NameOf(1);
@@ -32,9 +32,9 @@ public sealed class LogFuzzTests
         new Fuzz(BytesPerByte: 20, FixedBytes: SnapshotFormat.ChunkBytesMax + (1 << 20)) { Count = 3_000,
             ErrorLengthMax = 1_500 }.Bytes(
             [[.. SnapshotFormat.WriteHeader(new(StoredLogs.S1, StoredLogs.D1, snapshot)), .. chunk]],
-            damaged =>
+            corrupt =>
             {
-                byte[] file = SealedHead(damaged, SnapshotFormat.HeaderBytes);
+                byte[] file = SealedHead(corrupt, SnapshotFormat.HeaderBytes);
                 if (file.Length >= SnapshotFormat.HeaderBytes + SnapshotFormat.ChunkHeaderBytes)
                 {
                     SnapshotFormat.SealChunk(file.AsSpan(SnapshotFormat.HeaderBytes), snapshot.Id, 0, isLast: true);
@@ -61,12 +61,12 @@ public sealed class LogFuzzTests
         }
 
         // The line may name an id, which terminals and logs escape.
-        return StoredLogs.Read(disk).Damage is { } damage ? GoText.Quote(damage.ToString()) : null;
+        return StoredLogs.Read(disk).Damage is { } corruption ? GoText.Quote(corruption.ToString()) : null;
     }
 
-    private static byte[] SealedHead(byte[] damaged, int headBytes)
+    private static byte[] SealedHead(byte[] corrupt, int headBytes)
     {
-        byte[] file = [.. damaged];
+        byte[] file = [.. corrupt];
         if (file.Length >= headBytes)
         {
             Span<byte> head = file.AsSpan(0, headBytes);
@@ -78,12 +78,12 @@ public sealed class LogFuzzTests
     }
 
     // The offsets are those of docs/STORAGE.md. The file gets back the length that its head and frames record.
-    private static byte[] Sealed(byte[] damaged)
+    private static byte[] Sealed(byte[] corrupt)
     {
-        byte[] file = SealedHead(damaged, LogFormat.SegmentHeaderBytes);
+        byte[] file = SealedHead(corrupt, LogFormat.SegmentHeaderBytes);
         Array.Resize(ref file, Math.Max(file.Length, 64 << 10));
         uint salt = LogFormat.SaltOf(StoredLogs.D1, 1);
-        for (int at = LogFormat.SegmentHeaderBytes; at + LogFormat.FrameHeaderBytes <= damaged.Length; at += 8)
+        for (int at = LogFormat.SegmentHeaderBytes; at + LogFormat.FrameHeaderBytes <= corrupt.Length; at += 8)
         {
             Span<byte> frame = file.AsSpan(at);
             int length = BinaryPrimitives.ReadInt32LittleEndian(frame[12..]);

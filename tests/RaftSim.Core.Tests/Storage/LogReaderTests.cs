@@ -29,7 +29,7 @@ public sealed class LogReaderTests
         Assert.Equal(StoredLogs.Render(StoredLogs.Start(disk).State!), StoredLogs.Render(reading.State));
     }
 
-    // Tools that rewrite a folder see every entry of a log that does not fit into memory, and none that was cut.
+    // Tools that rewrite a directory see every entry of a log that does not fit into memory, and none that was cut.
     [Fact]
     public void A_long_log_shows_the_entries_that_have_stayed()
     {
@@ -66,7 +66,7 @@ public sealed class LogReaderTests
     }
 
     [Fact]
-    public void An_empty_folder_holds_no_log()
+    public void An_empty_directory_holds_no_log()
     {
         LogReading reading = StoredLogs.Read(new MemoryDisk());
 

@@ -23,7 +23,7 @@ public sealed class SnapshotFaultTests
             }
         }
 
-        // Create, header, two chunks, their sync, rename, and sync of the folder.
+        // Create, header, two chunks, their sync, rename, and sync of the directory.
         Assert.Equal(7 * 3, attempts);
     }
 
@@ -42,7 +42,7 @@ public sealed class SnapshotFaultTests
         rig.Store.Create(Of9);
         Assert.Empty(rig.Run());
         rig.Write(Of9);
-        rig.Holds(Of9);
+        rig.AssertHolds(Of9);
     }
 
     [Theory]
@@ -221,9 +221,9 @@ public sealed class SnapshotFaultTests
         Assert.Single(events, new SnapshotStoreEvent(SnapshotStoreEventKind.Full));
         Assert.DoesNotContain(events, happened => happened.Kind == SnapshotStoreEventKind.Failed);
         rig.Fault = _ => DiskStatus.Ok;
-        rig.Holds(Of5);
+        rig.AssertHolds(Of5);
         rig.Write(Of9);
-        rig.Holds(Of9);
+        rig.AssertHolds(Of9);
         Assert.Equal([FileOf9], rig.Files);
         return true;
     }

@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Core.Tests.Storage;
 
-/// <summary>Reading a stopped server's folder that has a snapshot before its log.</summary>
+/// <summary>Reading a stopped server's directory that has a snapshot before its log.</summary>
 public sealed class SnapshotReadingTests
 {
     private const string FileOf6 = "snapshot-0000000000000006-0000000000000002.snap";

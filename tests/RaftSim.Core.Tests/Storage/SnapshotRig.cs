@@ -26,7 +26,7 @@ internal sealed class SnapshotRig : IDisk
     /// <summary>The kind and the file of every operation so far.</summary>
     public List<(DiskOpKind Kind, string File)> Operations { get; } = [];
 
-    /// <summary>The names of the files in the folder.</summary>
+    /// <summary>The names of the files in the directory.</summary>
     public string[] Files => [.. FilesOf(Disk)];
 
     public static StoredSnapshot Snapshot(ulong index, ulong id = 0, ulong term = 2) =>
@@ -52,7 +52,7 @@ internal sealed class SnapshotRig : IDisk
         return listed.Files.ToArray();
     }
 
-    /// <summary>Creates a store and opens it on the folder.</summary>
+    /// <summary>Creates a store and opens it on the directory.</summary>
     public static SnapshotRig Opened(MemoryDisk? disk = null)
     {
         SnapshotRig rig = new(disk);
@@ -61,7 +61,7 @@ internal sealed class SnapshotRig : IDisk
         return rig;
     }
 
-    /// <summary>Returns why a server refuses the snapshots of a folder.</summary>
+    /// <summary>Returns why a server refuses the snapshots of a directory.</summary>
     public static string Refusal(MemoryDisk disk, ServerId? server = null, DiskId? identity = null)
     {
         SnapshotRig rig = new(disk);
@@ -139,7 +139,7 @@ internal sealed class SnapshotRig : IDisk
     }
 
     /// <summary>Asserts that the current snapshot is this one, with all its chunks.</summary>
-    public void Holds(StoredSnapshot snapshot, int chunks = 3)
+    public void AssertHolds(StoredSnapshot snapshot, int chunks = 3)
     {
         Assert.Equal(snapshot, Store.Current);
         byte[][] all = Chunks(snapshot, chunks);

@@ -2,7 +2,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Core.Tests.Storage;
 
-/// <summary>Snapshots in the data folder: written chunk by chunk, replaced, abandoned, refused.</summary>
+/// <summary>Snapshots in the data directory: written chunk by chunk, replaced, abandoned, refused.</summary>
 public sealed class SnapshotStoreTests
 {
     private const string FileOf5 = "snapshot-0000000000000005-0000000000000002.snap";
@@ -20,12 +20,12 @@ public sealed class SnapshotStoreTests
         SnapshotRig rig = SnapshotRig.Opened();
         Assert.Null(rig.Store.Current);
         rig.Write(Of5, chunks);
-        rig.Holds(Of5, chunks);
+        rig.AssertHolds(Of5, chunks);
         Assert.Equal([FileOf5], rig.Files);
 
         SnapshotRig again = SnapshotRig.Opened(rig.Disk);
         Assert.Equal(0UL, again.Store.CurrentChunks);
-        again.Holds(Of5, chunks);
+        again.AssertHolds(Of5, chunks);
         Assert.False(again.Store.IsWriting);
     }
 
@@ -70,7 +70,7 @@ public sealed class SnapshotStoreTests
         rig.Operations.Clear();
         rig.Write(Of9);
 
-        rig.Holds(Of9);
+        rig.AssertHolds(Of9);
         Assert.Equal([FileOf9], rig.Files);
         int named = rig.Operations.FindIndex(operation => operation.Kind == DiskOpKind.SyncDirectory);
         int deleted = rig.Operations.IndexOf((DiskOpKind.Delete, FileOf5));
@@ -87,7 +87,7 @@ public sealed class SnapshotStoreTests
         rig.Store.Write(SnapshotRig.Chunk(Of9, 0));
         rig.Run();
 
-        rig.Holds(Of5);
+        rig.AssertHolds(Of5);
         Assert.True(rig.Store.IsWriting);
     }
 
@@ -118,9 +118,9 @@ public sealed class SnapshotStoreTests
                 rig.Run();
 
                 Assert.Equal([FileOf5], rig.Files);
-                rig.Holds(Of5);
+                rig.AssertHolds(Of5);
                 rig.Write(Of9);
-                rig.Holds(Of9);
+                rig.AssertHolds(Of9);
             }
         }
     }
@@ -135,7 +135,7 @@ public sealed class SnapshotStoreTests
 
         Assert.Empty(rig.Run());
         rig.Write(Of9);
-        rig.Holds(Of9);
+        rig.AssertHolds(Of9);
         Assert.Equal([FileOf9], rig.Files);
     }
 
@@ -161,9 +161,9 @@ public sealed class SnapshotStoreTests
 
             rig.Store.Abandon();
             rig.Write(SnapshotRig.Snapshot(5, 77));
-            rig.Holds(SnapshotRig.Snapshot(5, 77));
+            rig.AssertHolds(SnapshotRig.Snapshot(5, 77));
             Assert.Equal([FileOf5], rig.Files);
-            SnapshotRig.Opened(rig.Disk).Holds(SnapshotRig.Snapshot(5, 77));
+            SnapshotRig.Opened(rig.Disk).AssertHolds(SnapshotRig.Snapshot(5, 77));
         }
     }
 
@@ -192,7 +192,7 @@ public sealed class SnapshotStoreTests
         MemoryDisk disk = OfTwo();
 
         SnapshotRig rig = SnapshotRig.Opened(disk);
-        rig.Holds(Of9);
+        rig.AssertHolds(Of9);
         Assert.Equal([FileOf5, FileOf9], rig.Files);
         rig.Store.DropOld();
         Assert.Empty(rig.Run());
@@ -212,7 +212,7 @@ public sealed class SnapshotStoreTests
         rig.Write(SnapshotRig.Snapshot(5, 2, 0x100));
 
         Assert.Equal(2, rig.Files.Length);
-        SnapshotRig.Opened(rig.Disk).Holds(SnapshotRig.Snapshot(5, 2, 0x100));
+        SnapshotRig.Opened(rig.Disk).AssertHolds(SnapshotRig.Snapshot(5, 2, 0x100));
     }
 
     [Fact]
@@ -232,7 +232,7 @@ public sealed class SnapshotStoreTests
         SnapshotRig rig = SnapshotRig.Opened(first.Disk);
 
         Assert.Equal([.. others.Append(FileOf5).Order(StringComparer.Ordinal)], rig.Files);
-        rig.Holds(Of5);
+        rig.AssertHolds(Of5);
     }
 
     [Fact]

@@ -11,7 +11,7 @@ internal static class StoredLogs
 
     public static WriteAheadLogOptions Options => new() { SegmentBytes = 64 << 10, NewId = S1, NewDisk = D1 };
 
-    /// <summary>Creates a folder with these batches; each is durable before the next is written.</summary>
+    /// <summary>Creates a directory with these batches; each is durable before the next is written.</summary>
     public static MemoryDisk Of(params LogBatch[] batches)
     {
         MemoryDisk disk = new();
@@ -60,7 +60,7 @@ internal static class StoredLogs
         return reader.Result;
     }
 
-    /// <summary>Starts a server's log on the folder; returns the recovered state, or why the log is refused.</summary>
+    /// <summary>Starts a server's log on the directory; returns the recovered state, or why the log is refused.</summary>
     public static (RecoveredState? State, string Refusal) Start(MemoryDisk disk)
     {
         WriteAheadLog log = new(disk, Options);

@@ -46,7 +46,7 @@ public sealed class WriteAheadLogTests
         Assert.Equal(new ServerId("mine"), Opened(asked).Id);
 
         Assert.Equal(
-            "log-0000000000000001.seg, offset 0: this folder belongs to server mine, not to the requested server other",
+            "log-0000000000000001.seg, offset 0: this directory belongs to server mine, not to the requested server other",
             Refusal(asked with { RequestedId = new("other") }));
     }
 

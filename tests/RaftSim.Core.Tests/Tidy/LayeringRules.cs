@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftSim.Core.Tests.Tidy;
 
-/// <summary>The dependencies that folders and projects may have. docs/ARCHITECTURE.md has the picture.</summary>
+/// <summary>The dependencies that directories and projects may have. docs/ARCHITECTURE.md has the picture.</summary>
 internal static partial class LayeringRules
 {
     // Inside Core, the engines use only the vocabulary at the root, and Server and Wire use the engines.
@@ -36,20 +36,20 @@ internal static partial class LayeringRules
         ],
     };
 
-    /// <summary>The folders of Core that have a rule.</summary>
-    public static IEnumerable<string> Folders => _mayUse.Keys;
+    /// <summary>The directories of Core that have a rule.</summary>
+    public static IEnumerable<string> Directories => _mayUse.Keys;
 
-    /// <summary>Returns the folder of Core that contains a file; empty for the root.</summary>
-    public static string FolderOf(string file) => file.Split('/') is { Length: > 3 } parts ? parts[2] : "";
+    /// <summary>Returns the directory of Core that contains a file; empty for the root.</summary>
+    public static string DirectoryOf(string file) => file.Split('/') is { Length: > 3 } parts ? parts[2] : "";
 
     /// <summary>
-    /// Finds the lines of a Core file that refer to a folder which its own folder may not use: with <c>using</c>, with
+    /// Finds the lines of a Core file that refer to a directory which its own directory may not use: with <c>using</c>, with
     /// its full name, or with the last part alone, which is enough inside the namespace RaftSim. Comments may name any
-    /// folder.
+    /// directory.
     /// </summary>
     public static IEnumerable<string> StrayUses(string file, string[] lines)
     {
-        string folder = FolderOf(file);
+        string directory = DirectoryOf(file);
         for (int i = 0; i < lines.Length; i++)
         {
             if (lines[i].TrimStart().StartsWith("//", StringComparison.Ordinal))
@@ -60,7 +60,7 @@ internal static partial class LayeringRules
             foreach (Match use in Use().Matches(lines[i]))
             {
                 string other = use.Groups["whole"].Success ? use.Groups["whole"].Value : use.Groups["part"].Value;
-                if (other != folder && _mayUse.ContainsKey(other) && !_mayUse[folder].Contains(other))
+                if (other != directory && _mayUse.ContainsKey(other) && !_mayUse[directory].Contains(other))
                 {
                     yield return $"{file}:{i + 1}: {lines[i].Trim()}";
                 }

@@ -9,13 +9,13 @@ public sealed class LayeringTests
 {
     // The engines never use each other.
     [Fact]
-    public void Folders_of_Core_use_only_what_they_may() => AssertNone(
+    public void Directories_of_Core_use_only_what_they_may() => AssertNone(
         SourceTree.Files("src/RaftSim.Core").SelectMany(file => LayeringRules.StrayUses(file, SourceTree.Lines(file))));
 
     [Fact]
-    public void Every_folder_of_Core_is_known() => Assert.All(
-        SourceTree.Files("src/RaftSim.Core").Select(LayeringRules.FolderOf),
-        folder => Assert.Contains(folder, LayeringRules.Folders));
+    public void Every_directory_of_Core_is_known() => Assert.All(
+        SourceTree.Files("src/RaftSim.Core").Select(LayeringRules.DirectoryOf),
+        directory => Assert.Contains(directory, LayeringRules.Directories));
 
     [Theory]
     [InlineData("Storage", "using RaftSim.Raft;", true)]
@@ -33,9 +33,9 @@ public sealed class LayeringTests
     [InlineData("Storage", "return message.Raft.Kind;", false)]
     [InlineData("Storage", "if (found is { Server.Name: not null })", false)]
     [InlineData("Storage", "namespace RaftSim.Storage;", false)]
-    public void A_use_of_another_folder_is_detected(string folder, string line, bool isBad)
+    public void A_use_of_another_directory_is_detected(string directory, string line, bool isBad)
     {
-        string file = $"src/RaftSim.Core/{(folder.Length == 0 ? "" : $"{folder}/")}A.cs";
+        string file = $"src/RaftSim.Core/{(directory.Length == 0 ? "" : $"{directory}/")}A.cs";
 
         Assert.Equal(isBad ? [$"{file}:1: {line}"] : [], LayeringRules.StrayUses(file, [line]));
     }

@@ -15,7 +15,7 @@ public sealed class SourceRuleTests
     [InlineData("// TODO: retry", true)]
     [InlineData("throw new NotImplementedException();", true)]
     [InlineData("int hacks = 1;", false)]
-    public void A_todo_marker_is_detected(string line, bool isBad) => AssertOne(SourceRules.LeftForLater, line, isBad);
+    public void A_todo_marker_is_detected(string line, bool isBad) => AssertOne(SourceRules.TodoMarkers, line, isBad);
 
     [Theory]
     [InlineData("Thread.Sleep(10);", true)]
@@ -34,7 +34,7 @@ public sealed class SourceRuleTests
     [InlineData("}).QuickCheckThrowOnFailure();", true)]
     [InlineData("var prng = new Prng(seed);", false)]
     [InlineData("[Property(MaxTest = 300, Replay = \"1,7\")]", false)]
-    public void Unseeded_randomness_is_detected(string line, bool isBad) => AssertOne(SourceRules.Chance, line, isBad);
+    public void Unseeded_randomness_is_detected(string line, bool isBad) => AssertOne(SourceRules.Unseeded, line, isBad);
 
     [Theory]
     [InlineData("return (long)((double)a / b);", true)]
@@ -68,7 +68,7 @@ public sealed class SourceRuleTests
     [InlineData("https://example.org/home/page", false)]
     public void A_machine_specific_path_is_detected(string line, bool isBad) => AssertOne(SourceRules.MachinePaths, line, isBad);
 
-    // The rule finds a namespace that does not match its folder. For Core the expected namespace lacks the part
+    // The rule finds a namespace that does not match its directory. For Core the expected namespace lacks the part
     // "Core".
     [Theory]
     [InlineData("src/RaftSim.Core/Raft/A.cs", "namespace RaftSim.Raft;", false)]
@@ -80,7 +80,7 @@ public sealed class SourceRuleTests
     [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim.Http;", false)]
     [InlineData("src/RaftSim.Http/Bodies/A.cs", "namespace RaftSim;", true)]
     [InlineData("src/RaftSim.Http/A.cs", "namespace RaftSim.Http.Bodies;", true)]
-    public void A_namespace_of_another_folder_is_detected(string file, string line, bool isBad) =>
+    public void A_namespace_of_another_directory_is_detected(string file, string line, bool isBad) =>
         Assert.Equal(isBad ? 1 : 0, SourceRules.OtherNamespace(file, ["using System;", line]).Count());
 
     [Theory]

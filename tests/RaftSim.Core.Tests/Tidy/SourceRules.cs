@@ -15,13 +15,13 @@ internal static partial class SourceRules
         Where(file, lines, line => line.Length > LineLengthMax);
 
     /// <summary>Finds work left for later.</summary>
-    public static IEnumerable<string> LeftForLater(string file, string[] lines) => Where(file, lines, Later().IsMatch);
+    public static IEnumerable<string> TodoMarkers(string file, string[] lines) => Where(file, lines, TodoMarker().IsMatch);
 
     /// <summary>Finds tests that sleep, poll the clock or are skipped, instead of awaiting events.</summary>
     public static IEnumerable<string> Sleeps(string file, string[] lines) => Where(file, lines, Sleep().IsMatch);
 
     /// <summary>Finds randomness that does not come from a printed seed.</summary>
-    public static IEnumerable<string> Chance(string file, string[] lines) => Where(file, lines, Seedless().IsMatch);
+    public static IEnumerable<string> Unseeded(string file, string[] lines) => Where(file, lines, Seedless().IsMatch);
 
     /// <summary>Finds floating-point numbers outside comments, because measurements use whole numbers.</summary>
     public static IEnumerable<string> FloatingPoint(string file, string[] lines) =>
@@ -40,18 +40,18 @@ internal static partial class SourceRules
         Where(file, lines, line => !IsComment(line) && UnnamedKey().IsMatch(line));
 
     /// <summary>Finds paths of the machine on which a file was written.</summary>
-    public static IEnumerable<string> MachinePaths(string file, string[] lines) => Where(file, lines, Home().IsMatch);
+    public static IEnumerable<string> MachinePaths(string file, string[] lines) => Where(file, lines, MachinePath().IsMatch);
 
     /// <summary>
-    /// Finds a namespace that is not that of the folder. It may leave out folders that only group files, but must not be
+    /// Finds a namespace that is not that of the directory. It may leave out directories that only group files, but must not be
     /// the root then.
     /// </summary>
     public static IEnumerable<string> OtherNamespace(string file, string[] lines)
     {
         string? declared = lines.FirstOrDefault(line => line.StartsWith("namespace ", StringComparison.Ordinal));
-        string folder = Path.GetDirectoryName(file)!.Replace('\\', '/')["src/".Length..].Replace('/', '.');
-        bool isCore = folder.StartsWith("RaftSim.Core", StringComparison.Ordinal);
-        string expected = isCore ? "RaftSim" + folder["RaftSim.Core".Length..] : folder;
+        string directory = Path.GetDirectoryName(file)!.Replace('\\', '/')["src/".Length..].Replace('/', '.');
+        bool isCore = directory.StartsWith("RaftSim.Core", StringComparison.Ordinal);
+        string expected = isCore ? "RaftSim" + directory["RaftSim.Core".Length..] : directory;
 
         // A forwarded type must keep its namespace.
         expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal);
@@ -86,7 +86,7 @@ internal static partial class SourceRules
     private static bool IsComment(string line) => line.TrimStart().StartsWith("//", StringComparison.Ordinal);
 
     [GeneratedRegex(@"\b(TODO|FIXME|HACK|XXX)\b|NotImplementedException|new NotSupportedException\(\)")]
-    private static partial Regex Later();
+    private static partial Regex TodoMarker();
 
     [GeneratedRegex(
         @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]
@@ -109,7 +109,7 @@ internal static partial class SourceRules
     private static partial Regex UnnamedKey();
 
     [GeneratedRegex(@"(?<![\w.])/(home|work|root|Users)/\w|\b[A-Z]:\\+Users\b")]
-    private static partial Regex Home();
+    private static partial Regex MachinePath();
 
     [GeneratedRegex(@"^\s*\[(FactOn|Fact|TheoryOn|Theory|Property)\b")]
     private static partial Regex Test();

@@ -15,25 +15,25 @@ public sealed class TidySourceTests
 
     // Lines are short enough for a review with two versions side by side.
     [Fact]
-    public void No_line_is_too_long() => Hold(SourceRules.LongLines, _everything);
+    public void No_line_is_too_long() => AssertRule(SourceRules.LongLines, _everything);
 
     [Fact]
-    public void The_sources_have_no_todo_markers() => Hold(SourceRules.LeftForLater, "src", "benchmarks");
+    public void The_sources_have_no_todo_markers() => AssertRule(SourceRules.TodoMarkers, "src", "benchmarks");
 
     [Fact]
-    public void No_test_sleeps_or_is_skipped() => Hold(SourceRules.Sleeps, "tests");
+    public void No_test_sleeps_or_is_skipped() => AssertRule(SourceRules.Sleeps, "tests");
 
     [Fact]
-    public void All_randomness_is_seeded() => Hold(SourceRules.Chance, _everything);
+    public void All_randomness_is_seeded() => AssertRule(SourceRules.Unseeded, _everything);
 
     [Fact]
-    public void Core_and_Simulation_use_no_floating_point() => Hold(
+    public void Core_and_Simulation_use_no_floating_point() => AssertRule(
         SourceRules.FloatingPoint,
         SourceTree.Files("src/RaftSim.Core", "src/RaftSim.Simulation").Where(file => file != DurationText));
 
     // Rewording an event or an error affects neither a checker nor the states that a campaign counts.
     [Fact]
-    public void The_simulator_reads_codes_and_no_texts() => Hold(
+    public void The_simulator_reads_codes_and_no_texts() => AssertRule(
         SourceRules.ReadTexts,
         "src/RaftSim.Simulation/Checkers", "src/RaftSim.Simulation/Runs/States", "src/RaftSim.Simulation/Faults");
 
@@ -42,30 +42,30 @@ public sealed class TidySourceTests
     public void Checkers_do_not_run_the_world()
     {
         Assert.Single(SourceRules.RunsWorld("sample", ["_world.RunFor(span);"]));
-        Hold(SourceRules.RunsWorld, "src/RaftSim.Simulation/Checkers");
+        AssertRule(SourceRules.RunsWorld, "src/RaftSim.Simulation/Checkers");
     }
 
     // Every random decision has a named key, so that DrawKeyTests finds keys that are used twice.
     [Fact]
-    public void Every_random_decision_has_a_named_key() => Hold(SourceRules.UnnamedKeys, "src/RaftSim.Simulation");
+    public void Every_random_decision_has_a_named_key() => AssertRule(SourceRules.UnnamedKeys, "src/RaftSim.Simulation");
 
     [Fact]
     public void Nothing_names_the_machine_it_was_written_on()
     {
-        Hold(SourceRules.MachinePaths, _everything);
-        Hold(SourceRules.MachinePaths, SourceTree.Find("*.md", "docs"));
+        AssertRule(SourceRules.MachinePaths, _everything);
+        AssertRule(SourceRules.MachinePaths, SourceTree.Find("*.md", "docs"));
     }
 
     [Fact]
-    public void Namespaces_follow_the_folders() => Hold(SourceRules.OtherNamespace, "src");
+    public void Namespaces_follow_the_directories() => AssertRule(SourceRules.OtherNamespace, "src");
 
     [Fact]
-    public void The_name_of_a_test_is_a_sentence() => Hold(SourceRules.TestsWithoutSentence, "tests");
+    public void The_name_of_a_test_is_a_sentence() => AssertRule(SourceRules.TestsWithoutSentence, "tests");
 
-    private static void Hold(Func<string, string[], IEnumerable<string>> rule, params string[] folders) =>
-        Hold(rule, SourceTree.Files(folders));
+    private static void AssertRule(Func<string, string[], IEnumerable<string>> rule, params string[] directories) =>
+        AssertRule(rule, SourceTree.Files(directories));
 
-    private static void Hold(Func<string, string[], IEnumerable<string>> rule, IEnumerable<string> files)
+    private static void AssertRule(Func<string, string[], IEnumerable<string>> rule, IEnumerable<string> files)
     {
         string text = string.Join('\n', files.Where(file => !file.StartsWith(Rules, StringComparison.Ordinal))
             .SelectMany(file => rule(file, SourceTree.Lines(file))));

@@ -34,9 +34,9 @@ internal sealed class ChildServer : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
-    public Lines Out { get; } = new();
+    public OutputLines Out { get; } = new();
 
-    public Lines Error { get; } = new();
+    public OutputLines Error { get; } = new();
 
     /// <summary>The standard input.</summary>
     public StreamWriter In => _process.StandardInput;
@@ -55,23 +55,23 @@ internal sealed class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Starts <c>raftsim</c> as a child process.</summary>
-    public static ChildServer Start(string folder, params string[] args) => Start(
-        "raftsim.dll", folder, new Dictionary<string, string>(StringComparer.Ordinal), args);
+    public static ChildServer Start(string directory, params string[] args) => Start(
+        "raftsim.dll", directory, new Dictionary<string, string>(StringComparer.Ordinal), args);
 
-    /// <summary>Starts a program from the test's folder as a child process, with additional environment variables.</summary>
+    /// <summary>Starts a program from the test's directory as a child process, with additional environment variables.</summary>
     public static ChildServer Start(
-        string program, string folder, IReadOnlyDictionary<string, string> environment, params string[] args) =>
-        Run(folder, environment, ["dotnet", Path.Combine(AppContext.BaseDirectory, program), .. args]);
+        string program, string directory, IReadOnlyDictionary<string, string> environment, params string[] args) =>
+        Run(directory, environment, ["dotnet", Path.Combine(AppContext.BaseDirectory, program), .. args]);
 
     /// <summary>Starts any command as a child process.</summary>
-    public static ChildServer Run(string folder, params string[] command) =>
-        Run(folder, new Dictionary<string, string>(StringComparer.Ordinal) { ["TERM"] = "xterm" }, command);
+    public static ChildServer Run(string directory, params string[] command) =>
+        Run(directory, new Dictionary<string, string>(StringComparer.Ordinal) { ["TERM"] = "xterm" }, command);
 
-    private static ChildServer Run(string folder, IReadOnlyDictionary<string, string> environment, string[] command)
+    private static ChildServer Run(string directory, IReadOnlyDictionary<string, string> environment, string[] command)
     {
         ProcessStartInfo start = new(command[0], command[1..])
         {
-            WorkingDirectory = folder,
+            WorkingDirectory = directory,
             UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -115,7 +115,7 @@ internal sealed class ChildServer : IAsyncDisposable
     public async Task KillAsync()
     {
         _process.Kill();
-        await _process.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+        await _process.WaitForExitAsync().WaitAsync(TestBed.Timeout);
     }
 
     /// <summary>Sends SIGTERM, and returns the exit code.</summary>
@@ -145,13 +145,13 @@ internal sealed class ChildServer : IAsyncDisposable
     public static async Task SignalAsync(string id, string signal)
     {
         using Process kill = Process.Start("sh", ["-c", $"kill -s {signal} {id}"]);
-        await kill.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+        await kill.WaitForExitAsync().WaitAsync(TestBed.Timeout);
     }
 
     /// <summary>Waits until the process ends, and returns the exit code.</summary>
     public async Task<int> EndAsync()
     {
-        await _process.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+        await _process.WaitForExitAsync().WaitAsync(TestBed.Timeout);
         return _process.ExitCode;
     }
 
@@ -177,7 +177,7 @@ internal sealed class ChildServer : IAsyncDisposable
         }
     }
 
-    private static void Forward(string? line, Lines lines)
+    private static void Forward(string? line, OutputLines lines)
     {
         if (line is null)
         {

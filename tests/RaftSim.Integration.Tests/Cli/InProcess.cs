@@ -11,19 +11,19 @@ internal sealed class InProcess : IAsyncDisposable
     private readonly TimeSpan _limit;
 
     private InProcess(
-        string folder,
+        string directory,
         IReadOnlyDictionary<string, string>? environment,
         string[] args,
         Func<Terminal, Terminal>? with = null)
     {
-        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : Quick.SafetyNet;
+        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : TestBed.Timeout;
         Out = new() { Limit = _limit };
         Error = new() { Limit = _limit };
         Terminal terminal = new()
         {
             Out = Out,
             Error = Error,
-            CurrentDirectory = folder,
+            CurrentDirectory = directory,
             Time = Computes(args) && !args.Any(static arg => arg.Contains("-from", StringComparison.Ordinal))
                 ? new FakeTimeProvider(TimeProvider.System.GetUtcNow())
                 : RunningTime.Clock,
@@ -45,26 +45,26 @@ internal sealed class InProcess : IAsyncDisposable
         });
     }
 
-    public Lines Out { get; }
+    public OutputLines Out { get; }
 
-    public Lines Error { get; }
+    public OutputLines Error { get; }
 
     /// <summary>The exit code.</summary>
     public Task<int> Exit { get; }
 
-    public static InProcess Start(string folder, params string[] args) => new(folder, null, args);
+    public static InProcess Start(string directory, params string[] args) => new(directory, null, args);
 
-    public static InProcess StartWith(string folder, IReadOnlyDictionary<string, string> environment, params string[] args) =>
-        new(folder, environment, args);
+    public static InProcess StartWith(string directory, IReadOnlyDictionary<string, string> environment, params string[] args) =>
+        new(directory, environment, args);
 
-    public static InProcess StartWith(string folder, Func<Terminal, Terminal> with, params string[] args) =>
-        new(folder, null, args, with);
+    public static InProcess StartWith(string directory, Func<Terminal, Terminal> with, params string[] args) =>
+        new(directory, null, args, with);
 
     /// <summary>Runs a command to its end, checks its exit code, and returns its output.</summary>
     public static async Task<(string Out, string Error)> EndAsync(
-        int exit, string folder, Func<Terminal, Terminal>? with, params string[] args)
+        int exit, string directory, Func<Terminal, Terminal>? with, params string[] args)
     {
-        await using InProcess run = new(folder, null, args, with);
+        await using InProcess run = new(directory, null, args, with);
         int ended = await run.EndAsync();
         Assert.True(ended == exit, $"ended with {ended}: {run.Error.Text}");
         return (run.Out.Text, run.Error.Text);
@@ -72,9 +72,9 @@ internal sealed class InProcess : IAsyncDisposable
 
     /// <summary>Runs a command that must fail, and returns the only line of its error output.</summary>
     public static async Task<string> FailAsync(
-        string folder, IReadOnlyDictionary<string, string>? environment, params string[] args)
+        string directory, IReadOnlyDictionary<string, string>? environment, params string[] args)
     {
-        await using InProcess run = new(folder, environment, args);
+        await using InProcess run = new(directory, environment, args);
         Assert.Equal(1, await run.EndAsync());
         string line = run.Error.Text;
         Assert.Equal(line.Length - 1, line.IndexOf('\n', StringComparison.Ordinal));

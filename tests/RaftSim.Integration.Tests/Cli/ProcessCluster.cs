@@ -10,8 +10,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// </summary>
 internal sealed class ProcessCluster(string engine) : IAsyncDisposable
 {
-    private readonly TemporaryFolder _folder = new();
-    private readonly HttpClient _client = new() { Timeout = Quick.SafetyNet };
+    private readonly TempDirectory _directory = new();
+    private readonly HttpClient _client = new() { Timeout = TestBed.Timeout };
     private readonly ChildServer?[] _servers = new ChildServer?[3];
     private readonly int[] _ports = ChildServer.FreePorts(6);
 
@@ -28,9 +28,9 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     public Task StartAsync(int[] servers, params string[] options) => Task.WhenAll(servers.Select(async server =>
     {
         await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _servers[server] = ChildServer.Start("raftsim.dll", _folder.Path, Variables,
+        _servers[server] = ChildServer.Start("raftsim.dll", _directory.Path, Variables,
         [
-            "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", FolderOf(server),
+            "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", DirectoryOf(server),
             "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",
             "--peers", string.Join(',', All.Select(peer => $"s{peer + 1}={AddressOf(peer)}")), .. ChildServer.Timings, .. options,
         ]);
@@ -43,8 +43,8 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     /// <summary>Returns the HTTP address of a server.</summary>
     public string UrlOf(int server) => $"http://127.0.0.1:{_ports[server]}";
 
-    /// <summary>Returns the data folder of a server.</summary>
-    public string FolderOf(int server) => Path.Combine(_folder.Path, $"s{server + 1}");
+    /// <summary>Returns the data directory of a server.</summary>
+    public string DirectoryOf(int server) => Path.Combine(_directory.Path, $"s{server + 1}");
 
     /// <summary>Stores autopilot's settings. They replace all earlier ones, so it is harmless if that happens twice.</summary>
     public async Task ConfigureAsync(int through, int trailingLogs, bool removesDead = false)
@@ -66,8 +66,8 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     /// <summary>Reads the health as often as autopilot computes it, until it meets a condition.</summary>
     public async Task<Health> HealthAsync(int through, Func<Health, bool> condition)
     {
-        using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using PeriodicTimer states = new(TestBed.StateInterval);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (true)
         {
             (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
@@ -90,13 +90,13 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     {
         await Task.WhenAll(_servers.OfType<ChildServer>().Select(static server => server.DisposeAsync().AsTask()));
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
     private async Task<(HttpStatusCode Status, string Text)> AskLeaderAsync(int through, string path, string? body = null)
     {
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (true)
         {
             using HttpRequestMessage request = new(

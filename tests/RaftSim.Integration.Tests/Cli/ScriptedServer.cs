@@ -11,7 +11,7 @@ internal sealed class ScriptedServer : IAsyncDisposable
     private readonly ConcurrentQueue<string> _requests = new();
     private readonly WebApplication _web;
 
-    private ScriptedServer(Func<string, string?> answer)
+    private ScriptedServer(Func<string, string?> response)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -26,7 +26,7 @@ internal sealed class ScriptedServer : IAsyncDisposable
             if (context.Request.Path != "/ui/lab")
             {
                 _requests.Enqueue(request);
-                reply = answer(request);
+                reply = response(request);
             }
 
             reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
@@ -45,9 +45,9 @@ internal sealed class ScriptedServer : IAsyncDisposable
     public string[] Requests => [.. _requests];
 
     /// <summary>Starts a server. The function returns "STATUS BODY" for a request, or null to leave it unanswered.</summary>
-    public static async Task<ScriptedServer> StartAsync(Func<string, string?> answer)
+    public static async Task<ScriptedServer> StartAsync(Func<string, string?> response)
     {
-        ScriptedServer server = new(answer);
+        ScriptedServer server = new(response);
         await server._web.StartAsync();
         return server;
     }

@@ -23,7 +23,7 @@ public sealed class ClientConnectionTests
     public async Task A_retry_uses_a_new_connection()
     {
         using RawServer balancer = new((connection, _) => connection == 0 ? "500 No cluster leader" : "200 {}");
-        using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = Quick.SafetyNet });
+        using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = TestBed.Timeout });
 
         Assert.NotNull(await client.GetVariableAsync("a"));
     }
@@ -33,7 +33,7 @@ public sealed class ClientConnectionTests
     {
         using StoppedServerHandler server = new();
         using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Quick.SafetyNet });
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = TestBed.Timeout });
 
         await client.GetVariableAsync("a");
 
@@ -45,7 +45,7 @@ public sealed class ClientConnectionTests
     {
         using ResettingHandler server = new();
         using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Quick.SafetyNet });
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = TestBed.Timeout });
 
         // Nothing was sent, so even a check-and-set has a known outcome.
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
@@ -60,7 +60,7 @@ public sealed class ClientConnectionTests
         using RawServer server = new((_, request) =>
             (request.StartsWith("GET", StringComparison.Ordinal) ? 0 : ++deletions) switch { 0 => "200 {}", 1 => null,
                 _ => "409 {}" });
-        using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = Quick.SafetyNet });
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = TestBed.Timeout });
         await client.GetVariableAsync("a");
 
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
@@ -73,14 +73,14 @@ public sealed class ClientConnectionTests
     [InlineData(true, 1, 2, "ab")]
     [InlineData(false, 20, 30, "abc")]
     public Task A_call_to_hanging_servers_ends_near_its_timeout(bool locks, int seconds, int limit, string asked) =>
-        Quick.OnThreadAsync(() =>
+        TestBed.OnThreadAsync(() =>
     {
         FakeTimeProvider time = new();
         HangingHandler servers = new();
         TimeSpan timeout = TimeSpan.FromSeconds(seconds);
         using ClusterClient client = new(new ClusterClientOptions
         {
-            Address = "a:1,b:1,c:1", Time = time, Handler = () => servers, RetryTime = locks ? Quick.SafetyNet : timeout,
+            Address = "a:1,b:1,c:1", Time = time, Handler = () => servers, RetryTime = locks ? TestBed.Timeout : timeout,
         });
         Task call = locks ? client.TryLockAsync("a", timeout) : client.GetVariableAsync("a");
 
@@ -95,7 +95,7 @@ public sealed class ClientConnectionTests
     });
 
     [Fact]
-    public Task A_caller_in_the_queue_of_a_lock_learns_that_the_cluster_is_unavailable() => Quick.OnThreadAsync(() =>
+    public Task A_caller_in_the_queue_of_a_lock_learns_that_the_cluster_is_unavailable() => TestBed.OnThreadAsync(() =>
     {
         FakeTimeProvider time = new();
         using ClusterClient client = new(new ClusterClientOptions { Time = time, Handler = static () => new HangingHandler() });
@@ -121,12 +121,12 @@ public sealed class ClientConnectionTests
             new(new ClusterClientOptions { Address = $"127.0.0.1:{port}", RetryTime = default, Log = _ => waiting.Release() });
         Task<VariableLock> locking = client.LockAsync("a", new() { Ttl = TimeSpan.FromHours(1) });
         Task<Variable?> watching = client.WatchVariableAsync("a").FirstAsync().AsTask();
-        Assert.True(await waiting.WaitAsync(Quick.SafetyNet) && await waiting.WaitAsync(Quick.SafetyNet));
+        Assert.True(await waiting.WaitAsync(TestBed.Timeout) && await waiting.WaitAsync(TestBed.Timeout));
 
         using RawServer server = new(static (_, _) => "200 {}", port);
 
-        await using VariableLock held = await locking.WaitAsync(Quick.SafetyNet);
-        Assert.NotNull(await watching.WaitAsync(Quick.SafetyNet));
+        await using VariableLock held = await locking.WaitAsync(TestBed.Timeout);
+        Assert.NotNull(await watching.WaitAsync(TestBed.Timeout));
     }
 
     [Fact]
@@ -143,16 +143,16 @@ public sealed class ClientConnectionTests
         Assert.Null(await client.TryLockAsync("a"));
         Assert.Equal(requests, server.Requests.Length);
         await first.DisposeAsync();
-        await Task.WhenAll(others).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(others).WaitAsync(TestBed.Timeout);
         Assert.Equal(151 * (requests + 1), server.Requests.Length);
     }
 
     [Theory]
     [InlineData(1, 1)]
     [InlineData(150, BlockingQueries.ConcurrencyMax)]
-    public Task Watches_share_a_bounded_number_of_blocking_queries(int paths, int queries) => Quick.OnThreadAsync(() =>
+    public Task Watches_share_a_bounded_number_of_blocking_queries(int paths, int queries) => TestBed.OnThreadAsync(() =>
     {
-        HangingHandler server = new() { AnswersPlainReads = true };
+        HangingHandler server = new() { ServesPlainReads = true };
         using ClusterClient client =
             new(new ClusterClientOptions { Address = "a:1", Time = new FakeTimeProvider(), Handler = () => server });
 
@@ -180,7 +180,7 @@ public sealed class ClientConnectionTests
         time.Advance(TimeSpan.FromMinutes(20));
 
         Assert.Equal((4UL, "2"), (conflict.Current!.ModifyIndex, conflict.Current.Items["n"]));
-        Assert.StartsWith("A lock was lost, because", await logged.Task.WaitAsync(Quick.SafetyNet), StringComparison.Ordinal);
+        Assert.StartsWith("A lock was lost, because", await logged.Task.WaitAsync(TestBed.Timeout), StringComparison.Ordinal);
         Assert.Equal(ClusterErrorKind.Conflict, (await Assert.ThrowsAsync<ClusterException>(() => held.PutAsync(items))).Kind);
     }
 
@@ -188,11 +188,11 @@ public sealed class ClientConnectionTests
     {
         public ConcurrentQueue<string> Hosts { get; } = new();
 
-        public bool AnswersPlainReads { get; init; }
+        public bool ServesPlainReads { get; init; }
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (AnswersPlainReads && request.RequestUri!.Query.Length == 0)
+            if (ServesPlainReads && request.RequestUri!.Query.Length == 0)
             {
                 return Task.FromResult(new HttpResponseMessage { Content = new StringContent("{}") });
             }

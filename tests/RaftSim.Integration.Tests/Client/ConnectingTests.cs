@@ -62,7 +62,7 @@ public sealed class ConnectingTests
     [FactOn(Systems.Linux)]
     public async Task A_Unix_socket_is_an_address()
     {
-        // The path of a socket is limited to about 100 bytes, and the temporary folder may be anywhere.
+        // The path of a socket is limited to about 100 bytes, and the temporary directory may be anywhere.
         string socket = $"/tmp/raftsim-{Guid.NewGuid():N}.sock";
         await using WebApplication web = WebApplication.CreateSlimBuilder().Build();
         web.Urls.Add($"http://unix:{socket}");
@@ -83,7 +83,7 @@ public sealed class ConnectingTests
         using Socket filling = await Dialer.OpenAsync(silent.LocalEndpoint, default);
 
         using Socket found =
-            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).WaitAsync(Quick.SafetyNet);
+            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(working.LocalEndpoint, found.RemoteEndPoint);
     }

@@ -21,7 +21,7 @@ public sealed class LiveClientTests : IDisposable
     private static readonly string? _nomad = Environment.GetEnvironmentVariable("TESTED_NOMAD");
     private static readonly LockOptions _lasting = new() { Ttl = TimeSpan.FromHours(1) };
 
-    private readonly CancellationTokenSource _net = new(Quick.SafetyNet * 8);
+    private readonly CancellationTokenSource _net = new(TestBed.Timeout * 8);
 
     public static TheoryData<string> Products => _nomad is null ? new Engines() : new TheoryData<string>("nomad");
 
@@ -60,7 +60,7 @@ public sealed class LiveClientTests : IDisposable
     private static ClusterClient Connect(string[][] servers) => new(new ClusterClientOptions
     {
         Address = string.Join(',', servers.Select(static one => one[0])),
-        RetryTime = Quick.SafetyNet,
+        RetryTime = TestBed.Timeout,
     });
 
     private static async Task RequireConflictAsync(Task write)
@@ -87,7 +87,7 @@ public sealed class LiveClientTests : IDisposable
 
     private async Task UntilAsync(Func<Task<bool>> holds)
     {
-        using PeriodicTimer states = new(Quick.StateInterval);
+        using PeriodicTimer states = new(TestBed.StateInterval);
         while (!await holds())
         {
             await states.WaitForNextTickAsync(Net);
@@ -128,7 +128,7 @@ public sealed class LiveClientTests : IDisposable
             .AddClusterClient(options =>
             {
                 options.Address = client.Servers.Options.Address;
-                options.RetryTime = Quick.SafetyNet;
+                options.RetryTime = TestBed.Timeout;
             })
             .BuildServiceProvider();
         IDistributedLock standard = services.GetRequiredService<IDistributedLockProvider>().CreateLock(path);

@@ -18,7 +18,7 @@ public sealed class LockSafetyTests
 
     // Without a synchronization context, the clients continue on the thread that advances the time.
     [Property(Replay = "1,7", MaxTest = 30, QuietOnSuccess = true)]
-    public Task A_lock_has_one_holder_and_always_expires(DoNotSize<ulong> seed) => Quick.OnThreadAsync(() => Run(seed.Item));
+    public Task A_lock_has_one_holder_and_always_expires(DoNotSize<ulong> seed) => TestBed.OnThreadAsync(() => Run(seed.Item));
 
     private static int Run(ulong seed)
     {

@@ -30,11 +30,11 @@ public sealed class EndpointExampleTests
     public async Task Every_example_needs_its_permission_and_gets_its_response(bool usesTwinsAndAliases)
     {
         await using LocalCluster cluster =
-            await Quick.StartAsync(5, null, new LoopbackHub(), static _ => new VariableStore(), Quick.KeepDeadServers);
+            await TestBed.StartAsync(5, null, new LoopbackHub(), static _ => new VariableStore(), TestBed.KeepDeadServers);
         LocalServer first = cluster.Servers[0];
-        await Quick.SettledAsync(cluster);
-        await Quick.LeadAsync(cluster, first);
-        await Quick.SettledAsync(cluster);
+        await TestBed.SettledAsync(cluster);
+        await TestBed.LeadAsync(cluster, first);
+        await TestBed.SettledAsync(cluster);
         await using ApiServer api = await ApiServer.StartAsync(first, static options => options.Access.Enabled = true);
         ExampleRunner runner = new(cluster, api, usesTwinsAndAliases);
 
@@ -45,7 +45,7 @@ public sealed class EndpointExampleTests
         }
 
         // Force-leave also responds with 200 for an unknown server, so only the result shows that it had an effect.
-        AutopilotState state = await Quick.HealthAsync(cluster, cluster.Servers[1], static state => state.Servers.Count == 2);
+        AutopilotState state = await TestBed.HealthAsync(cluster, cluster.Servers[1], static state => state.Servers.Count == 2);
         Assert.Equal(
             ["s2.global", "s3.global"], state.Servers.Select(static one => one.Server.Name).Order(StringComparer.Ordinal));
         Assert.True(runner.Differences.Count == 0, string.Join('\n', runner.Differences));
@@ -117,13 +117,13 @@ public sealed class EndpointExampleTests
             switch (id)
             {
                 case "removeRaftPeer":
-                    await cluster.Servers[3].KillAsync().WaitAsync(Quick.SafetyNet);
-                    await cluster.Servers[4].KillAsync().WaitAsync(Quick.SafetyNet);
-                    await Quick.HealthAsync(cluster, first, static state =>
+                    await cluster.Servers[3].KillAsync().WaitAsync(TestBed.Timeout);
+                    await cluster.Servers[4].KillAsync().WaitAsync(TestBed.Timeout);
+                    await TestBed.HealthAsync(cluster, first, static state =>
                         state.Servers.Count(static one => one.Server.NodeStatus == NodeStatus.Failed) == 2);
                     break;
                 case "leave":
-                    await Quick.HealthAsync(
+                    await TestBed.HealthAsync(
                         cluster, first, state => state.Healthy && state.Leader == cluster.Servers[1].Status.Id);
                     break;
             }
@@ -177,7 +177,7 @@ public sealed class EndpointExampleTests
             {
                 Reply response = await api
                     .SendAsync("PUT", "/v1/acl/" + path, JsonSerializer.Serialize(body), ("X-Nomad-Token", management))
-                    .WaitAsync(Quick.SafetyNet);
+                    .WaitAsync(TestBed.Timeout);
                 RequireStatus("200", response, path);
                 return response;
             }
@@ -200,7 +200,7 @@ public sealed class EndpointExampleTests
                     : _archive);
             }
 
-            return await api.SendAsync(request).WaitAsync(Quick.SafetyNet);
+            return await api.SendAsync(request).WaitAsync(TestBed.Timeout);
         }
 
         private string WithActualValues(string text) =>

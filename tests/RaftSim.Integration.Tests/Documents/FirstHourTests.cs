@@ -16,7 +16,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     // The ports on the page: three for Raft, and three for the web.
     private static readonly string[] _shown = ["4651", "4652", "4653", "5001", "5002", "5003"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
     private readonly ChildServer?[] _servers = new ChildServer?[3];
     private readonly string[] _ports = [.. ChildServer.FreePorts(6).Select(static port => $"{port}")];
@@ -29,13 +29,13 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     {
         await StopAllAsync();
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Fact]
     public async Task Three_processes_replicate_the_store()
     {
-        new PageCode(Page).Write(0, Path.Combine(_folder.Path, "Page.dll"));
+        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
         await StartAllAsync();
 
         await PutAsync(0, "blue");
@@ -58,7 +58,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("docs/SIMULATION.md", "`CrashEnumeration`")]
     public async Task The_examples_run(string page, string end)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine());
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());
         GivenValues.raft = new RaftClient(cluster.Servers[0]);
         GivenValues.command = SumMachine.Add(1).Payload;
         GivenValues.query = new byte[] { 1 };
@@ -74,7 +74,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     private async Task StartAllAsync()
     {
         string settings = WithPorts(Assert.Single(PageCode.Texts(Page, "json")));
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "appsettings.json"), settings);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "appsettings.json"), settings);
         for (int i = 0; i < _servers.Length; i++)
         {
             Start(i);
@@ -94,9 +94,9 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         string[] args = WithPorts(commands[i][Run.Length..]).Split(' ');
         _servers[i] = ChildServer.Start(
             "RaftSim.Integration.Tests.dll",
-            _folder.Path,
+            _directory.Path,
             new Dictionary<string, string>(StringComparer.Ordinal),
-            [HostingProgram.OtherProgram, Path.Combine(_folder.Path, "Page.dll"), .. args]);
+            [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args]);
     }
 
     private async Task StopAllAsync()
@@ -122,7 +122,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
     private static async Task<string> AskAsync(HttpStatusCode status, Func<Task<HttpResponseMessage>> ask)
     {
-        using CancellationTokenSource net = new(Quick.SafetyNet);
+        using CancellationTokenSource net = new(TestBed.Timeout);
         while (true)
         {
             using HttpResponseMessage response = await ask().WaitAsync(net.Token);

@@ -18,9 +18,9 @@ public sealed partial class FirstScreenTests : IDisposable
 
     private static readonly string[] _commands = [.. Command().Matches(_screen).Select(static found => found.Value)];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -30,7 +30,7 @@ public sealed partial class FirstScreenTests : IDisposable
         string[] start = engine == Engines.DotNext ? _commands[0][Run.Length..].Split(' ') : ["cluster"];
         Assert.Equal("dotnet test RaftSim.sln", _commands.Where(static line => line is ['d', ..]).ElementAt(1));
         await using FakeScreen screen = new();
-        await using InProcess cluster = InProcess.StartWith(_folder.Path, screen.Connect, [.. start, "--base-port", "0"]);
+        await using InProcess cluster = InProcess.StartWith(_directory.Path, screen.Connect, [.. start, "--base-port", "0"]);
         string text = await screen.WaitForAsync(static text => Healthy().Count(text) == 3);
         Assert.Contains($"Engine: {engine}\n", text, StringComparison.Ordinal);
         string[] addresses = [.. Healthy().Matches(text).Select(static found => found.Groups["address"].Value)];
@@ -64,7 +64,7 @@ public sealed partial class FirstScreenTests : IDisposable
 
         Assert.EndsWith(
             "(s1 is not running); to ask another server, use -address",
-            await InProcess.FailAsync(_folder.Path, null, "server", "members", "-address", $"http://{addresses[0]}"),
+            await InProcess.FailAsync(_directory.Path, null, "server", "members", "-address", $"http://{addresses[0]}"),
             StringComparison.Ordinal);
     }
 
@@ -76,7 +76,8 @@ public sealed partial class FirstScreenTests : IDisposable
         string[] words = WithAddresses(command, addresses).Split(' ');
         Dictionary<string, string> usual = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = $"http://{addresses[0]}" };
         string[] shorter = words[1] switch { "what-if" => ["--seeds", "1..2"], "simulate" => ["--duration", "3s"], _ => [] };
-        await InProcess.EndAsync(0, _folder.Path, terminal => terminal with { Environment = usual }, [.. words[1..], .. shorter]);
+        await InProcess.EndAsync(
+            0, _directory.Path, terminal => terminal with { Environment = usual }, [.. words[1..], .. shorter]);
     }
 
     // Matches a line of a block, and a command in a table.

@@ -21,7 +21,7 @@ public sealed class LockServiceTests
         Assert.NotEqual(0, campaign.Releases);
     }
 
-    // The campaign finds a service that renews a lease for a caller without its fencing number.
+    // The campaign finds a service that renews a lease for a caller without its fencing token.
     [Fact]
     public void A_renewal_that_ignores_the_number_is_found()
     {

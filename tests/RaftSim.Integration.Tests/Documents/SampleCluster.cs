@@ -23,14 +23,14 @@ internal sealed partial class SampleCluster : IAsyncDisposable
     private const string Options =
         " --base-port 0 --failure-timeout 3s --autopilot-state-interval 200ms --autopilot-reconcile-interval 500ms";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly FakeScreen _screen = new();
     private readonly InProcess _run;
     private readonly List<(string Shown, string Real)> _addresses = [];
     private string[] _http = [];
     private bool _hasFailed;
 
-    public SampleCluster() => _run = InProcess.StartWith(_folder.Path, _screen.Connect, (Command + Options).Split(' ')[1..]);
+    public SampleCluster() => _run = InProcess.StartWith(_directory.Path, _screen.Connect, (Command + Options).Split(' ')[1..]);
 
     /// <summary>Brings the cluster into a state, runs a command, and returns its output.</summary>
     public async Task<string> RunAsync(string state, string command)
@@ -64,7 +64,7 @@ internal sealed partial class SampleCluster : IAsyncDisposable
     {
         await _run.DisposeAsync();
         await _screen.DisposeAsync();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     private static string Translate(string text, List<(string From, string To)> addresses) =>

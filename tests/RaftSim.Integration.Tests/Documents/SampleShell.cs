@@ -29,7 +29,7 @@ internal static partial class SampleShell
 
     private static async Task<string> RaftSimAsync(string[] args, string input, IReadOnlyList<string> addresses)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         using StringReader reader = new(input);
 
         // Nothing can listen on port 0, so a command that needs a cluster fails without one.
@@ -38,7 +38,7 @@ internal static partial class SampleShell
             ["NOMAD_ADDR"] = "http://" + (addresses.Count > 0 ? addresses[0] : "127.0.0.1:0"),
         };
         await using InProcess run = InProcess.StartWith(
-            folder.Path, terminal => terminal with { In = reader, Environment = variables }, args);
+            directory.Path, terminal => terminal with { In = reader, Environment = variables }, args);
         int exit = await run.EndAsync();
 
         // The exit code of status is its verdict, and a sample may show a degraded cluster.
@@ -59,7 +59,7 @@ internal static partial class SampleShell
             args.Single(static word => word.StartsWith("http://", StringComparison.Ordinal)));
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/x-www-form-urlencoded");
         using HttpClient client = new();
-        using HttpResponseMessage reply = await client.SendAsync(request).WaitAsync(Quick.SafetyNet);
+        using HttpResponseMessage reply = await client.SendAsync(request).WaitAsync(TestBed.Timeout);
         return await reply.Content.ReadAsStringAsync();
     }
 

@@ -11,15 +11,15 @@ public sealed class DeliveryQueueTests : IDisposable
     private const int Count = 12;
     private const int EntryBytes = 900_000;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly MemberFile _members;
 
-    public DeliveryQueueTests() => _members = new MemberFile(Path.Combine(_folder.Path, "members"));
+    public DeliveryQueueTests() => _members = new MemberFile(Path.Combine(_directory.Path, "members"));
 
     public void Dispose()
     {
         _members.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // A server gets every entry once, in order and intact, but no more at a time than the bound allows. A server that is
@@ -58,7 +58,7 @@ public sealed class DeliveryQueueTests : IDisposable
     public async Task Committed_entries_leave_the_memory()
     {
         await using GatedLog log = await CommitAsync(new(static () => { }));
-        string data = Path.GetFileName(_folder.Path) + "/log/data/";
+        string data = Path.GetFileName(_directory.Path) + "/log/data/";
         string[] lines = await File.ReadAllLinesAsync("/proc/self/smaps");
         string[] resident =
         [
@@ -75,14 +75,14 @@ public sealed class DeliveryQueueTests : IDisposable
     private static async Task TakeAsync(DeliveryQueue handOver, GatedLog log, List<LogEntry> taken, LogIndex applied)
     {
         handOver.DrainTo(taken, applied, log, CancellationToken.None);
-        await handOver.ReadTask.WaitAsync(Quick.SafetyNet);
+        await handOver.ReadTask.WaitAsync(TestBed.Timeout);
         handOver.DrainTo(taken, applied, log, CancellationToken.None);
     }
 
     private async Task<GatedLog> CommitAsync(DeliveryQueue handOver)
     {
         GatedLog log = new(
-            new LogDirectory(Path.Combine(_folder.Path, "log")),
+            new LogDirectory(Path.Combine(_directory.Path, "log")),
             new CommittedEntries(_members, static () => { }) { Queue = handOver });
         BinaryLogEntry[] entries =
         [

@@ -18,7 +18,7 @@ internal sealed class EngineHost : IAsyncDisposable
 {
     public static readonly Duration ElectionTimeout = Duration.Seconds(3_600);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly LoopbackTransport _transport;
     private readonly Channel<bool> _wakes = Channel.CreateUnbounded<bool>();
     private volatile Exception? _failure;
@@ -41,7 +41,7 @@ internal sealed class EngineHost : IAsyncDisposable
         {
             Name = Options.Name,
             Address = address,
-            Folder = Path.Combine(_folder.Path, "dotnext"),
+            Folder = Path.Combine(_directory.Path, "dotnext"),
             Transport = _transport,
             Clock = static () => default,
             Wake = () => _wakes.Writer.TryWrite(true),
@@ -90,7 +90,7 @@ internal sealed class EngineHost : IAsyncDisposable
     public static async Task CommitAsync(DotNextNode node, long index)
     {
         await ((IAuditTrail)node.Log).CommitAsync(index, CancellationToken.None);
-        await node.Log.WaitForApplyAsync(index).AsTask().WaitAsync(Quick.SafetyNet);
+        await node.Log.WaitForApplyAsync(index).AsTask().WaitAsync(TestBed.Timeout);
     }
 
     public static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
@@ -103,7 +103,7 @@ internal sealed class EngineHost : IAsyncDisposable
     public async Task<DotNextNode> OpenAsync(MemberList members, long version)
     {
         DotNextNode node = new(Services, Options, DiskOf(Number), default, (members, version));
-        Assert.True(await node.ReplayTask.WaitAsync(Quick.SafetyNet));
+        Assert.True(await node.ReplayTask.WaitAsync(TestBed.Timeout));
         return node;
     }
 
@@ -114,13 +114,13 @@ internal sealed class EngineHost : IAsyncDisposable
     {
         while (!holds())
         {
-            await _wakes.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+            await _wakes.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         await _transport.DisposeAsync();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 }

@@ -18,19 +18,19 @@ public sealed class EngineSettingsTests
     public async Task Commands_beyond_UncommittedEntriesMax_are_refused(string engine)
     {
         using Gate apply = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             1, null, new(), _ => new StubStateMachine { OnApply = (_, _) => apply.Pass() }, static options =>
             {
-                Quick.NoRequestTimeout(options);
+                TestBed.NoRequestTimeout(options);
                 options.UncommittedEntriesMax = 5;
             },
             engine);
-        LocalServer leader = (await Quick.SettledAsync(cluster)).Leader;
+        LocalServer leader = (await TestBed.SettledAsync(cluster)).Leader;
         Task<ServerReply>[] replies = [.. Enumerable.Range(0, 6).Select(_ => leader.RequestAsync(SumMachine.Add(1)))];
 
-        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].WaitAsync(Quick.SafetyNet)).Kind);
+        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].WaitAsync(TestBed.Timeout)).Kind);
         apply.Open();
-        ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(Quick.SafetyNet);
+        ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(TestBed.Timeout);
         Assert.All(accepted, static reply => Assert.IsType<CommandReply>(reply));
     }
 
@@ -49,7 +49,7 @@ public sealed class EngineSettingsTests
             Loggers = loggers,
             Configure = options =>
             {
-                Quick.Defaults(Engines.DotNext)(options);
+                TestBed.Defaults(Engines.DotNext)(options);
                 options.InflightAppendsMax += setting is nameof(options.InflightAppendsMax) ? 1 : 0;
                 options.TrailingBytes += setting is nameof(options.TrailingBytes) ? 1 : 0;
                 options.SegmentBytes += setting is nameof(options.SegmentBytes) ? 1 : 0;
@@ -57,8 +57,8 @@ public sealed class EngineSettingsTests
         });
         await using (cluster)
         {
-            await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
-            await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+            await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+            await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         }
 
         Assert.Equal(

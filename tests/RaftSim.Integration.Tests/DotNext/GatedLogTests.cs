@@ -10,15 +10,15 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>Tests the log of DotNext as servers use it.</summary>
 public sealed class GatedLogTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly MemberFile _members;
 
-    public GatedLogTests() => _members = new MemberFile(Path.Combine(_folder.Path, "members"));
+    public GatedLogTests() => _members = new MemberFile(Path.Combine(_directory.Path, "members"));
 
     public void Dispose()
     {
         _members.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // A late copy of a message does not remove entries that were acknowledged since then. DotNext's own log would
@@ -106,9 +106,9 @@ public sealed class GatedLogTests : IDisposable
     {
         Result<ReplicationStatus> rejected = Answer(answeredTerm, HeartbeatResult.Rejected, lastIndex: 2);
         AppendRpc sent = new(new Member(rejected), term: 5, new(Entries: 1, Bytes: 1));
-        Result<ReplicationStatus> answer = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
+        Result<ReplicationStatus> reply = await sent.ReadAsync<BinaryLogEntry, BinaryLogEntry[]>(
             [default], snapshotIndex: 2, CancellationToken.None);
-        Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), answer);
+        Assert.Equal(Answer(answeredTerm, expected, lastIndex: 2), reply);
         Assert.Equal(confirmed, sent.AckedIndex);
 
         // Rejected log entries, in contrast, are really missing.
@@ -147,17 +147,17 @@ public sealed class GatedLogTests : IDisposable
             await AppendAsync(log, 1, 2, 3, 4);
             BinaryLogEntry[] newer =
                 [.. Enumerable.Range(12, 3).Select(number => new BinaryLogEntry { Term = 2, Content = new[] { (byte)number } })];
-            await Assert.ThrowsAsync<IOException>(() => SendAsync(log, 2, new CutOffMessage<BinaryLogEntry>(newer[..1])));
+            await Assert.ThrowsAsync<IOException>(() => SendAsync(log, 2, new TruncatedMessage<BinaryLogEntry>(newer[..1])));
             await using LogEntryProducer<BinaryLogEntry> whole = new(newer);
             await SendAsync(log, 2, whole);
             Assert.Equal(4, log.DurableIndex);
 
             // What is on the disk now is what a crash would leave.
-            _folder.Copy("log", "copy");
+            _directory.Copy("log", "copy");
         }
 
         await using GatedLog left = new(
-            new LogDirectory(Path.Combine(_folder.Path, "copy")), new CommittedEntries(_members, static () => { }));
+            new LogDirectory(Path.Combine(_directory.Path, "copy")), new CommittedEntries(_members, static () => { }));
         long[] terms = await left.ReadAsync(TermReader.Instance, 1, 4, CancellationToken.None);
         Assert.Equal([1, 2, 2, 2], terms);
     }
@@ -180,7 +180,7 @@ public sealed class GatedLogTests : IDisposable
 
     private GatedLog Open(string disabled, CommittedEntries? entries = null) =>
         new(
-            new LogDirectory(Path.Combine(_folder.Path, "log")),
+            new LogDirectory(Path.Combine(_directory.Path, "log")),
             entries ?? new CommittedEntries(_members, static () => { }))
         {
             DisabledGuards = Enum.Parse<LogGuards>(disabled),
@@ -195,7 +195,7 @@ public sealed class GatedLogTests : IDisposable
     }
 
     // Always gives the same reply.
-    private sealed class Member(Result<ReplicationStatus> answer) : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
+    private sealed class Member(Result<ReplicationStatus> reply) : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
     {
         public ValueTask<Result<ReplicationStatus>> ReadAsync<TEntry, TList>(
             TList entries, long? snapshotIndex, CancellationToken token)
@@ -203,7 +203,7 @@ public sealed class GatedLogTests : IDisposable
             where TList : IReadOnlyList<TEntry>
         {
             Received = entries.Count;
-            return ValueTask.FromResult(answer);
+            return ValueTask.FromResult(reply);
         }
 
         public int Received { get; private set; }

@@ -35,7 +35,7 @@ public sealed class LeaderReadTests
 
         await cluster.DeposeAsync();
 
-        Assert.False(await pending.WaitAsync(Quick.SafetyNet));
+        Assert.False(await pending.WaitAsync(TestBed.Timeout));
         cluster.Step();
         Assert.Equal(ProposeResult.NotLeader, cluster.Leader.Engine.RequestRead(7, cluster.Now));
     }
@@ -51,7 +51,7 @@ public sealed class LeaderReadTests
         await cluster.ReelectAsync();
         await cluster.SettleAsync();
 
-        Assert.False(await cluster.Leader.Node.ConfirmReadAsync(earlier).WaitAsync(Quick.SafetyNet));
+        Assert.False(await cluster.Leader.Node.ConfirmReadAsync(earlier).WaitAsync(TestBed.Timeout));
         cluster.Leader.Engine.RequestRead(7, cluster.Now);
         await cluster.UntilAsync(() => cluster.Leader.Reads.Count > 0);
         Assert.Equal(7UL, Assert.Single(cluster.Leader.Reads).Context);

@@ -85,7 +85,7 @@ public sealed class LeadershipTransferTests
         await cluster.StartAsync(2);
         Assert.Equal(cluster.Leader.Id, cluster[2].Engine.Leader);
 
-        await cluster[2].Node.ObserveTermAsync(9).WaitAsync(Quick.SafetyNet);
+        await cluster[2].Node.ObserveTermAsync(9).WaitAsync(TestBed.Timeout);
         cluster[2].Step(cluster.Now);
 
         Assert.True(cluster[2].Engine.Leader.IsNone);
@@ -144,7 +144,7 @@ public sealed class LeadershipTransferTests
         Task<bool> read = cluster.Leader.Node.ConfirmReadAsync(cluster.Leader.Engine.Term);
         cluster.Leader.Engine.Receive(request, cluster.Now);
         cluster.OpenGates();
-        Assert.True(await read.WaitAsync(Quick.SafetyNet));
+        Assert.True(await read.WaitAsync(TestBed.Timeout));
 
         cluster[3].Engine.Receive(request with { Term = cluster.Leader.Engine.Term }, cluster.Now);
         await cluster.UntilAsync(() => cluster[3].Node.IsStandby);
@@ -170,7 +170,7 @@ public sealed class LeadershipTransferTests
         standby.Apply(node, leaderTerm is { } term ? new Term(term) : null, mayCampaign, cluster.Now + (_timeout * timeouts));
 
         // DotNext handles this after the change of state.
-        Assert.True(await node.ObserveTermAsync(node.Term).WaitAsync(Quick.SafetyNet));
+        Assert.True(await node.ObserveTermAsync(node.Term).WaitAsync(TestBed.Timeout));
         Assert.Equal(expected, node.IsStandby);
     }
 

@@ -11,7 +11,7 @@ public sealed class LogDirectoryTests : IDisposable
 {
     private const int SlotBytes = 64;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly MemberFile _members;
 
     public LogDirectoryTests() => _members = new MemberFile(At("members"));
@@ -19,7 +19,7 @@ public sealed class LogDirectoryTests : IDisposable
     public void Dispose()
     {
         _members.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class LogDirectoryTests : IDisposable
         }
     }
 
-    // A folder in which an earlier release was replacing entries opens, too. It keeps no old entry after a new one.
+    // A directory in which an earlier release was replacing entries opens, too. It keeps no old entry after a new one.
     [Theory]
     [InlineData(3, 2, 0b001, true, new long[] { 1, 1, 2 })]
     [InlineData(2, 3, 0b011, true, new long[] { 1, 1, 3, 3 })]
@@ -77,8 +77,8 @@ public sealed class LogDirectoryTests : IDisposable
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(() => TermsAsync("before"));
 
         Assert.Equal(
-            $"entry {index} of the log in {At("before")} is corrupt. Empty the whole data folder, so that this server joins as "
-            + "a new one",
+            $"entry {index} of the log in {At("before")} is corrupt. Empty the whole data directory, so that this server joins "
+            + "as a new one",
             refused.Message);
     }
 
@@ -114,8 +114,8 @@ public sealed class LogDirectoryTests : IDisposable
         int[] sizes = [.. Enumerable.Repeat(1, 1_100), .. Enumerable.Repeat(1 << 20, 5), .. Enumerable.Repeat(900_000, 4)];
         for (int start = 0; start < 2; start++)
         {
-            LogDirectory folder = new(At("log")) { SyncDir = synced => durable.UnionWith(Directory.GetFiles(synced)) };
-            await using GatedLog log = new(folder, new CommittedEntries(_members, static () => { }));
+            LogDirectory directory = new(At("log")) { SyncDir = synced => durable.UnionWith(Directory.GetFiles(synced)) };
+            await using GatedLog log = new(directory, new CommittedEntries(_members, static () => { }));
             await log.SelfElectAsync(default, CancellationToken.None);
             foreach (int[] message in sizes.Chunk(100).SkipLast(1).Concat(sizes[1_100..].Chunk(1)))
             {
@@ -134,8 +134,9 @@ public sealed class LogDirectoryTests : IDisposable
     public async Task The_cache_of_the_drive_is_emptied_after_every_change()
     {
         int syncs = 0;
-        LogDirectory folder = new(At("log")) { HasDriveCache = true, SyncDir = synced => syncs += synced == At("log") ? 1 : 0 };
-        await using GatedLog log = new(folder, new CommittedEntries(_members, static () => { }));
+        LogDirectory directory =
+            new(At("log")) { HasDriveCache = true, SyncDir = synced => syncs += synced == At("log") ? 1 : 0 };
+        await using GatedLog log = new(directory, new CommittedEntries(_members, static () => { }));
         IPersistentState state = log;
 
         Assert.Equal(1, await SyncsOfAsync(() => state.UpdateTermAsync(1, resetLastVote: true, default).AsTask()));
@@ -185,7 +186,7 @@ public sealed class LogDirectoryTests : IDisposable
         await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
     }
 
-    private string At(params string[] names) => Path.Combine([_folder.Path, .. names]);
+    private string At(params string[] names) => Path.Combine([_directory.Path, .. names]);
 
     private GatedLog Open(string name) => new(new LogDirectory(At(name)), new CommittedEntries(_members, static () => { }));
 
@@ -203,17 +204,17 @@ public sealed class LogDirectoryTests : IDisposable
         await SendAsync(log, 1, [Entry(1, 1)]);
         await ((IAuditTrail)log).CommitAsync(1, CancellationToken.None);
         await SendAsync(log, 2, [Entry(1, 2), Entry(oldTerm, 3), Entry(oldTerm, 4), Entry(oldTerm, 5)]);
-        _folder.Copy("log", "before");
+        _directory.Copy("log", "before");
         await SendAsync(
-            log, 3, [Entry(newTerm, 13), Entry(newTerm, 14), Entry(newTerm, 15)], atEnd: () => _folder.Copy("log", "during"));
-        _folder.Copy("log", "after");
+            log, 3, [Entry(newTerm, 13), Entry(newTerm, 14), Entry(newTerm, 15)], atEnd: () => _directory.Copy("log", "during"));
+        _directory.Copy("log", "after");
     }
 
-    // Returns a copy of a folder into which some of the new slots (one bit each) and perhaps the new contents were written.
+    // Returns a copy of a directory into which some of the new slots (one bit each) and perhaps the new contents were written.
     private string Mix(string name, int slots, bool hasData)
     {
         string mixed = $"{name}-{slots}-{hasData}";
-        _folder.Copy(name, mixed);
+        _directory.Copy(name, mixed);
         byte[] page = File.ReadAllBytes(At(mixed, "metadata", "0"));
         byte[] written = File.ReadAllBytes(At("after", "metadata", "0"));
         foreach (int index in Enumerable.Range(3, 3).Where(index => (slots & (1 << (index - 3))) != 0))

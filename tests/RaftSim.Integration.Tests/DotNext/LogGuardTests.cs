@@ -9,17 +9,17 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>Tests the boundaries of the guards in <see cref="GatedLog"/>.</summary>
 public sealed class LogGuardTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly MemberFile _members;
 
-    public LogGuardTests() => _members = new MemberFile(Path.Combine(_folder.Path, "members"));
+    public LogGuardTests() => _members = new MemberFile(Path.Combine(_directory.Path, "members"));
 
-    private string LogPath => Path.Combine(_folder.Path, "log");
+    private string LogPath => Path.Combine(_directory.Path, "log");
 
     public void Dispose()
     {
         _members.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // The log has the terms 1, 1, 2, 2, and its first entry is committed.
@@ -50,7 +50,7 @@ public sealed class LogGuardTests : IDisposable
         long index, long[] received)
     {
         await using GatedLog log = new(new(LogPath), Entries());
-        await using CutOffMessage<BufferedEntry> interrupted = new([Command(1), Command(1)]);
+        await using TruncatedMessage<BufferedEntry> interrupted = new([Command(1), Command(1)]);
         await Assert.ThrowsAsync<IOException>(async () =>
             await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(interrupted, 1, skipCommitted: true, CancellationToken.None));
 
@@ -83,9 +83,9 @@ public sealed class LogGuardTests : IDisposable
         await using GatedLog log = new(new(LogPath), Entries()) { BeforeSync = syncs.Pass };
         syncs.Close();
         Task first = ReceiveAsync(log, 1, 1, 1, 1);
-        await Quick.UntilAsync(() => syncs.IsBlocking);
+        await TestBed.UntilAsync(() => syncs.IsBlocking);
         Task replacement = ReceiveAsync(log, 2, 2);
-        await Quick.UntilAsync(() => log.LastTerm == 2);
+        await TestBed.UntilAsync(() => log.LastTerm == 2);
 
         syncs.Open();
         await Task.WhenAll(first, replacement);
@@ -135,7 +135,7 @@ public sealed class LogGuardTests : IDisposable
         await ((IAuditTrail)log).CommitAsync(1, CancellationToken.None);
         long early = await ((IPersistentState)log).IncrementTermAsync(default, CancellationToken.None);
         applying.Open();
-        await log.WaitForApplyAsync(1).AsTask().WaitAsync(Quick.SafetyNet);
+        await log.WaitForApplyAsync(1).AsTask().WaitAsync(TestBed.Timeout);
 
         await Assert.ThrowsAsync<NotLeaderException>(() => BeginTermAsync(log, early));
 

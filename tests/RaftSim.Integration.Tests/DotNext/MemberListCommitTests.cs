@@ -11,15 +11,15 @@ public sealed class MemberListCommitTests : IDisposable
 {
     private const long RecoveryTerm = 1_500_000;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly MemberFile _members;
 
-    public MemberListCommitTests() => _members = new MemberFile(Path.Combine(_folder.Path, "members"));
+    public MemberListCommitTests() => _members = new MemberFile(Path.Combine(_directory.Path, "members"));
 
     public void Dispose()
     {
         _members.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -34,7 +34,7 @@ public sealed class MemberListCommitTests : IDisposable
         await ReceiveAsync(log, isCutOff, Command(1), List(1, "abcde"), Command(1));
 
         Assert.Equal((2, 5), (log.LastCommittedEntryIndex, log.LastEntryIndex));
-        await log.WaitForApplyAsync(2).AsTask().WaitAsync(Quick.SafetyNet);
+        await log.WaitForApplyAsync(2).AsTask().WaitAsync(TestBed.Timeout);
         Assert.True(_members.List.HasExactly(["a", "b", "c", "d"]));
     }
 
@@ -51,7 +51,7 @@ public sealed class MemberListCommitTests : IDisposable
         }
 
         await using GatedLog log = Open();
-        await log.InitializeAsync().WaitAsync(Quick.SafetyNet);
+        await log.InitializeAsync().WaitAsync(TestBed.Timeout);
 
         Assert.Equal((1, 1), (log.LastCommittedEntryIndex, _members.Version));
     }
@@ -88,9 +88,9 @@ public sealed class MemberListCommitTests : IDisposable
     public async Task A_refused_winner_campaigns_again()
     {
         int refusalsLeft = 2;
-        await using LocalCluster cluster = await Quick.StartAsync(3, null, new(), static _ => new SumMachine(), options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(3, null, new(), static _ => new SumMachine(), options =>
         {
-            Quick.KeepDeadServers(options);
+            TestBed.KeepDeadServers(options);
             options.ElectionTimeout = Duration.Milliseconds(300);
             options.Engine = new DotNextEngine
             {
@@ -101,11 +101,11 @@ public sealed class MemberListCommitTests : IDisposable
                 },
             };
         });
-        await Quick.SettledAsync(cluster);
+        await TestBed.SettledAsync(cluster);
 
         await cluster.Servers[0].KillAsync();
 
-        await Quick.AddAsync(cluster.Servers[1], times: 1);
+        await TestBed.AddAsync(cluster.Servers[1], times: 1);
         Assert.InRange(Volatile.Read(ref refusalsLeft), 0, 1);
     }
 
@@ -117,12 +117,12 @@ public sealed class MemberListCommitTests : IDisposable
     private static async Task ReceiveAsync(GatedLog log, bool isCutOff, params BufferedEntry[] entries)
     {
         await using ILogEntryProducer<BufferedEntry> message =
-            isCutOff ? new CutOffMessage<BufferedEntry>(entries) : new LogEntryProducer<BufferedEntry>(entries);
+            isCutOff ? new TruncatedMessage<BufferedEntry>(entries) : new LogEntryProducer<BufferedEntry>(entries);
         Exception? failure = await Record.ExceptionAsync(async () => await ((IAuditTrail<IRaftLogEntry>)log)
             .AppendAsync(message, log.LastEntryIndex + 1, skipCommitted: true, CancellationToken.None));
         Assert.Equal(isCutOff ? typeof(IOException) : null, failure?.GetType());
     }
 
     private GatedLog Open() =>
-        new(new LogDirectory(Path.Combine(_folder.Path, "log")), new CommittedEntries(_members, static () => { }));
+        new(new LogDirectory(Path.Combine(_directory.Path, "log")), new CommittedEntries(_members, static () => { }));
 }

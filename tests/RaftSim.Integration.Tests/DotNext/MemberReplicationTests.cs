@@ -163,7 +163,7 @@ public sealed class MemberReplicationTests
 
             Assert.False(read.IsCompleted);
             later.Open();
-            Assert.True(await read.WaitAsync(Quick.SafetyNet));
+            Assert.True(await read.WaitAsync(TestBed.Timeout));
         }
         finally
         {
@@ -202,10 +202,10 @@ public sealed class MemberReplicationTests
         now += new Duration(1);
         Task<long> round = commits.CommitAsync(() => flush.Task).AsTask();
 
-        Assert.Equal(EngineHost.ElectionTimeout * 2, await hang.Task.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(EngineHost.ElectionTimeout * 2, await hang.Task.WaitAsync(TestBed.Timeout));
         Assert.False(round.IsCompleted);
         flush.SetResult(3);
-        Assert.Equal(3, await round.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(3, await round.WaitAsync(TestBed.Timeout));
     }
 
     [Fact]
@@ -216,7 +216,7 @@ public sealed class MemberReplicationTests
         using CancellationTokenSource leading = new();
         MemberReplicators all = new(node.Log, 1, host.Options, static () => default)
         {
-            Members = static () => [], RequestRound = static () => { }, HigherTermSeen = static _ => { },
+            Members = static () => [], RequestReplicationRound = static () => { }, HigherTermSeen = static _ => { },
         };
         MemberReplicator slow = all.Add(DispatchProxy.Create<IRaftClusterMember, SilentMember>());
         Task request = slow.ReplicateAsync(new SilentSender(), 1, leading.Token);
@@ -226,7 +226,7 @@ public sealed class MemberReplicationTests
             Assert.True(all.EnterRound(round));
         }
 
-        await request.WaitAsync(Quick.SafetyNet);
+        await request.WaitAsync(TestBed.Timeout);
         await leading.CancelAsync();
     }
 

@@ -39,7 +39,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         _bootstrap.WriteCompleted(joined.Sequence);
         LogBatch hasFiles = _bootstrap.TakeWrite()!.Value;
         Assert.Equal(NodeBootstrap.StateHasFiles, hasFiles.HardState?.Term.Value);
-        await Node.ReplayTask.WaitAsync(Quick.SafetyNet);
+        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
         Assert.False(_bootstrap.TryEndReplay());
         _bootstrap.StartIfReady(Node, default, mayCampaign: true);
         Assert.Null(Node.Name);
@@ -149,7 +149,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         await ReceiveAsync(Node.Log, 1, 1, 1);
         await CommitAsync(Node, 2);
         await RestartAsync(_host.StartAt(NodeBootstrap.StateHasFiles, ConfigurationOf(voters: 3)));
-        await Node.ReplayTask.WaitAsync(Quick.SafetyNet);
+        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
         Assert.True(_bootstrap.TryEndReplay());
 
         _bootstrap.StartIfReady(Node, delivered: new(1), mayCampaign: false);
@@ -228,7 +228,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
             _bootstrap.WriteCompleted(write.Sequence);
         }
 
-        await Node.ReplayTask.WaitAsync(Quick.SafetyNet);
+        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
         Assert.True(_bootstrap.TryEndReplay());
     }
 

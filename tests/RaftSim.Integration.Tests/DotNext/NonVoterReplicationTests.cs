@@ -85,13 +85,13 @@ public sealed class NonVoterReplicationTests
         await cluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
         DotNextNode leader = cluster.Leader.Node;
-        Assert.True(await replica.Node.ObserveTermAsync(1_000).WaitAsync(Quick.SafetyNet));
+        Assert.True(await replica.Node.ObserveTermAsync(1_000).WaitAsync(TestBed.Timeout));
         await using RpcClient client = new(
             new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
 
         await new NonVoterReplicator(leader, leader.Log.ElectedTerm, new(Entries: 256, Bytes: 1 << 20), () => cluster.Now)
             .RunAsync(await client.OpenAsync(CancellationToken.None), TimeSpan.Zero, CancellationToken.None)
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
 
         Assert.Equal((1_000, false), (leader.Term, leader.IsLeaderIn(1_000)));
     }

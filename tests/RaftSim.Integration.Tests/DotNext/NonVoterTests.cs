@@ -17,34 +17,34 @@ public sealed class NonVoterTests
     [Fact]
     public async Task Read_replicas_and_zones_wait_until_every_server_supports_them()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new(), configure: static options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new(), configure: static options =>
         {
-            Quick.KeepDeadServers(options);
+            TestBed.KeepDeadServers(options);
             options.Engine = options.Name is "s3" ? new DotNextEngine { ProtocolLevel = 0 } : new DotNextEngine();
             options.Meta[ServerTraits.NonVoterTag] = options.Name is "s4" ? "1" : "";
         });
         ConcurrentQueue<string> events = [];
         using IDisposable subscription = cluster.Subscribe((_, raised) => events.Enqueue(raised.Text));
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
 
         await cluster.AddServerAsync();
         AutopilotConfig zoned = leader.Options.InitialAutopilot with { EnableRedundancyZones = true };
-        await Quick.RetryAsync(
+        await TestBed.RetryAsync(
             () => leader.RequestAsync(new SetAutopilotConfigRequest(zoned, null)), static reply => reply is ErrorReply);
 
         await ReportedAsync("is a read replica, and is not admitted until every server supports non-voters");
         await ReportedAsync("EnableRedundancyZones has no effect until every server supports non-voters");
-        Assert.Equal(3, (await Quick.HealthAsync(cluster, leader, static _ => true)).Servers.Count);
+        Assert.Equal(3, (await TestBed.HealthAsync(cluster, leader, static _ => true)).Servers.Count);
 
         LocalServer old = cluster.Servers[2];
         await old.KillAsync();
         old.Options.Engine = new DotNextEngine();
         await old.StartAsync();
-        await Quick.HealthAsync(
+        await TestBed.HealthAsync(
             cluster, old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
 
         Task ReportedAsync(string text) =>
-            Quick.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
+            TestBed.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
     }
 
     // s2 ran an earlier release when s1 last heard it. A later leader has recorded its upgrade.
@@ -71,17 +71,17 @@ public sealed class NonVoterTests
     public async Task A_non_voter_with_a_higher_term_gets_the_log_again()
     {
         ConcurrentDictionary<string, DotNextNode> nodes = new();
-        await using LocalCluster cluster = await Quick.StartAsync(1, null, new(), static _ => new SumMachine(), options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(1, null, new(), static _ => new SumMachine(), options =>
         {
             options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
             options.Meta[ServerTraits.NonVoterTag] = options.Name is "s2" ? "1" : "";
         });
         LocalServer replica = await cluster.AddServerAsync();
-        await Quick.HealthAsync(cluster, cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
+        await TestBed.HealthAsync(cluster, cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
 
         await ((IPersistentState)nodes["s2"].Log).UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
-        LogIndex last = await Quick.AddAsync(cluster.Servers[0], times: 3);
-        await Quick.UntilAsync(cluster, () => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
+        LogIndex last = await TestBed.AddAsync(cluster.Servers[0], times: 3);
+        await TestBed.UntilAsync(cluster, () => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
     }
 }

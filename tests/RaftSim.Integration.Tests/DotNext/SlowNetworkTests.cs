@@ -31,12 +31,12 @@ public sealed class SlowNetworkTests
             options.InitialAutopilot = AutopilotConfig.Default;
             options.AutopilotStateInterval = new RaftServerOptions().AutopilotStateInterval;
         });
-        (LocalServer first, LocalServer[] others) = await Quick.SettledAsync(cluster);
-        await Quick.AddAsync(first, times: 1);
+        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        await TestBed.AddAsync(first, times: 1);
 
         await first.KillAsync();
 
-        await Quick.AddAsync(others[0], times: 1);
+        await TestBed.AddAsync(others[0], times: 1);
     }
 
     [Theory]
@@ -47,21 +47,21 @@ public sealed class SlowNetworkTests
     {
         await using LocalCluster cluster = await StartAsync(options =>
             options.Meta[ServerTraits.NonVoterTag] = isReplica && options.Name is "s3" ? "1" : "");
-        await Quick.HealthAsync(
+        await TestBed.HealthAsync(
             cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == (isReplica ? 2 : 3));
         LocalServer slow = cluster.Servers[2];
         await slow.KillAsync();
         LogIndex last = default;
         for (int i = 0; i < entries; i++)
         {
-            last = (await Quick.UntilAsync(cluster, async () =>
+            last = (await TestBed.UntilAsync(cluster, async () =>
                 await cluster.Servers[0].RequestAsync(new ProposeRequest(new byte[bytes])) as CommandReply)).Index;
         }
 
         _network[0, 2].BytesPerSecond = _network[1, 2].BytesPerSecond = 1_000_000;
         await slow.StartAsync();
 
-        await Quick.UntilAsync(cluster, () => slow.Status.Applied >= last);
+        await TestBed.UntilAsync(cluster, () => slow.Status.Applied >= last);
     }
 
     [Theory]
@@ -86,12 +86,12 @@ public sealed class SlowNetworkTests
         Assert.Equal(expected, string.Concat(logger.Lines));
     }
 
-    private Task<LocalCluster> StartAsync(Action<RaftServerOptions> configure) => Quick.StartAsync(
+    private Task<LocalCluster> StartAsync(Action<RaftServerOptions> configure) => TestBed.StartAsync(
         stateMachine: static _ => new SumMachine(),
         configure: options =>
         {
             configure(options);
-            Quick.KeepDeadServers(options);
+            TestBed.KeepDeadServers(options);
             _network.Attach(options);
         },
         engine: Engines.DotNext);

@@ -43,7 +43,7 @@ public sealed class SnapshotPositionTests
         Assert.Equal(At(20), node.Entries.RequestedSnapshot);
 
         node.Entries.SnapshotInstalled(At(20));
-        await request.WaitAsync(Quick.SafetyNet);
+        await request.WaitAsync(TestBed.Timeout);
         Assert.Null(node.Entries.RequestedSnapshot);
         Assert.Equal((20, 20, 3), (node.Entries.Snapshot?.Index, node.Log.LastEntryIndex, node.Log.LastTerm));
     }
@@ -56,7 +56,7 @@ public sealed class SnapshotPositionTests
         using CancellationTokenSource connection = new();
         Task request = await RequestAsync(host, node, At(2), connection.Token);
         await connection.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request.WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request.WaitAsync(TestBed.Timeout));
         LogCursor cursor = new(new(DiskOf(1)));
 
         Assert.Null(cursor.TakeOffer(node, source: default));

@@ -111,7 +111,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
 
     /// <summary>Tells the leader of a higher term. Its engine notices that in the next step.</summary>
     public async Task DeposeAsync() =>
-        Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).WaitAsync(Quick.SafetyNet));
+        Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).WaitAsync(TestBed.Timeout));
 
     /// <summary>Waits until a server has received several more of DotNext's requests.</summary>
     public Task AwaitRequestsAsync(int server)
@@ -161,7 +161,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
     public async Task WithoutStepsUntilAsync(Func<bool> holds)
     {
         await using Timer idle = new(_ => _wakes.Writer.TryWrite(true), null, _idleStep, _idleStep);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (!holds())
         {
             await _wakes.Reader.ReadAsync(timeout.Token);

@@ -19,11 +19,11 @@ public sealed class StoredFilesTests : IDisposable
     private const string Members = "dotnext/members";
     private const int TermOffset = 29;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    private string Data => Path.Combine(_folder.Path, "s1");
+    private string Data => Path.Combine(_directory.Path, "s1");
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // The stored log has the entries up to 146, and a snapshot up to 120.
     [Theory]
@@ -53,7 +53,7 @@ public sealed class StoredFilesTests : IDisposable
     [InlineData("dotnext/log/data/0", "length 3000000000")]
     public async Task A_corrupt_file_of_an_earlier_release_is_refused(string file, string change)
     {
-        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _folder.Path);
+        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _directory.Path);
         Change(file, change);
         await RequireRefusedAsync(file);
     }
@@ -124,14 +124,14 @@ public sealed class StoredFilesTests : IDisposable
     [InlineData("indexes 10 10")]
     public async Task A_crash_after_the_installation_of_a_snapshot_leaves_valid_files(string checkpoint)
     {
-        await Archives.ExtractStoredAsync("release-0.2.0-dotnext.tar.gz", _folder.Path);
+        await Archives.ExtractStoredAsync("release-0.2.0-dotnext.tar.gz", _directory.Path);
         Change(Checkpoint, checkpoint);
         Change(State, "term 1");
         Array.ForEach(Directory.GetFiles(At("dotnext/log/metadata")), File.Delete);
 
         await VerifyAsync();
         await using ServerHost server = Open();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
     }
 
     [Theory]
@@ -153,13 +153,13 @@ public sealed class StoredFilesTests : IDisposable
     [Fact]
     public async Task Files_are_migrated_to_a_format_that_release_0_4_0_reads_and_rewrites()
     {
-        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _folder.Path);
+        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _directory.Path);
         byte[] original = await File.ReadAllBytesAsync(At(Members));
         for (int start = 0; start < 2; start++)
         {
             await using (ServerHost server = Open())
             {
-                await server.StartAsync().WaitAsync(Quick.SafetyNet);
+                await server.StartAsync().WaitAsync(TestBed.Timeout);
             }
 
             byte[] members = await File.ReadAllBytesAsync(At(Members));
@@ -178,7 +178,7 @@ public sealed class StoredFilesTests : IDisposable
     [Fact]
     public void Every_flipped_bit_in_the_member_file_is_detected()
     {
-        string path = Path.Combine(_folder.Path, "members");
+        string path = Path.Combine(_directory.Path, "members");
         using MemberFile written = new(path);
         written.Save(MemberList.Of(["s1:4647", "s2:4647"]), 7);
         byte[] bytes = File.ReadAllBytes(path);
@@ -201,12 +201,12 @@ public sealed class StoredFilesTests : IDisposable
         byte[] encoded = [.. numbers.SelectMany(BitConverter.GetBytes)];
         Action apply = words[0] switch
         {
-            "length" => () => StoredFolder.Cut(Data, file, numbers[0]),
-            "flip" => () => StoredFolder.Flip(Data, file, numbers[0]),
-            "zeros" => () => StoredFolder.Overwrite(Data, file, 0, new byte[new FileInfo(At(file)).Length]),
-            "indexes" => () => StoredFolder.Overwrite(Data, file, sizeof(int), encoded),
-            "term" => () => StoredFolder.Overwrite(Data, file, TermOffset, encoded),
-            _ => () => StoredFolder.Overwrite(Data, file, 0, encoded),
+            "length" => () => StoredDirectory.Cut(Data, file, numbers[0]),
+            "flip" => () => StoredDirectory.Flip(Data, file, numbers[0]),
+            "zeros" => () => StoredDirectory.Overwrite(Data, file, 0, new byte[new FileInfo(At(file)).Length]),
+            "indexes" => () => StoredDirectory.Overwrite(Data, file, sizeof(int), encoded),
+            "term" => () => StoredDirectory.Overwrite(Data, file, TermOffset, encoded),
+            _ => () => StoredDirectory.Overwrite(Data, file, 0, encoded),
         };
         apply();
     }
@@ -236,8 +236,8 @@ public sealed class StoredFilesTests : IDisposable
         await using ServerHost server = Open();
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(async () =>
         {
-            await server.StartAsync().WaitAsync(Quick.SafetyNet);
-            await server.Completion.WaitAsync(Quick.SafetyNet);
+            await server.StartAsync().WaitAsync(TestBed.Timeout);
+            await server.Completion.WaitAsync(TestBed.Timeout);
         });
         return refused.Message;
     }
@@ -246,8 +246,8 @@ public sealed class StoredFilesTests : IDisposable
     private async Task RunAsync()
     {
         await using ServerHost server = Open();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        Assert.IsType<AutopilotConfigReply>(await Quick.RetryAsync(
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
             () => server.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
     }
 
@@ -262,7 +262,7 @@ public sealed class StoredFilesTests : IDisposable
             Engine = new DotNextEngine(),
             Transport = received => new LoopbackHub().Connect(address, received),
         };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         return new ServerHost(options, new VariableStore());
     }
 }

@@ -16,7 +16,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     private const int Servers = 3;
     private const int Callers = 8;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly int[] _raftPorts = ChildServer.FreePorts(Servers);
     private readonly int[] _grpcPorts = ChildServer.FreePorts(Servers);
     private readonly ChildServer?[] _processes = new ChildServer?[Servers];
@@ -33,7 +33,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
         }
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // SIGKILL under load, of all servers at once and of single ones, neither loses nor repeats a command. Every answer
     // counts the writes of its key, so each caller must see 1, 2, 3 and so on, and every server must end with the last value.
@@ -49,19 +49,19 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
         Prng random = new(1);
         for (int kill = 0; kill < Repeats.Of(2, 60); kill++)
         {
-            await AwaitAnswersAsync(150 + (int)random.Below(150));
+            await AwaitResponsesAsync(150 + (int)random.Below(150));
             await RestartAsync(engine, kill % 4 == 1 ? all : [(int)random.Below(Servers)]);
         }
 
-        await AwaitAnswersAsync(100);
+        await AwaitResponsesAsync(100);
         await stop.CancelAsync();
-        int[] counts = await Task.WhenAll(callers).WaitAsync(Quick.SafetyNet);
+        int[] counts = await Task.WhenAll(callers).WaitAsync(TestBed.Timeout);
 
         await using ClientSession session = await ClientSession.OpenAsync(_remotes);
         CommandReply last = await session.ApplyWithIndexAsync(SqliteProcess.Put("end"u8, []));
         foreach (RaftClient raft in _remotes.Select(static remote => new RaftClient(remote)))
         {
-            await raft.WaitForIndexAsync(last.Index).WaitAsync(Quick.SafetyNet);
+            await raft.WaitForIndexAsync(last.Index).WaitAsync(TestBed.Timeout);
             for (int caller = 0; caller < Callers; caller++)
             {
                 Assert.Equal(Value(counts[caller]), (await raft.QueryStaleAsync(Key(caller))).ToArray());
@@ -73,7 +73,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
         {
             await _processes[server]!.KillAsync();
             using SqliteStore store = new();
-            store.Open(Path.Combine(_folder.Path, $"s{server}", "state"));
+            store.Open(Path.Combine(_directory.Path, $"s{server}", "state"));
             Assert.All(Enumerable.Range(0, Callers), caller => RequireCountOfValue(store, caller));
         }
     }
@@ -100,8 +100,8 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
             while (!stop.IsCancellationRequested)
             {
                 byte[] command = SqliteProcess.Put(Key(caller), Value(++count));
-                ReadOnlyMemory<byte> answer = await session.ApplyAsync(command, CancellationToken.None);
-                Assert.Equal($"{count}", Encoding.UTF8.GetString(answer.Span));
+                ReadOnlyMemory<byte> result = await session.ApplyAsync(command, CancellationToken.None);
+                Assert.Equal($"{count}", Encoding.UTF8.GetString(result.Span));
                 _answers.Writer.TryWrite(true);
             }
 
@@ -115,11 +115,11 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     }
 
     // Counts from now on, so that the cluster is under load when this returns.
-    private async Task AwaitAnswersAsync(int count)
+    private async Task AwaitResponsesAsync(int count)
     {
         for (int left = _answers.Reader.Count + count; left > 0; left--)
         {
-            await _answers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+            await _answers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         }
     }
 
@@ -128,7 +128,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
         await Task.WhenAll(servers.Select(server => _processes[server]?.DisposeAsync().AsTask() ?? Task.CompletedTask));
         foreach (int server in servers)
         {
-            _processes[server] = SqliteProcess.Start(_folder.Path, engine, server, _grpcPorts[server], _raftPorts);
+            _processes[server] = SqliteProcess.Start(_directory.Path, engine, server, _grpcPorts[server], _raftPorts);
         }
 
         await Task.WhenAll(servers.Select(server => _processes[server]!.Out.WaitForAsync(SqliteProcess.Ready)));

@@ -20,9 +20,10 @@ internal static class SqliteProcess
     public static byte[] Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => [(byte)key.Length, .. key, .. value];
 
     /// <summary>Starts server <paramref name="number"/> of those with the given Raft ports.</summary>
-    public static ChildServer Start(string folder, string engine, int number, int grpcPort, int[] raftPorts) => ChildServer.Start(
+    public static ChildServer Start(
+        string directory, string engine, int number, int grpcPort, int[] raftPorts) => ChildServer.Start(
         "RaftSim.Integration.Tests.dll",
-        folder,
+        directory,
         new Dictionary<string, string>(StringComparer.Ordinal),
         [Argument, engine, $"s{number}", $"{grpcPort}", .. raftPorts.Select(static port => $"{port}")]);
 
@@ -37,7 +38,7 @@ internal static class SqliteProcess
             SnapshotEntries = 50,
             TrailingEntries = 10,
         };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         foreach ((int number, string port) in args[3..].Index())
         {
             options.Peers.Add(new ListedPeer($"s{number}", new ServerAddress($"127.0.0.1:{port}")));

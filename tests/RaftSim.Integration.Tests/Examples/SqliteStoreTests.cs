@@ -48,7 +48,7 @@ public sealed class SqliteStoreTests
             IsSwarm = true,
             Faults = FaultPlan.Of(FaultKind.CrashAtIo),
             Duration = Duration.Seconds(20),
-        }.Run(adjust: options => options with { StateMachine = () => new Split(commitsEveryCommand), Workload = _puts }))
+        }.Run(adjust: options => options with { StateMachine = () => new NonAtomicStore(commitsEveryCommand), Workload = _puts }))
             .Select(static result => result.Violation).FirstOrDefault(static violation => violation is not null);
 
         Assert.Equal("state-on-disk", found?.Checker);
@@ -57,9 +57,9 @@ public sealed class SqliteStoreTests
     [Fact]
     public void Snapshots_that_overlap_keep_their_states()
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         using SqliteStore store = new();
-        store.Open(folder.Path);
+        store.Open(directory.Path);
         List<ISnapshotSource> sources = [];
         for (byte round = 0; round < 3; round++)
         {
@@ -84,32 +84,32 @@ public sealed class SqliteStoreTests
         }
 
         store.Dispose();
-        Assert.Single(Directory.GetFiles(folder.Path));
+        Assert.Single(Directory.GetFiles(directory.Path));
     }
 
     // SQLite rolls back automatically after some errors, even in a query. No later checkpoint may hide the lost commands.
     [Fact]
     public void Nothing_is_stored_after_SQLite_has_rolled_back()
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         AppliedEntry put = new() { Payload = SqliteProcess.Put("k"u8, "v"u8) };
-        ArrayBufferWriter<byte> answer = new();
+        ArrayBufferWriter<byte> reply = new();
         using (SqliteStore store = new())
         {
-            store.Open(folder.Path);
+            store.Open(directory.Path);
             store.Apply(put, new ArrayBufferWriter<byte>());
             using SqliteCommand rollback = new("ROLLBACK", ConnectionOf(store));
             rollback.ExecuteNonQuery();
 
-            Assert.Throws<IOException>(() => store.Query("k"u8.ToArray(), answer));
-            Assert.Throws<IOException>(() => store.Apply(put, answer));
+            Assert.Throws<IOException>(() => store.Query("k"u8.ToArray(), reply));
+            Assert.Throws<IOException>(() => store.Apply(put, reply));
             Assert.Throws<IOException>(() => store.Persist(new(1), [1]));
         }
 
         using SqliteStore reopened = new();
-        Assert.Null(reopened.Open(folder.Path));
-        reopened.Query("k"u8.ToArray(), answer);
-        Assert.Equal(0, answer.WrittenCount);
+        Assert.Null(reopened.Open(directory.Path));
+        reopened.Query("k"u8.ToArray(), reply);
+        Assert.Equal(0, reply.WrittenCount);
     }
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_db")]
@@ -132,12 +132,12 @@ public sealed class SqliteStoreTests
     }
 
     // Commits the changes with the previous checkpoint, and stores the new one in a transaction of its own.
-    private sealed class Split(bool commitsEveryCommand) : IDiskStateMachine
+    private sealed class NonAtomicStore(bool commitsEveryCommand) : IDiskStateMachine
     {
         private readonly SqliteStore _store = new();
         private byte[] _stored = [];
 
-        public byte[]? Open(string folder) => _stored = _store.Open(folder) ?? [];
+        public byte[]? Open(string directory) => _stored = _store.Open(directory) ?? [];
 
         public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {

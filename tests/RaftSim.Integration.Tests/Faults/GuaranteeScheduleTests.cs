@@ -63,7 +63,7 @@ public sealed class GuaranteeScheduleTests
     [Theory]
     [MemberData(nameof(Targets))]
     public Task The_reported_failure_tolerance_is_true(string target) => CheckAsync(target, schedule =>
-        NewTest(target, Quick.KeepDeadServers).RunAsync(
+        NewTest(target, TestBed.KeepDeadServers).RunAsync(
             Rewrite(schedule, [.. schedule.Steps, new("SpendTolerance()", async run =>
             {
                 int[] dead = [.. Enumerable.Range(0, schedule.Servers).Where(server => !run.Cluster.IsRunning(server))];

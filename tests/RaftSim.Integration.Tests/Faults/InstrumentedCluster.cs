@@ -63,7 +63,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
         _led.TryRemove(Nodes.Servers[server], out _);
         if (_nodes.TryRemove(server, out DotNextNode? node))
         {
-            LoseRest(
+            DropUnsyncedEntries(
                 Path.Combine(Nodes.Servers[server].Options.DataFolder!, "dotnext", "log", "checkpoint"), node.Log.DurableIndex);
         }
     }
@@ -96,7 +96,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     }
 
     // Entries that are not known to be on disk may be lost. The checkpoint has a version, the commit index and the last index.
-    private static void LoseRest(string file, long durable)
+    private static void DropUnsyncedEntries(string file, long durable)
     {
         byte[] checkpoint = File.ReadAllBytes(file);
         if (checkpoint.Length == 0)

@@ -108,7 +108,7 @@ public sealed class LeaderStabilityTests
                 // A snapshot adds several syncs, and a built-in leader steps down if its disk is an election timeout behind.
                 options.SnapshotEntries = defaults.SnapshotEntries;
                 options.SystemTime = RunningTime.Clock;
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             },
         };
         return test.RunAsync(new(servers, seed: 1, [begin, .. faults.SelectMany(fault => new[] { fault, check })]));

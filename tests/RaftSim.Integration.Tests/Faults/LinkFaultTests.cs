@@ -19,19 +19,19 @@ public sealed class LinkFaultTests
     {
         const int CommandBytes = 3_000;
         ConcurrentDictionary<int, bool> lengths = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new StubStateMachine { OnApply = (entry, _) => lengths[entry.Payload.Length] = true },
             configure: Attach,
             engine: engine);
         for (int bytes = CommandBytes; bytes > 0; bytes -= 331)
         {
-            (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+            (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
             _network[NumberedNetwork.NumberOf(leader), NumberedNetwork.NumberOf(others[0])].CutAfter(bytes);
 
-            CommandReply reply = await Quick.UntilAsync(
+            CommandReply reply = await TestBed.UntilAsync(
                 cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[CommandBytes])) as CommandReply);
 
-            await Quick.UntilAsync(
+            await TestBed.UntilAsync(
                 cluster, () => cluster.Servers.All(server => server.Status.Applied >= reply.Index || !server.IsRunning));
             Assert.Null(cluster.Completion.Exception);
             Assert.Equal([CommandBytes], lengths.Keys);
@@ -43,26 +43,26 @@ public sealed class LinkFaultTests
     public async Task A_distant_voter_with_a_higher_term_gets_the_log_again()
     {
         ConcurrentDictionary<string, DotNextNode> nodes = new();
-        await using LocalCluster cluster = await Quick.StartAsync(3, null, null, static _ => new SumMachine(), options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(3, null, null, static _ => new SumMachine(), options =>
         {
             Attach(options);
             options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
         });
-        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         LocalServer distant = others[0];
         _network[NumberedNetwork.NumberOf(distant), NumberedNetwork.NumberOf(leader)].Latency = TimeSpan.FromMilliseconds(150);
-        await Quick.AddAsync(leader, times: 1);
+        await TestBed.AddAsync(leader, times: 1);
 
         // The others refuse its pre-votes, so only its responses carry the term.
         await ((IPersistentState)nodes[distant.Name].Log).UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
-        LogIndex last = await Quick.AddAsync(leader, times: 1);
-        await Quick.UntilAsync(cluster, () => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
+        LogIndex last = await TestBed.AddAsync(leader, times: 1);
+        await TestBed.UntilAsync(cluster, () => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
     }
 
     private void Attach(RaftServerOptions options)
     {
-        Quick.KeepDeadServers(options);
+        TestBed.KeepDeadServers(options);
         _network.Attach(options);
     }
 }

@@ -36,7 +36,7 @@ internal static class ScheduleSearch
         Assert.Fail($"{SchedulesMax} schedules without {setup.Disabled} found nothing");
     }
 
-    private static Task<bool> RunAsync(Property property, int count, ulong seed) => Hosting.Quick.OnThreadAsync(() =>
+    private static Task<bool> RunAsync(Property property, int count, ulong seed) => Hosting.TestBed.OnThreadAsync(() =>
     {
         property.Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(seed, 7).WithQuietOnSuccess(true));
         return true;

@@ -34,7 +34,7 @@ public sealed class ServiceBugTests
     [InlineData(Engines.DotNext)]
     public async Task The_model_finds_a_wrong_result_and_the_simulator_shrinks_it(string engine)
     {
-        Search search = await Quick.OnThreadAsync(() => Search.Run(Bug.WrongResult, TargetOf(engine), schedules: 30, seed: 1));
+        Search search = await TestBed.OnThreadAsync(() => Search.Run(Bug.WrongResult, TargetOf(engine), schedules: 30, seed: 1));
 
         Assert.Matches(
             "^On .* nodes, after healing: the history of the key \"queue\" is not linearizable", search.Failure?.Message);

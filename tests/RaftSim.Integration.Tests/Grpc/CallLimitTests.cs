@@ -129,7 +129,7 @@ public sealed class CallLimitTests : IDisposable
     [Fact]
     public async Task Many_compressed_commands_can_wait()
     {
-        using Waiting server = new();
+        using GatedOperator server = new();
         await using GrpcPort port = await GrpcPort.StartAsync(server);
         Prng prng = new(1);
         byte[] message = Compressed([.. Enumerable.Range(0, 5_000).Select(_ => (byte)prng.Below(256))]);
@@ -197,7 +197,7 @@ public sealed class CallLimitTests : IDisposable
     }
 
     // A server that answers all requests at once, when the test says so.
-    private sealed class Waiting : IOperator, IDisposable
+    private sealed class GatedOperator : IOperator, IDisposable
     {
         public string Name => "s1";
 

@@ -18,24 +18,24 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task Every_command_is_applied_once_while_leaders_die()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
-            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: Quick.KeepDeadServers);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: TestBed.KeepDeadServers);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         GrpcPort[] ports = await Task.WhenAll(cluster.Servers.Select(server => GrpcPort.StartAsync(server)));
         await using ClientSession session =
-            await ClientSession.OpenAsync([.. ports.Select(port => port.Remote)]).WaitAsync(Quick.SafetyNet);
+            await ClientSession.OpenAsync([.. ports.Select(port => port.Remote)]).WaitAsync(TestBed.Timeout);
         List<Task<ServerReply>> replies = [];
         for (int round = 0; round < 2; round++)
         {
             replies.AddRange(Enumerable.Range(1, 50).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-            await leader.KillAsync().WaitAsync(Quick.SafetyNet);
-            await Task.WhenAll(replies).WaitAsync(Quick.SafetyNet);
-            await leader.StartAsync().WaitAsync(Quick.SafetyNet);
+            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            await leader.KillAsync().WaitAsync(TestBed.Timeout);
+            await Task.WhenAll(replies).WaitAsync(TestBed.Timeout);
+            await leader.StartAsync().WaitAsync(TestBed.Timeout);
         }
 
         Assert.All(replies, reply => Assert.IsType<CommandReply>(reply.Result));
-        ServerReply sum = await Quick.UntilAsync(cluster, async () =>
+        ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
             await ports[0].Remote.RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
         Assert.Equal(2 * 1_275, SumMachine.SumOf(sum));
         await session.DisposeAsync();
@@ -48,7 +48,7 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task Every_caller_gets_its_own_reply()
     {
-        await using ServerHost host = Quick.Alone(Echo(), Quick.NoRequestTimeout);
+        await using ServerHost host = TestBed.Single(Echo(), TestBed.NoRequestTimeout);
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
@@ -67,7 +67,7 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task A_refusal_names_the_value_and_the_rule()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
@@ -91,11 +91,11 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task A_server_that_has_stopped_may_be_asked_again()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(port.Remote).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet));
+            () => new RaftClient(port.Remote).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout));
         Assert.True(failure.IsTransient, failure.Message);
         RaftSim.Grpc.Protocol.ApplyRequest one = new() { Command = ByteString.CopyFrom(1) };
         RpcException call = await Assert.ThrowsAsync<RpcException>(async () => await port.Client.ApplyAsync(one));
@@ -105,52 +105,52 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task An_answer_that_is_too_large_fails_alone()
     {
-        await using ServerHost host = Quick.Alone(Echo());
+        await using ServerHost host = TestBed.Single(Echo());
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         Task<ServerReply> large = port.Remote.RequestAsync(new QueryRequest(default));
         Task<ServerReply> small = port.Remote.RequestAsync(Echo(7, 100));
 
         Assert.StartsWith(
-            "a response of ", Assert.IsType<ErrorReply>(await large.WaitAsync(Quick.SafetyNet)).Text, StringComparison.Ordinal);
-        Assert.IsType<CommandReply>(await small.WaitAsync(Quick.SafetyNet));
+            "a response of ", Assert.IsType<ErrorReply>(await large.WaitAsync(TestBed.Timeout)).Text, StringComparison.Ordinal);
+        Assert.IsType<CommandReply>(await small.WaitAsync(TestBed.Timeout));
     }
 
     [Fact]
     public async Task A_web_server_stops_while_a_client_is_connected()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using WebApplication app = StateMachineWebHost.Create(host, "127.0.0.1:0", builder =>
             builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
         await app.StartAsync();
         await using RemoteServer remote = new(app.Urls.Single());
-        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
 
-        await app.StopAsync().WaitAsync(Quick.SafetyNet);
+        await app.StopAsync().WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
     public async Task A_lost_connection_ends_requests_with_the_correct_outcome()
     {
-        Silent silent = new();
+        SilentOperator silent = new();
         GrpcPort port = await GrpcPort.StartAsync(silent);
         await using RemoteServer remote = new(port.Url);
         Task<ServerReply> write = remote.RequestAsync(SumMachine.Add(1));
         Task<ServerReply> read = remote.RequestAsync(new QueryRequest(default));
-        await silent.Asked.WaitAsync(Quick.SafetyNet);
+        await silent.Asked.WaitAsync(TestBed.Timeout);
         await port.DisposeAsync();
 
-        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(Quick.SafetyNet)).Kind);
-        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(Quick.SafetyNet)).Kind);
-        ErrorReply refused = Assert.IsType<ErrorReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(TestBed.Timeout)).Kind);
+        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(TestBed.Timeout)).Kind);
+        ErrorReply refused = Assert.IsType<ErrorReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
         Assert.StartsWith($"{port.Url} cannot be reached: ", refused.Text, StringComparison.Ordinal);
 
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using GrpcPort next = await GrpcPort.StartAsync(host, listen: new Uri(port.Url).Authority);
-        ServerReply reply = await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        ServerReply reply = await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
         Assert.True(reply is CommandReply, reply.ToString());
     }
 
@@ -169,7 +169,7 @@ public sealed class RemoteServerTests
     };
 
     // Gets a write and a read, and answers neither.
-    private sealed class Silent : IOperator
+    private sealed class SilentOperator : IOperator
     {
         private readonly ConcurrentQueue<ServerRequest> _requests = [];
         private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -21,28 +21,28 @@ public sealed class RemoteWatchTests
     [Fact]
     public async Task A_remote_reader_gets_what_a_local_one_gets()
     {
-        await using ServerHost host = Quick.Alone(new NewsMachine());
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new EventMachine());
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         RaftClient raft = new(port.Remote);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet);
-        LogIndex first = (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand(events: 2))).Index;
+        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
+        LogIndex first = (await session.ApplyWithIndexAsync(EventMachine.PublishCommand(events: 2))).Index;
         Task<string[]> events = ReadAsync(raft, first.Previous, 2);
         Task later = raft.WaitForIndexAsync(first + 1_000);
-        await raft.WaitForIndexAsync(first).WaitAsync(Quick.SafetyNet);
+        await raft.WaitForIndexAsync(first).WaitAsync(TestBed.Timeout);
 
-        LogIndex second = (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
+        LogIndex second = (await session.ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
         Assert.Equal([$"{first}: 0 1", $"{second}: 0"], await events);
-        await session.ApplyAsync(NewsMachine.PublishCommand(events: 65_537));
+        await session.ApplyAsync(EventMachine.PublishCommand(events: 65_537));
         Assert.Equal(RaftRequestError.EventsLost, (await FailureOfAsync(ReadAsync(raft, second, 1))).Error);
 
         Assert.False(later.IsCompleted);
         for (int batch = 0; batch < 10; batch++)
         {
-            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(NewsMachine.PublishCommand(events: 0))));
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(EventMachine.PublishCommand(events: 0))));
         }
 
-        await later.WaitAsync(Quick.SafetyNet);
+        await later.WaitAsync(TestBed.Timeout);
     }
 
     [Theory]
@@ -50,9 +50,9 @@ public sealed class RemoteWatchTests
     [InlineData(Reader, true)]
     public async Task Waiting_needs_the_right_to_read(string token, bool mayRead)
     {
-        await using ServerHost host = Quick.Alone(new NewsMachine());
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
-        LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
+        await using ServerHost host = TestBed.Single(new EventMachine());
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
         await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
         {
             options.Access.Enabled = true;
@@ -63,7 +63,7 @@ public sealed class RemoteWatchTests
         RaftClient raft = new(remote);
         foreach (Task call in (Task[])[ReadAsync(raft, index.Previous, 1), raft.WaitForIndexAsync(index)])
         {
-            Exception? failure = await Record.ExceptionAsync(() => call.WaitAsync(Quick.SafetyNet));
+            Exception? failure = await Record.ExceptionAsync(() => call.WaitAsync(TestBed.Timeout));
             Assert.Equal(mayRead ? null : "Permission denied", failure?.Message);
         }
     }
@@ -71,7 +71,7 @@ public sealed class RemoteWatchTests
     [Fact]
     public async Task Many_readers_delay_no_write()
     {
-        Patient server = new();
+        NoEventsOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
             builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100));
         await app.StartAsync();
@@ -85,11 +85,11 @@ public sealed class RemoteWatchTests
             await server.NextAsync();
         }
 
-        await raft.ApplyAsync(new byte[1]).WaitAsync(Quick.SafetyNet);
+        await raft.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
         await stop.CancelAsync();
         foreach (Task reader in readers)
         {
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.WaitAsync(Quick.SafetyNet));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.WaitAsync(TestBed.Timeout));
         }
     }
 
@@ -98,7 +98,7 @@ public sealed class RemoteWatchTests
     [InlineData(false)]
     public async Task A_reader_ends_with_its_port_or_its_client(bool portStops)
     {
-        Patient server = new();
+        NoEventsOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
             builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
         await app.StartAsync();
@@ -106,7 +106,7 @@ public sealed class RemoteWatchTests
         await using RemoteServer remote = new(channel);
         Task reader = ReadAsync(new(remote), new(1), 1);
         await server.NextAsync();
-        await (portStops ? app.StopAsync() : remote.DisposeAsync().AsTask()).WaitAsync(Quick.SafetyNet);
+        await (portStops ? app.StopAsync() : remote.DisposeAsync().AsTask()).WaitAsync(TestBed.Timeout);
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(reader)).Error);
     }
 
@@ -122,13 +122,13 @@ public sealed class RemoteWatchTests
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
-        raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
 
     private static Task<RaftRequestException> FailureOfAsync(Task reader) =>
         Assert.ThrowsAsync<RaftRequestException>(() => reader);
 
     // Answers commands, and lets readers wait forever.
-    private sealed class Patient : IOperator
+    private sealed class NoEventsOperator : IOperator
     {
         private readonly Channel<ServerRequest> _waiting = Channel.CreateUnbounded<ServerRequest>();
 
@@ -136,7 +136,7 @@ public sealed class RemoteWatchTests
 
         public string Region => "global";
 
-        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
 
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
             request is not ProposeRequest && _waiting.Writer.TryWrite(request)

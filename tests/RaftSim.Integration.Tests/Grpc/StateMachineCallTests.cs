@@ -18,7 +18,7 @@ public sealed class StateMachineCallTests
     [Fact]
     public async Task Each_request_is_one_call()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         StateMachine.StateMachineClient client = port.Client;
@@ -93,7 +93,7 @@ public sealed class StateMachineCallTests
     {
         try
         {
-            await call.ResponseAsync.WaitAsync(Quick.SafetyNet);
+            await call.ResponseAsync.WaitAsync(TestBed.Timeout);
             return StatusCode.OK;
         }
         catch (RpcException e)

@@ -91,10 +91,10 @@ public sealed class AgentApiTests
     [Fact]
     public async Task Statistics_follow_the_cluster()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
         await using ApiServer atOther = await ApiServer.StartAsync(others[0]);
         Assert.Equal($"\"{leader.Address}\"", (await atOther.SendAsync("GET", "/v1/status/leader")).Text);
@@ -105,22 +105,22 @@ public sealed class AgentApiTests
         Assert.Equal(("Follower", Text(before, "term")), (Text(follower, "state"), Text(follower, "term")));
         Assert.NotEqual("never", Text(follower, "last_contact"));
 
-        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
         JsonElement after = await StatsAsync(atLeader);
-        foreach (string figure in new[] { "last_log_index", "commit_index", "applied_index" })
+        foreach (string value in new[] { "last_log_index", "commit_index", "applied_index" })
         {
-            Assert.True(Number(after, figure) > Number(before, figure), $"{figure}: {before} {after}");
+            Assert.True(Number(after, value) > Number(before, value), $"{value}: {before} {after}");
         }
 
-        await others[1].KillAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state.Servers.Count == 2);
-        await Quick.UntilAsync(cluster, async () =>
+        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => state.Servers.Count == 2);
+        await TestBed.UntilAsync(cluster, async () =>
             (await atOther.SendAsync("GET", "/v1/agent/members")).Text.Contains("\"Status\":\"left\"", StringComparison.Ordinal)
                 ? "left" : null);
         Assert.Equal("1", Text(await StatsAsync(atLeader), "num_peers"));
 
-        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
-        Reply health = await Quick.UntilAsync(cluster, async () =>
+        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        Reply health = await TestBed.UntilAsync(cluster, async () =>
             await atOther.SendAsync("GET", "/v1/agent/health?stale") is { Status: 500 } reply ? reply : null);
         Assert.Equal("{\"server\":{\"ok\":false,\"message\":\"no leader\"}}", health.Text);
     }
@@ -130,9 +130,9 @@ public sealed class AgentApiTests
     [Fact]
     public async Task Metrics_follow_the_cluster()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         await using ApiServer api = await ApiServer.StartAsync(leader);
         JsonElement metrics = JsonSerializer.Deserialize<JsonElement>((await api.SendAsync("GET", "/v1/metrics")).Bytes);
         JsonElement healthy = metrics.GetProperty("Gauges").EnumerateArray()
@@ -144,28 +144,28 @@ public sealed class AgentApiTests
 
         Reply first = await api.SendAsync("GET", "/v1/metrics?format=prometheus");
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8; escaping=underscores", first.ContentType);
-        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
         string text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         foreach (string name in new[] { "nomad_raft_appliedIndex", "nomad_raft_lastIndex", "nomad_raft_apply" })
         {
-            Assert.True(FigureOf(text, name) > FigureOf(first.Text, name), text);
+            Assert.True(MetricOf(text, name) > MetricOf(first.Text, name), text);
         }
 
-        Assert.Equal(1, FigureOf(text, "nomad_nomad_autopilot_failure_tolerance"));
-        Assert.True(FigureOf(text, "nomad_raft_leader_lastContact{quantile=\"0.99\"}") >= 0);
+        Assert.Equal(1, MetricOf(text, "nomad_nomad_autopilot_failure_tolerance"));
+        Assert.True(MetricOf(text, "nomad_raft_leader_lastContact{quantile=\"0.99\"}") >= 0);
         Assert.Contains("\nprocess_", text, StringComparison.Ordinal);
         Assert.Contains("raftsim_log_last_index", text, StringComparison.Ordinal);
         Assert.Matches("raftsim_commit_duration_bucket{[^}]*le=\"0.0005\"}", text);
 
         LocalServer next = cluster.Servers.First(server => server != leader);
         Assert.IsType<TransferLeadershipReply>(
-            await leader.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)).WaitAsync(Quick.SafetyNet));
+            await leader.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)).WaitAsync(TestBed.Timeout));
         text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         Assert.DoesNotContain("\nnomad_nomad_autopilot_", text, StringComparison.Ordinal);
-        Assert.Equal(3, FigureOf(text, "nomad_raft_peers"));
+        Assert.Equal(3, MetricOf(text, "nomad_raft_peers"));
     }
 
-    private static double FigureOf(string text, string name) => double.Parse(
+    private static double MetricOf(string text, string name) => double.Parse(
         text.Split('\n').Single(line => line.StartsWith(name + " ", StringComparison.Ordinal)).Split(' ')[1],
         System.Globalization.CultureInfo.InvariantCulture);
 

@@ -123,9 +123,9 @@ public sealed class ArchiveFuzzTests
     }
 
     // Recomputes the checksum of everything that looks like a header.
-    private static byte[] WithChecksums(byte[] damaged)
+    private static byte[] WithChecksums(byte[] corrupt)
     {
-        byte[] tar = [.. damaged];
+        byte[] tar = [.. corrupt];
         for (int at = 0; at + BlockBytes <= tar.Length; at += BlockBytes)
         {
             Span<byte> header = tar.AsSpan(at, BlockBytes);

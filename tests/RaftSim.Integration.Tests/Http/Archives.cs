@@ -11,11 +11,11 @@ internal static class Archives
     /// <summary>Returns a file of tests/data/Stored.</summary>
     public static byte[] Stored(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Stored", name));
 
-    /// <summary>Extracts a file of tests/data/Stored into a folder.</summary>
-    public static async Task ExtractStoredAsync(string name, string folder)
+    /// <summary>Extracts a file of tests/data/Stored into a directory.</summary>
+    public static async Task ExtractStoredAsync(string name, string directory)
     {
         await using GZipStream unzipped = new(new MemoryStream(Stored(name)), CompressionMode.Decompress);
-        await TarFile.ExtractToDirectoryAsync(unzipped, folder, overwriteFiles: false);
+        await TarFile.ExtractToDirectoryAsync(unzipped, directory, overwriteFiles: false);
     }
 
     /// <summary>Returns the files in a gzip'd tar.</summary>

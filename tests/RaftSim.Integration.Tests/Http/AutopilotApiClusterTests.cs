@@ -15,19 +15,19 @@ public sealed class AutopilotApiClusterTests
     [ClassData(typeof(Engines))]
     public async Task Omitted_fields_take_their_defaults_through_every_server(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 2, engine: engine);
-        await Quick.SettledAsync(cluster);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 2, engine: engine);
+        await TestBed.SettledAsync(cluster);
         ulong logs = 0;
         foreach (LocalServer server in cluster.Servers)
         {
             await using ApiServer api = await ApiServer.StartAsync(server);
 
             // The leader may change at any time.
-            await Quick.RetryAsync(
+            await TestBed.RetryAsync(
                 () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""),
                 static reply => reply.Status == 500);
 
-            AutopilotConfigReply stored = await Quick.UntilAsync(
+            AutopilotConfigReply stored = await TestBed.UntilAsync(
                 cluster, async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
             Assert.Equal(AutopilotConfig.Default with { MaxTrailingLogs = logs }, stored.Config);
             logs += 500;
@@ -41,8 +41,8 @@ public sealed class AutopilotApiClusterTests
     [InlineData(Engines.DotNext, true)]
     public async Task The_last_contact_of_a_dead_server_grows(string engine, bool wasLeader)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(configure: Quick.KeepDeadServers, engine: engine);
-        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         LocalServer dead = wasLeader ? leader : others[0];
         string id = dead.Status.Id.Value;
 
@@ -56,7 +56,7 @@ public sealed class AutopilotApiClusterTests
         }
 
         Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) =>
-            Quick.UntilAsync(cluster, async () =>
+            TestBed.UntilAsync(cluster, async () =>
             {
                 Reply reply = await api.SendAsync("GET", Prefix + path);
                 JsonNode? found =

@@ -17,7 +17,7 @@ public sealed class BodyTests
     // Characters that are difficult for an encoder. Both of Nomad's encoders keep most of them, but escape them differently.
     private const string Odd = "a\"b\\c</>&'+é\u2028😀\u0001\b\f\n\r\t\u007f";
 
-    private static readonly AutopilotState Sick = new()
+    private static readonly AutopilotState Unhealthy = new()
     {
         Healthy = false,
         FailureTolerance = 0,
@@ -51,7 +51,7 @@ public sealed class BodyTests
     [Fact]
     public async Task Unhealthy_body_is_as_recorded()
     {
-        FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Sick) };
+        FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Unhealthy) };
         await using ApiServer api = await ApiServer.StartAsync(cluster);
         await Check(api, HealthPath, 429, "autopilot-health-unhealthy");
     }
@@ -177,7 +177,7 @@ public sealed class BodyTests
     [Fact]
     public async Task Health_reports_the_leader_and_the_voters()
     {
-        FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Sick) };
+        FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Unhealthy) };
         await using ApiServer api = await ApiServer.StartAsync(cluster);
         using JsonDocument body = JsonDocument.Parse((await api.SendAsync("GET", HealthPath)).Bytes);
         string[] seen = [.. body.RootElement.GetProperty("Servers").EnumerateArray().Select(server => string.Join(

@@ -63,7 +63,7 @@ public sealed class ConnectionLimiterTests : IDisposable
     {
         await SendAsync();
         Task<bool> admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        await Quick.UntilAsync(() =>
+        await TestBed.UntilAsync(() =>
         {
             _time.Advance(_pause);
             return admitted.IsCompleted;
@@ -120,7 +120,7 @@ public sealed class ConnectionLimiterTests : IDisposable
     private async Task<bool> IsEvictedAsync()
     {
         Task admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        return admitted == await Task.WhenAny(admitted, _log.LineWithAsync("connections are in use")).WaitAsync(Quick.SafetyNet);
+        return admitted == await Task.WhenAny(admitted, _log.LineWithAsync("connections are in use")).WaitAsync(TestBed.Timeout);
     }
 
     private sealed record SocketPipes(Socket Socket, PipeReader Input, PipeWriter Output) : IDuplexPipe, IConnectionSocketFeature;

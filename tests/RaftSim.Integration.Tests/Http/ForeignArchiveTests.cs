@@ -28,11 +28,11 @@ public sealed class ForeignArchiveTests
         Assert.Equal((500, $"failed to restore from snapshot: {OfNomad}"), await RestoreAsync(api, archive));
         Assert.DoesNotContain(cluster.Requests, request => request is RestoreSnapshotRequest);
 
-        using TemporaryFolder folder = new();
-        await File.WriteAllBytesAsync(System.IO.Path.Combine(folder.Path, "a.snap"), archive);
+        using TempDirectory directory = new();
+        await File.WriteAllBytesAsync(System.IO.Path.Combine(directory.Path, "a.snap"), archive);
         Assert.Equal(
             $"Error inspecting snapshot: {OfNomad}",
-            await InProcess.FailAsync(folder.Path, null, "operator", "snapshot", "inspect", "a.snap"));
+            await InProcess.FailAsync(directory.Path, null, "operator", "snapshot", "inspect", "a.snap"));
     }
 
     // A new archive has a text where Nomad needs an object, and still has the version that earlier releases restore.

@@ -115,7 +115,7 @@ public sealed class LimitTests
     [Fact]
     public async Task Slow_queries_do_not_starve_other_requests()
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         TaskCompletionSource answered = new();
         await using WebApplication app = await StartAsync(
             Connections(16), new WaitingServer(host) { QueriesWaitFor = answered.Task });
@@ -146,7 +146,7 @@ public sealed class LimitTests
     public async Task Blocking_queries_do_not_starve_other_requests()
     {
         const string Token = GuardedApi.Manager;
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await GuardedApi.OfAsync(host);
         await api.BootstrapAsync();
         WaitingServer waiting = new(host);
@@ -247,7 +247,7 @@ public sealed class LimitTests
     }
 
     // A connection is idle only once the server has read its bytes, which raises no event.
-    private Task AdvanceUntilAsync(Task done) => Quick.UntilAsync(() =>
+    private Task AdvanceUntilAsync(Task done) => TestBed.UntilAsync(() =>
     {
         _clock.Advance(TimeSpan.FromMilliseconds(100));
         return done.IsCompleted;
@@ -291,7 +291,7 @@ public sealed class LimitTests
             await stream.WriteAsync(Encoding.ASCII.GetBytes(request));
             while (end is null || !reply.ToString().EndsWith(end, StringComparison.Ordinal))
             {
-                int count = await stream.ReadAsync(buffer).AsTask().WaitAsync(Quick.SafetyNet);
+                int count = await stream.ReadAsync(buffer).AsTask().WaitAsync(TestBed.Timeout);
                 if (count == 0)
                 {
                     break;

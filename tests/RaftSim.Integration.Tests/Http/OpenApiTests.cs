@@ -42,7 +42,7 @@ public sealed class OpenApiTests
         string[] routes = [.. ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints)
             .Select(endpoint => endpoint.DisplayName!).Where(name => name.StartsWith('/') && !name.EndsWith('*'))];
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
-        Described described = await Described.ReadAsync(api);
+        ParsedDocument described = await ParsedDocument.ReadAsync(api);
         Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Order(StringComparer.Ordinal));
 
         foreach (string path in routes)
@@ -60,7 +60,7 @@ public sealed class OpenApiTests
     [InlineData(true)]
     public async Task Every_reply_of_a_cluster_is_as_described(bool hasZones)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(3, null, hub: new(), _ => new VariableStore(), options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(3, null, hub: new(), _ => new VariableStore(), options =>
         {
             if (hasZones)
             {
@@ -68,18 +68,18 @@ public sealed class OpenApiTests
                 options.InitialAutopilot = options.InitialAutopilot with { EnableRedundancyZones = true };
             }
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state =>
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state =>
             state is { Healthy: true, Voters.Count: 3 } && (state.RedundancyZones.Count == 3) == hasZones);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
         await using ApiServer atOther = await ApiServer.StartAsync(others[0]);
-        Described described = await Described.ReadAsync(atLeader);
+        ParsedDocument described = await ParsedDocument.ReadAsync(atLeader);
 
         foreach (ApiServer api in new[] { atLeader, atOther })
         {
             // The first pass transfers leadership, and a new leader has no health yet.
-            await Quick.HealthAsync(cluster, leader, static state => state.Healthy);
+            await TestBed.HealthAsync(cluster, leader, static state => state.Healthy);
             await described.CheckAsync(api, 200, "PUT", Variable, "?lock-acquire", """{"Items":{"k":"v"},"Lock":{"ID":"x"}}""");
             await described.CheckAsync(api, 200, "GET", Variable, "");
             await described.CheckAsync(api, 409, "DELETE", Variable, "");
@@ -94,22 +94,22 @@ public sealed class OpenApiTests
             await described.CheckAsync(api, 500, "DELETE", "/v1/operator/raft/peer", "?id=x");
         }
 
-        await others[1].KillAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => !state.Healthy || state.Servers.Count == 2);
+        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => !state.Healthy || state.Servers.Count == 2);
         await described.CheckReadsAsync(atLeader, 0, "");
-        await others[0].KillAsync().WaitAsync(Quick.SafetyNet);
+        await others[0].KillAsync().WaitAsync(TestBed.Timeout);
         await described.CheckReadsAsync(atLeader, 0, "?stale");
     }
 
     /// <summary>The document in the form that a program uses.</summary>
-    private sealed class Described(JsonNode document)
+    private sealed class ParsedDocument(JsonNode document)
     {
         private readonly Dictionary<string, JsonSchema> _schemas = new(StringComparer.Ordinal);
 
         public IEnumerable<string> Paths =>
             document["paths"]!.AsObject().Select(path => path.Key).Where(path => !path.EndsWith('}'));
 
-        public static async Task<Described> ReadAsync(ApiServer api) =>
+        public static async Task<ParsedDocument> ReadAsync(ApiServer api) =>
             new(JsonNode.Parse((await api.SendAsync("GET", DocumentPath)).Text)!);
 
         public bool Has(string path, string method) => Follow(document["paths"]![path]!)[method.ToLowerInvariant()] is not null;

@@ -14,9 +14,9 @@ public sealed class OperatorSnapshotTests : IDisposable
 {
     private const int Part = Limits.CommandBytesMax;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData(10, 0)]
@@ -69,13 +69,13 @@ public sealed class OperatorSnapshotTests : IDisposable
         {
             Assert.Equal(
                 "Failed to get snapshot file: Unexpected response code: 500 (it is gone)",
-                await InProcess.FailAsync(_folder.Path, null, command));
-            Assert.Empty(Directory.GetFiles(_folder.Path));
+                await InProcess.FailAsync(_directory.Path, null, command));
+            Assert.Empty(Directory.GetFiles(_directory.Path));
             return;
         }
 
-        await InProcess.EndAsync(0, _folder.Path, null, command);
-        await using FileStream file = File.OpenRead(Path.Combine(_folder.Path, "a.snap"));
+        await InProcess.EndAsync(0, _directory.Path, null, command);
+        await using FileStream file = File.OpenRead(Path.Combine(_directory.Path, "a.snap"));
         Assert.Equal(Part, (await SnapshotArchive.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
         Assert.InRange(file.Length, Part, Part + 4_000);
     }
@@ -91,9 +91,9 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.Null(await ReadAsync(whole));
         for (int at = 0; at < whole.Length; at++)
         {
-            byte[] damaged = [.. whole];
-            damaged[at] ^= 1;
-            Assert.True(await ReadAsync(damaged) is InvalidDataException or EndOfStreamException, $"byte {at}");
+            byte[] corrupt = [.. whole];
+            corrupt[at] ^= 1;
+            Assert.True(await ReadAsync(corrupt) is InvalidDataException or EndOfStreamException, $"byte {at}");
             Assert.IsType<EndOfStreamException>(await ReadAsync(whole[..at]));
         }
 
@@ -146,21 +146,21 @@ public sealed class OperatorSnapshotTests : IDisposable
     [Fact]
     public async Task A_claimed_size_is_refused_before_it_is_read()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, folder: Path.Combine(_folder.Path, "data"));
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, directory: Path.Combine(_directory.Path, "data"));
         await using WebApplication api = OperatorWebHost.Create(cluster.Servers[0], "127.0.0.1:0");
         await api.StartAsync();
         byte[] start = Archives.Gzip(TarFiles.HeaderOf("state.bin", 1L << 50, DateTimeOffset.UnixEpoch));
-        await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "a.snap"), [.. start, .. new byte[7 * Part]]);
+        await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "a.snap"), [.. start, .. new byte[7 * Part]]);
         Assert.Matches(
             "failed to restore from snapshot: s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB",
             await InProcess.FailAsync(
-                _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
+                _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", api.Urls.Single()));
     }
 
     [Fact]
     public void A_file_does_not_grow_beyond_its_disk()
     {
-        using FileStream file = File.Create(Path.Combine(_folder.Path, "a.snap"));
+        using FileStream file = File.Create(Path.Combine(_directory.Path, "a.snap"));
         DiskSpace.RequireFreeSpace(file, 1_000);
         Assert.Matches(
             " of free disk space, but the archive needs at least 1024 TiB more, and 256 MiB must stay free$",
@@ -168,7 +168,7 @@ public sealed class OperatorSnapshotTests : IDisposable
     }
 
     [FactOn(Systems.Linux)]
-    public void A_folder_on_a_disk_comes_before_one_in_memory()
+    public void A_directory_on_a_disk_comes_before_one_in_memory()
     {
         if (Directory.Exists("/dev/shm") && !DiskSpace.IsMemory(AppContext.BaseDirectory))
         {

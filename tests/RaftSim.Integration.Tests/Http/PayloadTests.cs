@@ -232,14 +232,14 @@ public sealed class PayloadTests
         Gen<string> token = Gen.Elements(
             "{", "}", "[", "]", ",", ":", "\"a\"", "\"\\u00e9\\n\"", "1", "-0.5e+3", "01", "-", "1.", "true", "nul",
             "null", " ", "{\"b\":", "[1,", "\"\\x\"", "\"\t\"", "[]", "{}", ",\"c\":2");
-        Gen<string> damaged =
+        Gen<string> corrupt =
             from at in Gen.Choose(0, Good.Length - 1)
             from removed in Gen.Choose(0, 1)
             from added in Gen.Elements("", " ", "0", "1", "-", ".", "\"", "\\", ",", ":", "[", "]", "{", "}", "t", "\n")
             select Good[..at] + added + Good[(at + removed)..];
         Gen<string> random = Gen.Choose(1, 5).SelectMany(count => token.ListOf(count)).Select(string.Concat);
         int accepted = 0;
-        Prop.ForAll(Gen.OneOf(damaged, random).ToArbitrary(), inner =>
+        Prop.ForAll(Gen.OneOf(corrupt, random).ToArbitrary(), inner =>
         {
             string text = "{\"a\":" + inner + "}";
             Reply reply = Put(api, Encoding.UTF8.GetBytes(text));

@@ -18,20 +18,20 @@ public sealed class PrometheusTests
     public async Task A_replayed_log_is_not_counted(string engine)
     {
         const int Writes = 20;
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            servers: 1, folder.Path, new LoopbackHub(), _ => new SumMachine(), engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            servers: 1, directory.Path, new LoopbackHub(), _ => new SumMachine(), engine: engine);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await using ApiServer api = await ApiServer.StartAsync(server);
         await Task.WhenAll(Enumerable.Range(0, Writes).Select(_ => server.RequestAsync(SumMachine.Add(1))))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
         Assert.True(await AppliedAsync(api) >= Writes);
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         Assert.Null(await AppliedAsync(api));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
 
         Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
     }
@@ -40,17 +40,17 @@ public sealed class PrometheusTests
     [ClassData(typeof(Engines))]
     public async Task The_last_contact_grows_while_a_voter_is_silent_and_only_the_leader_counts_entries(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
-            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: Quick.KeepDeadServers, engine: engine);
-        await Quick.AddAsync(cluster.Servers[0], times: 20);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: TestBed.KeepDeadServers, engine: engine);
+        await TestBed.AddAsync(cluster.Servers[0], times: 20);
         await using ApiServer first = await ApiServer.StartAsync(cluster.Servers[0]);
         await using ApiServer second = await ApiServer.StartAsync(cluster.Servers[1]);
         await using ApiServer third = await ApiServer.StartAsync(cluster.Servers[2]);
         Assert.InRange(await AppliedAsync(first) + await AppliedAsync(second) + await AppliedAsync(third) ?? 0, 15, 39);
 
-        await cluster.Servers[2].KillAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.Servers[2].KillAsync().WaitAsync(TestBed.Timeout);
 
-        await Quick.UntilAsync(
+        await TestBed.UntilAsync(
             cluster, async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500
             ? cluster
             : null);
@@ -62,8 +62,8 @@ public sealed class PrometheusTests
     [Fact]
     public async Task Counters_are_declared_as_counters()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, hub: new LoopbackHub());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new LoopbackHub());
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
         await api.SendAsync("GET", Path);
 
         string[] lines = (await api.SendAsync("GET", Path)).Text.Split('\n');

@@ -61,10 +61,10 @@ public sealed class RouteFuzzTests
     [InlineData(true, Secret)]
     public async Task Every_route_survives_malformed_requests(bool needsTokens, string? token)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             1, null, new LoopbackHub(), _ => new VariableStore(), options => options.RpcHoldTimeout = Duration.Milliseconds(20));
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, server, state => state.Healthy);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, server, state => state.Healthy);
         await using WebApplication app = Create(cluster, server, needsTokens);
         app.MapVariables(server);
         await app.StartAsync();
@@ -133,10 +133,10 @@ public sealed class RouteFuzzTests
 
         // The rest of the path is a name, or an id.
         int open = route.IndexOfAny(['*', '{']);
-        string folder = open < 0 ? route : route[..open];
+        string directory = open < 0 ? route : route[..open];
         string example = route.Contains("token", StringComparison.Ordinal) ? FakeOperator.IdOf(0) : "board";
         string name = open < 0 ? "" : example;
-        Sent valid = new(method, folder + name, pairs[0], isArchive ? archive : Encoding.UTF8.GetBytes(texts[0]));
+        Sent valid = new(method, directory + name, pairs[0], isArchive ? archive : Encoding.UTF8.GetBytes(texts[0]));
 
         int count = operation is null && open < 0 ? CountPerMethod / 10 : CountPerMethod;
         bool takesBody = method is "PUT" or "POST" && (own.Length > 0 || operation?["requestBody"] is not null);
@@ -145,7 +145,7 @@ public sealed class RouteFuzzTests
             valid,
             valid with { Claimed = 1 << 30 },
             .. mutator.Texts([string.Join('&', pairs), .. pairs]).Take(count).Select(query => valid with { Query = query }),
-            .. mutator.Texts([name + "/"]).Take(open < 0 ? 1 : count).Select(rest => valid with { Path = folder + rest }),
+            .. mutator.Texts([name + "/"]).Take(open < 0 ? 1 : count).Select(rest => valid with { Path = directory + rest }),
             .. _headers.Zip(
                 mutator.Texts([Secret, "Bearer " + Secret, "http://localhost:4646"]),
                 (header, value) => valid with { Header = (header, value) }),
@@ -207,7 +207,7 @@ public sealed class RouteFuzzTests
             {
                 request.Headers[name] = value;
             }
-        }).WaitAsync(Quick.SafetyNet);
+        }).WaitAsync(TestBed.Timeout);
         await using MemoryStream bytes = new();
         await answered.Response.Body.CopyToAsync(bytes);
         Reply reply = new(

@@ -24,13 +24,13 @@ public sealed class SharedReadTests
     public async Task Callers_share_only_a_request_that_is_sent_after_they_arrived()
     {
         Task<ApiResult> first = ReadAsync();
-        Question one = await _server.NextAsync();
+        PendingRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         Task<ApiResult> third = ReadAsync();
         one.Reply("one");
         Assert.Equal("one", await TextOf(first));
 
-        Question two = await _server.NextAsync();
+        PendingRequest two = await _server.NextAsync();
         Assert.False(second.IsCompleted || third.IsCompleted);
         two.Reply("two");
 
@@ -43,7 +43,7 @@ public sealed class SharedReadTests
     public async Task Request_that_takes_long_does_not_hold_up_later_callers()
     {
         Task<ApiResult> first = ReadAsync();
-        Question one = await _server.NextAsync();
+        PendingRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         _time.Advance(TimeSpan.FromMilliseconds(100));
 
@@ -59,14 +59,14 @@ public sealed class SharedReadTests
     public async Task Busy_thread_pool_does_not_hold_up_later_callers()
     {
         Task<ApiResult> first = ReadAsync();
-        Question one = await _server.NextAsync();
+        PendingRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         using CancellationTokenSource done = new();
         Task busy = Task.WhenAll(Enumerable.Range(0, 256).Select(_ => Task.Run(KeepBusyAsync, CancellationToken.None)));
         try
         {
             one.Reply("one");
-            (await _server.NextAsync().AsTask().WaitAsync(Quick.SafetyNet)).Reply("two");
+            (await _server.NextAsync().AsTask().WaitAsync(TestBed.Timeout)).Reply("two");
         }
         finally
         {
@@ -89,14 +89,14 @@ public sealed class SharedReadTests
     public async Task Request_is_cancelled_only_when_all_of_its_callers_are_gone()
     {
         Task<ApiResult> first = ReadAsync();
-        Question one = await _server.NextAsync();
+        PendingRequest one = await _server.NextAsync();
         using CancellationTokenSource gone = new();
         using CancellationTokenSource goneToo = new();
         Task<ApiResult> second = _read.ReadAsync(_server, gone.Token);
         Task<ApiResult> third = _read.ReadAsync(_server, goneToo.Token);
         one.Reply("one");
         await first;
-        Question two = await _server.NextAsync();
+        PendingRequest two = await _server.NextAsync();
 
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second);
@@ -121,9 +121,9 @@ public sealed class SharedReadTests
 
     private Task<ApiResult> ReadAsync() => _read.ReadAsync(_server, CancellationToken.None);
 
-    private static async Task<string> TextOf(Task<ApiResult> answer) => Encoding.UTF8.GetString((await answer).Body.Span);
+    private static async Task<string> TextOf(Task<ApiResult> response) => Encoding.UTF8.GetString((await response).Body.Span);
 
-    private sealed class Question(CancellationToken cancelled)
+    private sealed class PendingRequest(CancellationToken cancelled)
     {
         private readonly TaskCompletionSource<ServerReply> _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -139,7 +139,7 @@ public sealed class SharedReadTests
     // Answers when the test says so.
     private sealed class SlowOperator : IOperator
     {
-        private readonly Channel<Question> _questions = Channel.CreateUnbounded<Question>();
+        private readonly Channel<PendingRequest> _questions = Channel.CreateUnbounded<PendingRequest>();
 
         public string Name => "s1";
 
@@ -147,12 +147,12 @@ public sealed class SharedReadTests
 
         public int Asked { get; private set; }
 
-        public ValueTask<Question> NextAsync() => _questions.Reader.ReadAsync();
+        public ValueTask<PendingRequest> NextAsync() => _questions.Reader.ReadAsync();
 
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
         {
             Asked++;
-            Question question = new(cancellationToken);
+            PendingRequest question = new(cancellationToken);
             Assert.True(_questions.Writer.TryWrite(question));
             return question.Answered;
         }

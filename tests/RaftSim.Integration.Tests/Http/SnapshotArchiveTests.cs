@@ -26,15 +26,15 @@ public sealed class SnapshotArchiveTests
         int unused = 0;
         for (int at = GzipHeaderBytes; at < archive.Length; at++)
         {
-            byte[] damaged = [.. archive];
-            damaged[at] ^= (byte)(1 << (at % 8));
-            if ((await RestoreAsync(api, damaged)).Status == 200)
+            byte[] corrupt = [.. archive];
+            corrupt[at] ^= (byte)(1 << (at % 8));
+            if ((await RestoreAsync(api, corrupt)).Status == 200)
             {
                 unused++;
                 continue;
             }
 
-            await RequireRefusedAsync(api, damaged, $"byte {at} of {archive.Length}");
+            await RequireRefusedAsync(api, corrupt, $"byte {at} of {archive.Length}");
         }
 
         Assert.InRange(unused, 0, archive.Length / 20);

@@ -21,7 +21,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
 
     private static readonly int _callers = OpenFileLimit.ConnectionsMax(10_000);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
     private ChildServer _cluster = null!;
     private IPEndPoint[] _http = [];
@@ -34,7 +34,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     {
         // Short limits disconnect slow callers sooner. The election timeout is long, so that only the load can cause
         // elections, and not a busy machine.
-        _cluster = ChildServer.Start(_folder.Path, "cluster", "--ephemeral", "--base-port", "0",
+        _cluster = ChildServer.Start(_directory.Path, "cluster", "--ephemeral", "--base-port", "0",
             "--election-timeout", "5s", "--http-request-timeout", "5s");
         string[][] rows = [await RowAsync("s1"), await RowAsync("s2"), await RowAsync("s3")];
         _http = [.. rows.Select(row => IPEndPoint.Parse(new Uri(row[1]).Authority))];
@@ -52,7 +52,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     {
         await _cluster.DisposeAsync();
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // Ten thousand simultaneous requests, as many slow clients, and garbage on every port cause no election, and the use of
@@ -84,7 +84,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         await MeasureAsync("callers with garbage on the Raft port", _raft, i =>
             i % 2 == 0 ? hugeFrame : garbage[i % garbage.Length]);
 
-        Assert.Equal("true", await Quick.RetryAsync(() => WriteAsync(0), ChildServer.LacksLeader));
+        Assert.Equal("true", await TestBed.RetryAsync(() => WriteAsync(0), ChildServer.LacksLeader));
         Assert.Equal(term, await TermAsync());
 
         // Each server warns per cause, not per caller. There are three causes, and a warning is repeated each minute.
@@ -100,11 +100,11 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         // An operator with a connection from before the burst uses every server.
         for (int i = 0; i < _http.Length; i++)
         {
-            Assert.Equal("true", await Quick.RetryAsync(() => WriteAsync(i), ChildServer.LacksLeader));
+            Assert.Equal("true", await TestBed.RetryAsync(() => WriteAsync(i), ChildServer.LacksLeader));
         }
 
         Stopwatch time = Stopwatch.StartNew();
-        Task<SortedDictionary<string, int>> crowd = Crowd.AskAsync(_callers, addresses, request);
+        Task<SortedDictionary<string, int>> crowd = ClientBurst.AskAsync(_callers, addresses, request);
         TimeSpan longest = TimeSpan.Zero;
         int writes = 0;
         int done = 0;

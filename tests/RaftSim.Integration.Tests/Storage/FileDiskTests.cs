@@ -38,16 +38,16 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     }
 
     [Fact]
-    public void Folder_in_use_is_refused()
+    public void Directory_in_use_is_refused()
     {
         DataFolderException e = Assert.Throws<DataFolderException>(() => new FileDisk(Folder, _ => { }));
 
         Assert.Equal(Folder, e.Folder);
-        Assert.Equal($"data folder {Folder}: is in use by another server", e.Message);
+        Assert.Equal($"data directory {Folder}: is in use by another server", e.Message);
     }
 
     [Fact]
-    public void Folder_is_free_after_disposal()
+    public void Directory_is_free_after_disposal()
     {
         _disk.Dispose();
 
@@ -55,24 +55,24 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     }
 
     [Fact]
-    public void Folder_that_cannot_be_made_is_refused()
+    public void Directory_that_cannot_be_made_is_refused()
     {
         string file = Path.Combine(_parent.FullName, "file");
         File.WriteAllText(file, "");
-        string folder = Path.Combine(file, "data");
+        string directory = Path.Combine(file, "data");
 
-        DataFolderException e = Assert.Throws<DataFolderException>(() => new FileDisk(folder, _ => { }));
+        DataFolderException e = Assert.Throws<DataFolderException>(() => new FileDisk(directory, _ => { }));
 
-        Assert.StartsWith($"data folder {folder}: cannot be used: ", e.Message, StringComparison.Ordinal);
+        Assert.StartsWith($"data directory {directory}: cannot be used: ", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Missing_folders_are_made()
+    public void Missing_directories_are_made()
     {
-        string folder = Path.Combine(_parent.FullName, "x", "y", "z");
-        using FileDisk disk = new(folder, _ => { });
+        string directory = Path.Combine(_parent.FullName, "x", "y", "z");
+        using FileDisk disk = new(directory, _ => { });
 
-        Assert.True(Directory.Exists(folder));
+        Assert.True(Directory.Exists(directory));
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     }
 
     [Fact]
-    public void Lock_and_folders_are_not_listed()
+    public void Lock_and_directories_are_not_listed()
     {
         Directory.CreateDirectory(Path.Combine(Folder, "sub"));
         File.WriteAllText(Path.Combine(Folder, "z"), "");
@@ -143,8 +143,8 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     public void Rename_waits_for_a_program_that_holds_the_file()
     {
         int attempts = 0;
-        string folder = Path.Combine(_parent.FullName, "scanned");
-        using FileDisk disk = new(folder, _completions.Add)
+        string directory = Path.Combine(_parent.FullName, "scanned");
+        using FileDisk disk = new(directory, _completions.Add)
         {
             Move = (from, to) =>
             {
@@ -162,6 +162,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Equal(DiskStatus.Ok, AwaitCompletion().Status);
         Assert.Equal(DiskStatus.Ok, AwaitCompletion().Status);
         Assert.Equal(3, attempts);
-        Assert.True(File.Exists(Path.Combine(folder, "b")));
+        Assert.True(File.Exists(Path.Combine(directory, "b")));
     }
 }

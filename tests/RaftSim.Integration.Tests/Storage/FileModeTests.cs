@@ -10,42 +10,43 @@ namespace RaftSim.Integration.Tests.Storage;
 public sealed class FileModeTests : IDisposable
 {
     private const UnixFileMode OwnFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode OwnFolder = OwnFile | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnDirectory = OwnFile | UnixFileMode.UserExecute;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [TheoryOn(Systems.Unix)]
     [ClassData(typeof(Engines))]
     public async Task Stored_data_is_accessible_only_to_its_owner(string engine)
     {
         await using InProcess cluster = InProcess.Start(
-            _folder.Path, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", "new/parents/data", "--engine", engine);
+            _directory.Path, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", "new/parents/data", "--engine",
+            engine);
         string address = (await cluster.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "a.snap.tmp"), "left by a crash");
-        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "a.snap.tmp"), "left by a crash");
+        await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
 
         // A restore is followed by a snapshot.
-        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
+        await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
         Assert.Equal(0, await cluster.InterruptAsync());
 
-        FileSystemInfo[] all = new DirectoryInfo(_folder.Path).GetFileSystemInfos("*", SearchOption.AllDirectories);
+        FileSystemInfo[] all = new DirectoryInfo(_directory.Path).GetFileSystemInfos("*", SearchOption.AllDirectories);
         Assert.All(
             ["parents", ".lock", "log-0000000000000001.seg", "cluster.json", "a.snap"],
             name => Assert.Contains(all, one => one.Name.StartsWith(name, StringComparison.Ordinal)));
         Assert.Empty(all
-            .Where(static one => (one.UnixFileMode & ~UnixFileMode.SetGroup) != (one is DirectoryInfo ? OwnFolder : OwnFile))
+            .Where(static one => (one.UnixFileMode & ~UnixFileMode.SetGroup) != (one is DirectoryInfo ? OwnDirectory : OwnFile))
             .Select(static one => one.FullName));
     }
 
     [FactOn(Systems.Unix)]
-    public void An_existing_folder_keeps_its_mode()
+    public void An_existing_directory_keeps_its_mode()
     {
-        const UnixFileMode Shared = OwnFolder | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
-        File.SetUnixFileMode(_folder.Path, Shared);
-        using FileDisk disk = new(_folder.Path, static _ => { });
-        Assert.Equal(Shared, File.GetUnixFileMode(_folder.Path));
+        const UnixFileMode Shared = OwnDirectory | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+        File.SetUnixFileMode(_directory.Path, Shared);
+        using FileDisk disk = new(_directory.Path, static _ => { });
+        Assert.Equal(Shared, File.GetUnixFileMode(_directory.Path));
     }
 
     // A temporary file is private in the moment in which it has a name, too.

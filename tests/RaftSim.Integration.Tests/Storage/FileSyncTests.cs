@@ -40,9 +40,9 @@ public sealed class FileSyncTests
         Assert.Equal(InputOutputError, fault.HResult);
     }
 
-    // If a file system cannot sync folders, the error names that cause, and not only "Invalid argument".
+    // If a file system cannot sync directories, the error names that cause, and not only "Invalid argument".
     [Fact]
-    public void File_system_that_cannot_sync_folders_is_reported()
+    public void File_system_that_cannot_sync_directories_is_reported()
     {
         IOException fault = Assert.Throws<IOException>(
             () => FileSync.SyncWithFallback("/data", isDirectory: true, () => InvalidArgument));
@@ -54,10 +54,10 @@ public sealed class FileSyncTests
     [Fact]
     public void Every_error_of_the_lock_is_reported()
     {
-        Queue<int> answers = new([Interrupted, 0, InputOutputError]);
+        Queue<int> results = new([Interrupted, 0, InputOutputError]);
 
-        DirectoryLock.LockOrThrow(answers.Dequeue);
-        IOException fault = Assert.Throws<IOException>(() => DirectoryLock.LockOrThrow(answers.Dequeue));
+        DirectoryLock.LockOrThrow(results.Dequeue);
+        IOException fault = Assert.Throws<IOException>(() => DirectoryLock.LockOrThrow(results.Dequeue));
 
         Assert.StartsWith("it cannot be locked: ", fault.Message, StringComparison.Ordinal);
     }

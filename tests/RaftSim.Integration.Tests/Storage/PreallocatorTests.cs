@@ -12,16 +12,16 @@ public sealed class PreallocatorTests : IDisposable
 
     private static readonly FileId _log = new("log");
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("raftsim-zeros-");
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("raftsim-zeros-");
     private readonly SafeFileHandle _file;
 
     public PreallocatorTests() =>
-        _file = File.OpenHandle(Path.Combine(_folder.FullName, _log.Name), FileMode.CreateNew, FileAccess.ReadWrite);
+        _file = File.OpenHandle(Path.Combine(_directory.FullName, _log.Name), FileMode.CreateNew, FileAccess.ReadWrite);
 
     public void Dispose()
     {
         _file.Dispose();
-        _folder.Delete(recursive: true);
+        _directory.Delete(recursive: true);
     }
 
     // Only the writes to the same file since its last step decide. Space that could not be reserved gets real zeros.

@@ -59,7 +59,7 @@ public sealed partial class TidySchedulingTests
     private static partial Regex Busy();
 
     [GeneratedRegex(
-        "^(ServerHost|LocalCluster|Quick|FaultTarget|DotNextSetup|ApiServer|GuardedApi|WebApplication|ScriptedServer|FakeNomad"
+        "^(ServerHost|LocalCluster|TestBed|FaultTarget|DotNextSetup|ApiServer|GuardedApi|WebApplication|ScriptedServer|FakeNomad"
         + "|GrpcPort|Socket|TcpListener|TcpHarness|HttpClient|Timer|RunningTime|Process|ChildServer|ProcessCluster)$",
         RegexOptions.ExplicitCapture)]
     private static partial Regex RealTime();

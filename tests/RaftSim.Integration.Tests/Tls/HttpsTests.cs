@@ -86,7 +86,7 @@ public sealed class HttpsTests : IDisposable
         TlsOptions options = _authority.Issue();
         options.VerifyHttpsClient = true;
         using TlsCertificates certificates = TlsCertificates.Open(options);
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(host, api => api.Certificates = certificates);
         TlsOptions cli = _authority.Issue("cli.global.nomad");
@@ -95,8 +95,8 @@ public sealed class HttpsTests : IDisposable
         tls.ClientCertificates = [certificate];
         await using RemoteServer remote = new(port.Url, tls);
 
-        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
-        Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
     }
 
     [Fact]

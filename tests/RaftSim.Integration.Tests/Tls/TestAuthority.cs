@@ -7,7 +7,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Tls;
 
-/// <summary>An authority that signs certificates for tests, and writes them to a temporary folder.</summary>
+/// <summary>An authority that signs certificates for tests, and writes them to a temporary directory.</summary>
 internal sealed class TestAuthority : IDisposable
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
@@ -15,7 +15,7 @@ internal sealed class TestAuthority : IDisposable
 
     private static readonly DateTimeOffset _now = TimeProvider.System.GetUtcNow();
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly X509Certificate2 _certificate;
     private int _issued;
 
@@ -63,11 +63,11 @@ internal sealed class TestAuthority : IDisposable
     public void Dispose()
     {
         _certificate.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
-    /// <summary>Returns the path of a file in the folder of the authority.</summary>
-    public string PathOf(string file) => Path.Combine(_folder.Path, file);
+    /// <summary>Returns the path of a file in the directory of the authority.</summary>
+    public string PathOf(string file) => Path.Combine(_directory.Path, file);
 
     /// <summary>Writes a certificate with its key to new files, and returns settings that name them.</summary>
     public TlsOptions Issue(

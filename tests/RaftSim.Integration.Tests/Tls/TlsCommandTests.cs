@@ -12,9 +12,9 @@ namespace RaftSim.Integration.Tests.Tls;
 [Deterministic]
 public sealed class TlsCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Certificates_of_the_commands_work()
@@ -24,9 +24,9 @@ public sealed class TlsCommandTests : IDisposable
         Assert.Equal("Saved west-server-nomad.pem\nSaved west-server-nomad-key.pem\n", output);
         TlsOptions options = new()
         {
-            CaFile = Path.Combine(_folder.Path, "nomad-agent-ca.pem"),
-            CertFile = Path.Combine(_folder.Path, "west-server-nomad.pem"),
-            KeyFile = Path.Combine(_folder.Path, "west-server-nomad-key.pem"),
+            CaFile = Path.Combine(_directory.Path, "nomad-agent-ca.pem"),
+            CertFile = Path.Combine(_directory.Path, "west-server-nomad.pem"),
+            KeyFile = Path.Combine(_directory.Path, "west-server-nomad-key.pem"),
         };
         Assert.Empty(options.Problems("west"));
         Assert.EndsWith("must be a certificate for server.global.nomad", Assert.Single(options.Problems()));
@@ -41,7 +41,7 @@ public sealed class TlsCommandTests : IDisposable
     {
         Assert.StartsWith("error: --ca nomad-agent-ca.pem: ", await FailAsync("cert", "create", "-server"));
         await RunAsync("ca", "create");
-        string ca = Path.Combine(_folder.Path, "nomad-agent-ca.pem");
+        string ca = Path.Combine(_directory.Path, "nomad-agent-ca.pem");
         string before = await File.ReadAllTextAsync(ca);
         Assert.Equal($"error: {ca}: already exists and will not be overwritten", await FailAsync("ca", "create"));
         Assert.Equal("error: one of --server, --client and --cli must be given", await FailAsync("cert", "create"));
@@ -55,7 +55,7 @@ public sealed class TlsCommandTests : IDisposable
             "error: --additional-dnsname a/b: must be a host name",
             await FailAsync("cert", "create", "-server", "-additional-dnsname=a/b"));
         Assert.Equal(before, await File.ReadAllTextAsync(ca));
-        Assert.Equal(2, Directory.GetFiles(_folder.Path).Length);
+        Assert.Equal(2, Directory.GetFiles(_directory.Path).Length);
     }
 
     [Theory]
@@ -66,7 +66,7 @@ public sealed class TlsCommandTests : IDisposable
     public void An_unprotected_server_warns(string http, string rpc, bool hasTokens, string missing)
     {
         using StringWriter error = new() { NewLine = "\n" };
-        Terminal terminal = new() { Out = TextWriter.Null, Error = error, CurrentDirectory = _folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = error, CurrentDirectory = _directory.Path };
         SettingValues values = SettingValues.Read(hasTokens ? [new(KnownSettings.Acl, "true")] : [], terminal);
         TlsSettings.Warn(values, terminal, new(IPAddress.Parse(http), 1), new(IPAddress.Parse(rpc), 2), certificates: null);
         string line = $"warning: other machines can reach this server, which has no {missing}{error.NewLine}";
@@ -87,7 +87,7 @@ public sealed class TlsCommandTests : IDisposable
     }
 
     private async Task<string> RunAsync(params string[] args) =>
-        (await InProcess.EndAsync(0, _folder.Path, null, ["tls", .. args])).Out;
+        (await InProcess.EndAsync(0, _directory.Path, null, ["tls", .. args])).Out;
 
-    private Task<string> FailAsync(params string[] args) => InProcess.FailAsync(_folder.Path, null, ["tls", .. args]);
+    private Task<string> FailAsync(params string[] args) => InProcess.FailAsync(_directory.Path, null, ["tls", .. args]);
 }

@@ -12,7 +12,7 @@ public sealed class TlsConformanceTests : StreamTransportConformance, IDisposabl
     public void Dispose() => _authority.Dispose();
 
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        TcpHarness.Open(TcpHarness.Quick with { Certificates = _authority.Open() }, address, received);
+        TcpHarness.Open(TcpHarness.Defaults with { Certificates = _authority.Open() }, address, received);
 }
 
 /// <summary>Runs the tests of all transports with the thread pool reading every connection.</summary>
@@ -23,5 +23,5 @@ public sealed class TlsWithoutThreadsConformanceTests : TransportConformance, ID
     public void Dispose() => _authority.Dispose();
 
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        TcpHarness.Open(TcpHarness.Quick with { Certificates = _authority.Open(), ReaderThreadsMax = 0 }, address, received);
+        TcpHarness.Open(TcpHarness.Defaults with { Certificates = _authority.Open(), ReaderThreadsMax = 0 }, address, received);
 }

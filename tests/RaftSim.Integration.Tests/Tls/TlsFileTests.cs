@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Tls;
 [Deterministic]
 public sealed class TlsFileTests : IDisposable
 {
-    private const string WayOut = "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password";
+    private const string Advice = "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password";
     private const string Parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
 
     private readonly TestAuthority _authority = new();
@@ -38,8 +38,8 @@ public sealed class TlsFileTests : IDisposable
     [Theory]
     [InlineData("PRIVATE KEY", null)]
     [InlineData("EC PRIVATE KEY", null)]
-    [InlineData("ENCRYPTED PRIVATE KEY", WayOut)]
-    [InlineData("Proc-Type: 4,ENCRYPTED", WayOut)]
+    [InlineData("ENCRYPTED PRIVATE KEY", Advice)]
+    [InlineData("Proc-Type: 4,ENCRYPTED", Advice)]
     public void Each_kind_of_key_is_accepted_or_refused_as_documented(string kind, string? rule)
     {
         TlsOptions options = _authority.Issue();

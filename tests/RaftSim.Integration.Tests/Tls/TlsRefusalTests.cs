@@ -20,7 +20,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     public Task InitializeAsync()
     {
         _server = new(
-            TcpHarness.Quick with { Certificates = _authority.Open() },
+            TcpHarness.Defaults with { Certificates = _authority.Open() },
             message => _received.TrySetResult(message),
             logger: _logger);
         _server.Start();
@@ -64,7 +64,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         await client.ConnectAsync(_server.BoundEndPoint);
         await using SslStream tls = new(client.GetStream());
         await tls.AuthenticateAsClientAsync(_authority.Trusted("server.global.nomad"));
-        await Assert.ThrowsAnyAsync<IOException>(() => tls.ReadExactlyAsync(new byte[1]).AsTask().WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAnyAsync<IOException>(() => tls.ReadExactlyAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
         Assert.EndsWith(": it has no certificate", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
@@ -73,10 +73,10 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     {
         int attempts = 0;
         TaskCompletionSource tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport plain = new(TcpHarness.Quick, _ => { }, _ => Count(), _dialer);
+        await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, _ => Count(), _dialer);
         plain.Start();
         await using Timer again = new(_ => plain.TrySend(Message()), null, 0, 1);
-        await tried.Task.WaitAsync(Quick.SafetyNet);
+        await tried.Task.WaitAsync(TestBed.Timeout);
 
         Assert.Contains("it accepts only connections with TLS", Assert.Single(_dialer.Lines), StringComparison.Ordinal);
         Assert.EndsWith(
@@ -96,7 +96,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Server_without_tls_is_not_used()
     {
-        await using TcpTransport plain = new(TcpHarness.Quick, _ => { }, logger: _dialer);
+        await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, logger: _dialer);
         plain.Start();
         Assert.True(_server.TrySend(Message() with { ToAddress = plain.Address }));
         Assert.Contains("TLS failed", await _logger.LineWithAsync("Cannot reach"), StringComparison.Ordinal);
@@ -109,8 +109,8 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     public async Task An_incomplete_handshake_times_out()
     {
         using RawPeer peer = await RawPeer.ConnectAsync(_server.BoundEndPoint);
-        await peer.SayAsync([22, 3, 1, 0, 200, 1]);
-        Assert.Equal("", await peer.HearAsync());
+        await peer.SendAsync([22, 3, 1, 0, 200, 1]);
+        Assert.Equal("", await peer.ReadAsync());
         Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
@@ -129,12 +129,12 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     {
         options.VerifyServerHostname = false;
         using TlsCertificates certificates = TlsCertificates.Open(options);
-        await using TcpTransport other = new(TcpHarness.Quick with { Certificates = certificates }, _ => { }, logger: _dialer);
+        await using TcpTransport other = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { }, logger: _dialer);
         other.Start();
         Assert.True(other.TrySend(Message()));
         if (reason is null)
         {
-            Assert.Equal("sender", (await _received.Task.WaitAsync(Quick.SafetyNet)).From.Value);
+            Assert.Equal("sender", (await _received.Task.WaitAsync(TestBed.Timeout)).From.Value);
             return;
         }
 

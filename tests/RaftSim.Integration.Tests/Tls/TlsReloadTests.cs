@@ -99,8 +99,8 @@ public sealed class TlsReloadTests : IDisposable
         TlsOptions options = _authority.Issue();
         using TlsCertificates certificates = Open(options);
         Arrivals arrivals = new();
-        await using TcpTransport a = new(TcpHarness.Quick with { Certificates = certificates }, _ => { });
-        await using TcpTransport b = new(TcpHarness.Quick with { Certificates = certificates }, arrivals.Take);
+        await using TcpTransport a = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { });
+        await using TcpTransport b = new(TcpHarness.Defaults with { Certificates = certificates }, arrivals.Take);
         a.Start();
         b.Start();
         using StopSignal ended = new();
@@ -122,10 +122,10 @@ public sealed class TlsReloadTests : IDisposable
 
         // New connections use the new certificates: this one trusts only the new authority.
         using TlsCertificates renewed = TlsCertificates.Open(options);
-        await using TcpTransport c = new(TcpHarness.Quick with { Certificates = renewed }, _ => { });
+        await using TcpTransport c = new(TcpHarness.Defaults with { Certificates = renewed }, _ => { });
         c.Start();
         Assert.True(c.TrySend(Message(b.Address, 0)));
-        await arrivals.Other.WaitAsync(Quick.SafetyNet);
+        await arrivals.Other.WaitAsync(TestBed.Timeout);
         await arrivals.MoreAsync(1_000);
         ended.Set();
         await sending;
@@ -198,7 +198,7 @@ public sealed class TlsReloadTests : IDisposable
             {
                 _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 _goal = _last + count;
-                return _reached.Task.WaitAsync(Quick.SafetyNet);
+                return _reached.Task.WaitAsync(TestBed.Timeout);
             }
         }
 

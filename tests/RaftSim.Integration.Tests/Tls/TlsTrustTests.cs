@@ -235,8 +235,8 @@ public sealed class TlsTrustTests : IDisposable
         using TlsCertificates certificates = TlsCertificates.Open(options);
         TaskCompletionSource received = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TcpTransport one =
-            new(TcpHarness.Quick with { Certificates = certificates }, _ => received.TrySetResult());
-        await using TcpTransport other = new(TcpHarness.Quick with { Certificates = certificates }, _ => { });
+            new(TcpHarness.Defaults with { Certificates = certificates }, _ => received.TrySetResult());
+        await using TcpTransport other = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { });
         one.Start();
         other.Start();
         Assert.True(other.TrySend(new()
@@ -248,7 +248,7 @@ public sealed class TlsTrustTests : IDisposable
             Lane = Lane.Control,
             Message = ServerMessage.Of(new StatsRequest(1)),
         }));
-        await received.Task.WaitAsync(Quick.SafetyNet);
+        await received.Task.WaitAsync(TestBed.Timeout);
 
         await using WebApplication api = await ServeAsync(certificates);
         await InProcess.EndAsync(

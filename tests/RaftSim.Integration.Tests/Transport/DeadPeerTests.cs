@@ -27,8 +27,8 @@ public sealed class DeadPeerTests
 
         await Task.WhenAll(Enum.GetValues<Lane>().Select(lane =>
             log.LineWithAsync($"The {lane} connection to {proxy.Address} ended: no keepalive arrived for 5 s")));
-        await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().WaitAsync(Quick.SafetyNet));
-        await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
         SendOnEveryLane(a, proxy);
         Assert.True(await world.RunUntilAsync(() => b.Count == 6));
     }
@@ -51,7 +51,7 @@ public sealed class DeadPeerTests
         Assert.True(await world.RunUntilAsync(() => b.Count == 4));
         SendOnEveryLane(a, proxy);
         await outgoing.WriteAsync(new byte[] { 7 });
-        Assert.Equal(7, await Quick.OnThreadAsync(incoming.ReadByte));
+        Assert.Equal(7, await TestBed.OnThreadAsync(incoming.ReadByte));
         Assert.True(await world.RunUntilAsync(() => b.Count == 7));
         Assert.True(proxy.Connections == 4, string.Join('\n', log.Lines));
     }
@@ -71,7 +71,7 @@ public sealed class DeadPeerTests
         await outgoing.WriteAsync(written);
         await outgoing.DisposeAsync();
 
-        await reading.WaitAsync(Quick.SafetyNet);
+        await reading.WaitAsync(TestBed.Timeout);
         Assert.Equal(written, read.ToArray());
     }
 
@@ -83,22 +83,22 @@ public sealed class DeadPeerTests
         using RawListener old = new();
         Assert.True(a.Send(old.Address, default, Lane.Control, _small));
         using RawPeer refused = await old.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await refused.HearAsync());
-        await refused.SayAsync("RaftSim 1 refused\n");
+        Assert.Equal("RaftSim 2 control\n", await refused.ReadAsync());
+        await refused.SendAsync("RaftSim 1 refused\n");
         using RawPeer lane = await old.AcceptAsync();
-        Assert.Equal("RaftSim 1 control\n", await lane.HearAsync());
-        await lane.SayAsync("RaftSim 1 ok\n");
-        Assert.Equal(a.Id, (await lane.HearFrameAsync()).From);
+        Assert.Equal("RaftSim 1 control\n", await lane.ReadAsync());
+        await lane.SendAsync("RaftSim 1 ok\n");
+        Assert.Equal(a.Id, (await lane.ReadFrameAsync()).From);
 
         using RawPeer before = await ConnectAsync();
         using RawPeer after = await ConnectAsync();
 
-        Assert.Equal("", await lane.HearAsync());
+        Assert.Equal("", await lane.ReadAsync());
 
         async Task<RawPeer> ConnectAsync()
         {
             RawPeer peer = await RawPeer.IntroducedAsync(IPEndPoint.Parse(a.Address.Value));
-            await peer.SayAsync(RawPeer.Frame(RawPeer.Body(a.Address, 1, from: old.Address)));
+            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(a.Address, 1, from: old.Address)));
             return peer;
         }
     }
@@ -106,7 +106,7 @@ public sealed class DeadPeerTests
     [Fact]
     public async Task The_backoff_does_not_grow_while_a_proxy_closes_working_connections()
     {
-        await using TcpHarness world = new(TcpHarness.Quick with { BackoffMax = TimeSpan.FromDays(1) });
+        await using TcpHarness world = new(TcpHarness.Defaults with { BackoffMax = TimeSpan.FromDays(1) });
         using RawListener proxy = new();
         TransportEndpoint a = await world.StartAsync();
         for (int reload = 0; reload < 20; reload++)
@@ -115,10 +115,10 @@ public sealed class DeadPeerTests
             Assert.True(await world.RunUntilAsync(
                 () => accepting.IsCompleted, () => a.Send(proxy.Address, default, Lane.Bulk, _small)));
             using RawPeer lane = await accepting;
-            await lane.HearAsync();
-            await lane.SayAsync("RaftSim 2 ok\n");
-            await lane.HearAsync();
-            await lane.SayAsync([KeepAliveResponder.Ack]);
+            await lane.ReadAsync();
+            await lane.SendAsync("RaftSim 2 ok\n");
+            await lane.ReadAsync();
+            await lane.SendAsync([KeepAliveResponder.Ack]);
         }
     }
 

@@ -27,14 +27,14 @@ public sealed class LegacySecretTests
     [InlineData(Engines.DotNext)]
     public async Task An_upgraded_cluster_neither_accepts_nor_sends_it_even_after_a_restart(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using WebHosts hosts = new(engine: engine);
-        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(folder.Path, options.Name) };
+        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
         await hosts.StartAsync(0, stored);
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await PresentAsync(hosts, 0));
         await hosts.StartAllAsync(stored);
-        await Quick.UntilAsync(() =>
-            Directory.GetDirectories(folder.Path).All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
+        await TestBed.UntilAsync(() =>
+            Directory.GetDirectories(directory.Path).All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
         Assert.All(
             await Task.WhenAll(Enumerable.Range(0, 3).Select(server => PresentAsync(hosts, server))),
             static status => Assert.Equal(HttpStatusCode.Forbidden, status));
@@ -60,7 +60,7 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0);
         Assert.Equal(
             _credential,
-            (await Quick.RetryAsync(
+            (await TestBed.RetryAsync(
                 peer.NextRequestAsync, static headers => !headers.ContainsKey(WebSocketHeaders.LegacySecret)))
                 [WebSocketHeaders.LegacySecret]);
 
@@ -85,17 +85,17 @@ public sealed class LegacySecretTests
     public void A_member_may_have_it_until_it_is_upgraded_and_again_after_a_downgrade()
     {
         LegacySecretPolicy policy = NewPolicy();
-        Assert.Equal((true, false), (policy.AllowsAfterRefusal(_member), policy.IsNeededBy(_member)));
+        Assert.Equal((true, false), (policy.TryFallBackAfterRefusal(_member), policy.IsNeededBy(_member)));
 
         policy.RecordUpgradedPeer(new(new("member:1"), default, refusesLegacySecret: false));
-        Assert.False(policy.AllowsAfterRefusal(_member));
+        Assert.False(policy.TryFallBackAfterRefusal(_member));
 
         policy.RecordLegacyConnection(_member, isOpen: true);
         policy.RecordLegacyConnection(_member, isOpen: false);
         Assert.True(policy.IsNeededBy(_member));
 
         _status = _status with { Configuration = new([new(new("o"), _other, default, Suffrage.Voter, default)]) };
-        Assert.Equal((false, false), (policy.AllowsAfterRefusal(_member), policy.IsNeededBy(_member)));
+        Assert.Equal((false, false), (policy.TryFallBackAfterRefusal(_member), policy.IsNeededBy(_member)));
     }
 
     [Fact]
@@ -103,18 +103,18 @@ public sealed class LegacySecretTests
     {
         LegacySecretPolicy policy = NewPolicy();
         policy.RecordLegacyConnection(_other, isOpen: true);
-        Assert.True(policy.AllowsAfterRefusal(_other));
+        Assert.True(policy.TryFallBackAfterRefusal(_other));
         policy.RecordLegacyConnection(_other, isOpen: false);
-        Assert.False(policy.AllowsAfterRefusal(_other));
+        Assert.False(policy.TryFallBackAfterRefusal(_other));
 
         policy.RecordLeader(_other);
         _time.Advance(TimeSpan.FromMinutes(1));
-        Assert.False(policy.AllowsAfterRefusal(_other));
+        Assert.False(policy.TryFallBackAfterRefusal(_other));
 
         policy.RecordLeader(_other);
-        Assert.True(policy.AllowsAfterRefusal(_other));
+        Assert.True(policy.TryFallBackAfterRefusal(_other));
         _status = _status with { Leader = new("m") };
-        Assert.False(policy.AllowsAfterRefusal(_other));
+        Assert.False(policy.TryFallBackAfterRefusal(_other));
     }
 
     [Fact]

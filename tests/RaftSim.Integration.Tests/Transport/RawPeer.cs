@@ -22,8 +22,8 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     public static async Task<RawPeer> IntroducedAsync(EndPoint endpoint, string lane = "control")
     {
         RawPeer peer = await ConnectAsync(endpoint);
-        await peer.SayAsync($"RaftSim 1 {lane}\n");
-        Assert.Equal("RaftSim 1 ok\n", await peer.HearAsync());
+        await peer.SendAsync($"RaftSim 1 {lane}\n");
+        Assert.Equal("RaftSim 1 ok\n", await peer.ReadAsync());
         return peer;
     }
 
@@ -55,9 +55,9 @@ internal sealed class RawPeer(Socket socket) : IDisposable
         return output.WrittenSpan.ToArray();
     }
 
-    public Task SayAsync(string text) => SayAsync(Encoding.ASCII.GetBytes(text));
+    public Task SendAsync(string text) => SendAsync(Encoding.ASCII.GetBytes(text));
 
-    public async Task SayAsync(byte[] bytes)
+    public async Task SendAsync(byte[] bytes)
     {
         for (int sent = 0; sent < bytes.Length;)
         {
@@ -66,7 +66,7 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     }
 
     /// <summary>Returns the next data from the other end, or an empty text if it has closed the connection.</summary>
-    public async Task<string> HearAsync()
+    public async Task<string> ReadAsync()
     {
         byte[] heard = new byte[256];
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
@@ -81,10 +81,10 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     }
 
     /// <summary>Returns the message in the next frame.</summary>
-    public async Task<Envelope> HearFrameAsync()
+    public async Task<Envelope> ReadFrameAsync()
     {
-        byte[] header = await HearExactlyAsync(8);
-        byte[] body = await HearExactlyAsync(BinaryPrimitives.ReadInt32LittleEndian(header));
+        byte[] header = await ReadExactlyAsync(8);
+        byte[] body = await ReadExactlyAsync(BinaryPrimitives.ReadInt32LittleEndian(header));
         Assert.Equal(Crc32C.Compute(body), BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(4)));
         Assert.True(WireCodec.TryDecode(body, out Envelope envelope, out string error), error);
         return envelope;
@@ -92,7 +92,7 @@ internal sealed class RawPeer(Socket socket) : IDisposable
 
     public void Dispose() => socket.Dispose();
 
-    private async Task<byte[]> HearExactlyAsync(int count)
+    private async Task<byte[]> ReadExactlyAsync(int count)
     {
         byte[] bytes = new byte[count];
         using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));

@@ -11,10 +11,10 @@ public sealed class StreamConnectionsTests
     private static readonly DiskId _caller = new(1, 1);
     private static readonly DiskId _server = new(2, 2);
 
-    // A server with an emptied folder does not vote or acknowledge entries in the name of its earlier
-    // installation, because it refuses connections that are meant for the earlier folder.
+    // A server with an emptied directory does not vote or acknowledge entries in the name of its earlier
+    // installation, because it refuses connections that are meant for the earlier directory.
     [Fact]
-    public async Task A_server_answers_only_for_its_own_data_folder()
+    public async Task A_server_answers_only_for_its_own_data_directory()
     {
         await Assert.ThrowsAnyAsync<IOException>(() => ConnectAsync(meant: new(3, 3), movedTo: default));
         await ConnectAsync(_server, movedTo: default);
@@ -43,8 +43,8 @@ public sealed class StreamConnectionsTests
         await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
 
         await using ConnectionContext connection =
-            await calling.ConnectAsync(MemberList.EndPointOf("b:1")).AsTask().WaitAsync(Quick.SafetyNet);
+            await calling.ConnectAsync(MemberList.EndPointOf("b:1")).AsTask().WaitAsync(TestBed.Timeout);
 
-        Assert.NotNull(await listener.AcceptAsync().AsTask().WaitAsync(Quick.SafetyNet));
+        Assert.NotNull(await listener.AcceptAsync().AsTask().WaitAsync(TestBed.Timeout));
     }
 }

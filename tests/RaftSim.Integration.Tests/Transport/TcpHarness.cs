@@ -11,9 +11,9 @@ namespace RaftSim.Integration.Tests.Transport;
 /// (<paramref name="isolated"/>), they use an address that no other test uses.
 /// </summary>
 internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? logger = null, bool isolated = true)
-    : TransportHarness(endpoint => Open(endpoint, options ?? Quick, logger, isolated))
+    : TransportHarness(endpoint => Open(endpoint, options ?? Defaults, logger, isolated))
 {
-    public static TcpTransportOptions Quick { get; } = new()
+    public static TcpTransportOptions Defaults { get; } = new()
     {
         Listen = new(IPAddress.Loopback, 0),
         SystemTime = Hosting.RunningTime.Clock,
@@ -52,12 +52,12 @@ internal sealed class TcpHarness(TcpTransportOptions? options = null, ILogger? l
 public sealed class TcpConformanceTests : StreamTransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        TcpHarness.Open(TcpHarness.Quick, address, received);
+        TcpHarness.Open(TcpHarness.Defaults, address, received);
 }
 
 /// <summary>Runs the same tests with the thread pool reading every connection.</summary>
 public sealed class TcpWithoutThreadsConformanceTests : TransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        TcpHarness.Open(TcpHarness.Quick with { ReaderThreadsMax = 0 }, address, received);
+        TcpHarness.Open(TcpHarness.Defaults with { ReaderThreadsMax = 0 }, address, received);
 }

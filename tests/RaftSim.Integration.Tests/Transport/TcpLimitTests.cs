@@ -33,29 +33,29 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     {
         TaskCompletionSource<Envelope> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TcpTransport server = Start(
-            TcpHarness.Quick with { IncomingFrameBytesMax = Limits.MessageBytesMax }, received.SetResult);
+            TcpHarness.Defaults with { IncomingFrameBytesMax = Limits.MessageBytesMax }, received.SetResult);
         RawPeer first = await IntroduceAsync(server);
-        await first.SayAsync(Beginning(Limits.MessageBytesMax, sent: 9 << 20));
+        await first.SendAsync(Beginning(Limits.MessageBytesMax, sent: 9 << 20));
         RawPeer second = await IntroduceAsync(server);
-        await second.SayAsync(Beginning(Limits.MessageBytesMax, sent: Limits.MessageBytesMax - 1));
-        Assert.Equal("", await first.HearAsync());
+        await second.SendAsync(Beginning(Limits.MessageBytesMax, sent: Limits.MessageBytesMax - 1));
+        Assert.Equal("", await first.ReadAsync());
         Assert.Contains("incomplete frame", await _logger.LineWithAsync("Closed a connection"));
 
         TransportEndpoint other = await _world.StartAsync();
         ServerMessage large = ServerMessage.Of(new ForwardedRequest(
             new(other.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
         Assert.True(other.Send(server.Address, default, Lane.Bulk, large));
-        Assert.Equal(other.Id, (await received.Task.WaitAsync(Quick.SafetyNet)).From);
+        Assert.Equal(other.Id, (await received.Task.WaitAsync(TestBed.Timeout)).From);
     }
 
     [Fact]
     public async Task An_incomplete_frame_times_out_and_ends_the_connection()
     {
         TaskCompletionSource arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport server = Start(TcpHarness.Quick, _ => arrived.TrySetResult());
+        await using TcpTransport server = Start(TcpHarness.Defaults, _ => arrived.TrySetResult());
         RawPeer peer = await IntroduceAsync(server);
-        await peer.SayAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
-        await arrived.Task.WaitAsync(Quick.SafetyNet);
+        await peer.SendAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
+        await arrived.Task.WaitAsync(TestBed.Timeout);
         await EndsAsync(peer);
         Assert.Contains("did not arrive within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
@@ -65,7 +65,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("datagram")]
     public async Task Connection_that_delivers_nothing_expires(string lane)
     {
-        await using TcpTransport server = Start(TcpHarness.Quick);
+        await using TcpTransport server = Start(TcpHarness.Defaults);
         await EndsAsync(await IntroduceAsync(server, lane));
         Assert.Contains("no message arrived within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
@@ -74,12 +74,12 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     public async Task Connection_of_a_quiet_server_stays()
     {
         SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Quick, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults, _ => arrivals.Release());
         RawPeer peer = await IntroduceAsync(server);
         for (ulong round = 1; round <= 2; round++)
         {
-            await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round)));
-            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
+            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round)));
+            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
             for (int minutes = 0; minutes < 200; minutes++)
             {
                 _time.Advance(TimeSpan.FromMinutes(1));
@@ -93,10 +93,10 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     public async Task Unverified_peers_never_lock_out_a_server()
     {
         SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Quick with { IncomingMax = 8 }, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 8 }, _ => arrivals.Release());
         RawPeer early = await IntroduceAsync(server);
-        await early.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-        Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
+        await early.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
+        Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
         for (int peers = 0; peers < 30; peers++)
         {
             _ = await IntroduceAsync(server);
@@ -104,8 +104,8 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
 
         foreach (RawPeer peer in (RawPeer[])[early, await IntroduceAsync(server)])
         {
-            await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 2)));
-            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
+            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 2)));
+            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
         }
     }
 
@@ -113,12 +113,12 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     public async Task Silent_connections_are_evicted_for_new_ones()
     {
         SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Quick with { IncomingMax = 4 }, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 4 }, _ => arrivals.Release());
         for (int connections = 0; connections < 12; connections++)
         {
             RawPeer peer = await IntroduceAsync(server);
-            await peer.SayAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-            Assert.True(await arrivals.WaitAsync(Quick.SafetyNet));
+            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
+            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
         }
     }
 
@@ -127,7 +127,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     public async Task Unverified_peers_get_no_thread()
     {
         TaskCompletionSource onThread = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport server = Start(TcpHarness.Quick with { ReaderThreadsMax = 1 }, _ =>
+        await using TcpTransport server = Start(TcpHarness.Defaults with { ReaderThreadsMax = 1 }, _ =>
         {
             if (Thread.CurrentThread.Name?.StartsWith("raft:", StringComparison.Ordinal) == true)
             {
@@ -144,17 +144,17 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Refusals_of_one_cause_share_a_line()
     {
-        await using TcpTransport server = Start(TcpHarness.Quick);
+        await using TcpTransport server = Start(TcpHarness.Defaults);
         for (int peers = 0; peers < 40; peers++)
         {
             RawPeer peer = await ConnectAsync(server);
-            await peer.SayAsync("GET / HTTP/1.1\r\n\r\n");
-            Assert.Equal("", await peer.HearAsync());
+            await peer.SendAsync("GET / HTTP/1.1\r\n\r\n");
+            Assert.Equal("", await peer.ReadAsync());
         }
 
         RawPeer newer = await ConnectAsync(server);
-        await newer.SayAsync("RaftSim 3 control\n");
-        Assert.Equal("RaftSim 2 refused\n", await newer.HearAsync());
+        await newer.SendAsync("RaftSim 3 control\n");
+        Assert.Equal("RaftSim 2 refused\n", await newer.ReadAsync());
         Assert.Contains("uses transport version 3", await _logger.LineWithAsync("uses transport version"));
         _time.Advance(TimeSpan.FromMinutes(2));
         Assert.Contains("Closed 39 more connections", await _logger.LineWithAsync("more connections"));
@@ -165,7 +165,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Queues_of_unreachable_addresses_are_evicted_for_reachable_ones()
     {
-        await using TcpTransport sender = Start(TcpHarness.Quick with { PeersMax = 3 });
+        await using TcpTransport sender = Start(TcpHarness.Defaults with { PeersMax = 3 });
         TransportEndpoint other = await _world.StartAsync();
         for (int wrong = 0; wrong < 10; wrong++)
         {
@@ -177,7 +177,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
 
     [Fact]
     public void The_largest_cluster_has_a_queue_for_every_server() =>
-        Assert.True(TcpHarness.Quick.PeersMax > Limits.ConfigurationServersMax);
+        Assert.True(TcpHarness.Defaults.PeersMax > Limits.ConfigurationServersMax);
 
     // A process that may open only a few files reserves some for itself, because it would fail without them.
     [Theory]
@@ -228,7 +228,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     // Lets time advance until the server closes the connection.
     private async Task EndsAsync(RawPeer peer)
     {
-        Task<string> hearing = peer.HearAsync();
+        Task<string> hearing = peer.ReadAsync();
         Assert.True(await _world.RunUntilAsync(() => hearing.IsCompleted, () => _time.Advance(Step)));
         Assert.Equal("", await hearing);
     }

@@ -25,7 +25,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
     [TheoryOn(Systems.Linux)]
     [InlineData("")]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n")]
-    public async Task Next_address_of_a_name_is_tried(string answer)
+    public async Task Next_address_of_a_name_is_tried(string result)
     {
         TransportEndpoint server = await _world.StartAsync();
         IPEndPoint good = IPEndPoint.Parse(server.Address.Value);
@@ -37,9 +37,9 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         ServerAddress name = new($"server.example:{good.Port}");
         Assert.True(sender.TrySend(Message(name, Lane.Control)));
         using RawPeer peer = await stale.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await peer.HearAsync());
-        await peer.SayAsync(answer);
-        if (answer.Length == 0)
+        Assert.Equal("RaftSim 2 control\n", await peer.ReadAsync());
+        await peer.SendAsync(result);
+        if (result.Length == 0)
         {
             _time.Advance(ConnectTimeout / 2);
         }
@@ -62,7 +62,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
             () => Task.FromResult<IPAddress[]>([IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]));
         Assert.True(sender.TrySend(Message(new($"server.example:{port}"), Lane.Control)));
         using RawPeer peer = await mute.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await peer.HearAsync());
+        Assert.Equal("RaftSim 2 control\n", await peer.ReadAsync());
         _time.Advance(ConnectTimeout / 2);
         string line = await _logger.LineWithAsync("Cannot reach");
         Assert.Contains("127.0.0.1: no response within 1s; 127.0.0.2: ", line);
@@ -87,7 +87,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         _time.Advance(ConnectTimeout);
         Assert.Contains("its name was not resolved within 2s", await _logger.LineWithAsync("Cannot reach"));
         lookup.SetResult([good.Address]);
-        _time.Advance(TcpHarness.Quick.BackoffMax);
+        _time.Advance(TcpHarness.Defaults.BackoffMax);
         Assert.True(sender.TrySend(Message(name, Lane.Control)));
         Assert.True(await _world.RunUntilAsync(() => server.Count == 1));
         Assert.Equal(0, lookups.CurrentCount);
@@ -106,7 +106,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
     private TcpTransport Start(Func<Task<IPAddress[]>> resolve)
     {
         TcpTransport transport = new(
-            TcpHarness.Quick with { ConnectTimeout = ConnectTimeout, Resolve = _ => resolve() },
+            TcpHarness.Defaults with { ConnectTimeout = ConnectTimeout, Resolve = _ => resolve() },
             _ => { },
             logger: _logger,
             time: _time);

@@ -30,7 +30,7 @@ internal sealed class TcpProxy : IDisposable
     public int Connections => Volatile.Read(ref _connections);
 
     /// <summary>The position in the first connection at which a bit is flipped.</summary>
-    public int DamagedByte { get; init; } = -1;
+    public int CorruptByte { get; init; } = -1;
 
     /// <summary>The rate towards the server; <see langword="null"/> for no limit.</summary>
     public int? BytesPerSecond { get; init; }
@@ -96,9 +96,9 @@ internal sealed class TcpProxy : IDisposable
             if (isRequest && number == 1)
             {
                 Recorded.Enqueue(buffer[..count]);
-                if (DamagedByte >= passed && DamagedByte < passed + count)
+                if (CorruptByte >= passed && CorruptByte < passed + count)
                 {
-                    buffer[DamagedByte - passed] ^= 1;
+                    buffer[CorruptByte - passed] ^= 1;
                 }
             }
 

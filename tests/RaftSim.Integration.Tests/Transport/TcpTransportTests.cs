@@ -16,9 +16,9 @@ public sealed class TcpTransportTests
     [Fact]
     public async Task A_port_in_use_is_reported_with_its_address()
     {
-        await using TcpTransport first = new(TcpHarness.Quick, _ => { });
+        await using TcpTransport first = new(TcpHarness.Defaults, _ => { });
         first.Start();
-        await using TcpTransport second = new(TcpHarness.Quick with { Listen = first.BoundEndPoint }, _ => { });
+        await using TcpTransport second = new(TcpHarness.Defaults with { Listen = first.BoundEndPoint }, _ => { });
         TransportStartException fault = Assert.Throws<TransportStartException>(second.Start);
         Assert.Equal($"cannot listen at {first.Address}: the port is in use", fault.Message);
         Assert.Equal(first.Address, fault.Address);
@@ -28,7 +28,7 @@ public sealed class TcpTransportTests
     public async Task An_address_of_another_machine_is_reported()
     {
         await using TcpTransport transport = new(
-            TcpHarness.Quick with { Listen = new(IPAddress.Parse("192.0.2.1"), 0) }, _ => { });
+            TcpHarness.Defaults with { Listen = new(IPAddress.Parse("192.0.2.1"), 0) }, _ => { });
         TransportStartException fault = Assert.Throws<TransportStartException>(transport.Start);
         Assert.Equal("cannot listen at 192.0.2.1:0: this machine does not have that address", fault.Message);
     }
@@ -36,7 +36,7 @@ public sealed class TcpTransportTests
     [Fact]
     public async Task Sending_before_the_start_and_after_the_end_is_refused()
     {
-        TcpTransport transport = new(TcpHarness.Quick, _ => { });
+        TcpTransport transport = new(TcpHarness.Defaults, _ => { });
         Assert.False(transport.TrySend(Message(new("127.0.0.1:1"))));
         transport.Start();
         ServerAddress self = transport.Address;
@@ -70,7 +70,7 @@ public sealed class TcpTransportTests
         await TransportHarness.CloseAsync(b);
         int reports = 0;
         await using TcpTransport a = new(
-            TcpHarness.Quick, _ => { }, address => Interlocked.Add(ref reports, address == b.Address ? 1 : 100), logger);
+            TcpHarness.Defaults, _ => { }, address => Interlocked.Add(ref reports, address == b.Address ? 1 : 100), logger);
         a.Start();
         Assert.True(await world.RunUntilAsync(
             () => Volatile.Read(ref reports) >= 3, () => a.TrySend(Message(b.Address))));
@@ -88,7 +88,7 @@ public sealed class TcpTransportTests
         await using TcpHarness world = new(logger: logger);
         TransportEndpoint b = await world.StartAsync();
         await TransportHarness.CloseAsync(b);
-        await using TcpTransport a = new(TcpHarness.Quick, _ => { }, _ => { }, logger);
+        await using TcpTransport a = new(TcpHarness.Defaults, _ => { }, _ => { }, logger);
         a.Start();
         Assert.True(await world.RunUntilAsync(() => logger.Lines.Any(IsWarning), () => a.TrySend(Message(b.Address))));
 
@@ -98,7 +98,7 @@ public sealed class TcpTransportTests
             while (true)
             {
                 using RawPeer caller = await other.AcceptAsync();
-                await caller.SayAsync("220 another program\r\n");
+                await caller.SendAsync("220 another program\r\n");
             }
         });
         Assert.True(await world.RunUntilAsync(
@@ -117,7 +117,7 @@ public sealed class TcpTransportTests
         Assert.True(a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
         using (RawPeer first = await listener.AcceptAsync())
         {
-            Assert.Equal("RaftSim 2 control\n", await first.HearAsync());
+            Assert.Equal("RaftSim 2 control\n", await first.ReadAsync());
         }
 
         ulong round = 1;
@@ -126,9 +126,9 @@ public sealed class TcpTransportTests
             () => accepting.IsCompleted,
             () => a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(++round)))));
         using RawPeer second = await accepting;
-        await second.HearAsync();
-        await second.SayAsync("RaftSim 1 ok\n");
-        Envelope heard = await second.HearFrameAsync();
+        await second.ReadAsync();
+        await second.SendAsync("RaftSim 1 ok\n");
+        Envelope heard = await second.ReadFrameAsync();
         Assert.NotEqual(1UL, ((StatsRequest)heard.Message.Body!).Round);
     }
 
@@ -136,7 +136,7 @@ public sealed class TcpTransportTests
     public async Task A_server_that_has_returned_gets_its_reply_despite_the_backoff()
     {
         TimeSpan backoff = TimeSpan.FromHours(1);
-        await using TcpHarness world = new(TcpHarness.Quick with { BackoffMin = backoff, BackoffMax = backoff });
+        await using TcpHarness world = new(TcpHarness.Defaults with { BackoffMin = backoff, BackoffMax = backoff });
         TransportEndpoint leader = await world.StartAsync();
         TransportEndpoint follower = await world.StartAsync();
         ServerMessage message = ServerMessage.Of(new StatsRequest(1));
@@ -154,7 +154,7 @@ public sealed class TcpTransportTests
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
     [InlineData("RaftSim 3 refused\n", "it uses transport version 3, but this server uses 2")]
-    public async Task A_program_that_is_not_a_server_is_reported(string answer, string reason)
+    public async Task A_program_that_is_not_a_server_is_reported(string response, string reason)
     {
         ListeningLogger logger = new();
         await using TcpHarness world = new(logger: logger);
@@ -162,8 +162,8 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, ServerMessage.Of(new StatsRequest(1))));
         using RawPeer peer = await listener.AcceptAsync();
-        Assert.Equal("RaftSim 2 bulk\n", await peer.HearAsync());
-        await peer.SayAsync(answer);
+        Assert.Equal("RaftSim 2 bulk\n", await peer.ReadAsync());
+        await peer.SendAsync(response);
         Assert.Equal($"Warning: Cannot reach {listener.Address}: {reason}", await logger.LineWithAsync("Cannot reach"));
     }
 
@@ -172,15 +172,15 @@ public sealed class TcpTransportTests
     {
         ListeningLogger logger = new();
         await using TcpHarness world = new(
-            TcpHarness.Quick with { WriteTimeout = TimeSpan.FromMilliseconds(200) }, logger);
+            TcpHarness.Defaults with { WriteTimeout = TimeSpan.FromMilliseconds(200) }, logger);
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
         ServerMessage large = ServerMessage.Of(new ForwardedRequest(
             new(a.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, large));
         using RawPeer stuck = await listener.AcceptAsync();
-        await stuck.HearAsync();
-        await stuck.SayAsync("RaftSim 1 ok\n");
+        await stuck.ReadAsync();
+        await stuck.SendAsync("RaftSim 1 ok\n");
         Task<RawPeer> accepting = listener.AcceptAsync();
         Assert.True(await world.RunUntilAsync(
             () => accepting.IsCompleted, () => a.Send(listener.Address, default, Lane.Bulk, large)));
@@ -194,7 +194,7 @@ public sealed class TcpTransportTests
         await using TcpHarness world = new();
         TransportEndpoint a = await world.StartAsync();
         TransportEndpoint b = await world.StartAsync();
-        using TcpProxy relay = new(b.Address) { DamagedByte = 100 };
+        using TcpProxy relay = new(b.Address) { CorruptByte = 100 };
         ulong round = 0;
         Assert.True(await world.RunUntilAsync(
             () => b.Count >= 5,
@@ -217,7 +217,7 @@ public sealed class TcpTransportTests
             return;
         }
 
-        await using TcpHarness world = new(TcpHarness.Quick with { Listen = new(address, 0) }, isolated: false);
+        await using TcpHarness world = new(TcpHarness.Defaults with { Listen = new(address, 0) }, isolated: false);
         TransportEndpoint a = await world.StartAsync();
         TcpTransport transport = (TcpTransport)a.Transport!;
         ServerAddress name = new($"{host}:{transport.BoundEndPoint.Port}");
@@ -228,7 +228,7 @@ public sealed class TcpTransportTests
     [Fact]
     public async Task An_idle_connection_is_closed_and_reopened()
     {
-        await using TcpHarness world = new(TcpHarness.Quick with { IdleTimeout = TimeSpan.FromMilliseconds(40) });
+        await using TcpHarness world = new(TcpHarness.Defaults with { IdleTimeout = TimeSpan.FromMilliseconds(40) });
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
         for (int round = 0; round < 2; round++)
@@ -238,9 +238,9 @@ public sealed class TcpTransportTests
                 () => accepting.IsCompleted,
                 () => a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1)))));
             using RawPeer server = await accepting;
-            await server.HearAsync();
-            await server.SayAsync("RaftSim 1 ok\n");
-            while (await server.HearAsync() != "")
+            await server.ReadAsync();
+            await server.SendAsync("RaftSim 1 ok\n");
+            while (await server.ReadAsync() != "")
             {
                 // Reads until the connection is closed.
             }
@@ -267,15 +267,15 @@ public sealed class TcpTransportTests
         await TransportHarness.CloseAsync(a);
         // A joined thread has ended for this process, but the system may list it for a moment longer.
         Assert.True(await world.RunUntilAsync(() => ThreadsOf(transport) is null or 0, retry: () => { }));
-        Assert.Equal("", await peer.HearAsync());
-        Assert.Equal("", await silent.HearAsync());
+        Assert.Equal("", await peer.ReadAsync());
+        Assert.Equal("", await silent.ReadAsync());
         await world.OpenAsync(a);
     }
 
     [Fact]
     public async Task Disposal_does_not_wait_for_a_stuck_peer()
     {
-        await using TcpHarness world = new(TcpHarness.Quick with
+        await using TcpHarness world = new(TcpHarness.Defaults with
         {
             WriteTimeout = TimeSpan.FromMinutes(10),
             ConnectTimeout = TimeSpan.FromMinutes(10),
@@ -288,8 +288,8 @@ public sealed class TcpTransportTests
         Assert.True(a.Send(mute.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, large));
         using RawPeer stuck = await listener.AcceptAsync();
-        await stuck.HearAsync();
-        await stuck.SayAsync("RaftSim 1 ok\n");
+        await stuck.ReadAsync();
+        await stuck.SendAsync("RaftSim 1 ok\n");
         Assert.True(await world.RunUntilAsync(
             () => !a.Send(listener.Address, default, Lane.Bulk, large), retry: () => { }));
         await TransportHarness.CloseAsync(a).WaitAsync(TimeSpan.FromSeconds(30));
@@ -332,7 +332,7 @@ public sealed class TcpTransportTests
     public void Options_out_of_range_are_refused()
     {
         ArgumentException fault = Assert.Throws<ArgumentException>(
-            () => new TcpTransport(TcpHarness.Quick with { QueueMessagesMax = 0 }, _ => { }));
+            () => new TcpTransport(TcpHarness.Defaults with { QueueMessagesMax = 0 }, _ => { }));
         Assert.Equal("QueueMessagesMax 0: must be positive (Parameter 'QueueMessagesMax')", fault.Message);
     }
 

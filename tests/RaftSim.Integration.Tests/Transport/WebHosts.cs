@@ -68,7 +68,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     /// <summary>Starts all servers at once, and waits for a write.</summary>
     public async Task StartAllAsync(WebHostSetup? setup = null)
     {
-        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).WaitAsync(TestBed.Timeout);
         await WriteThroughAllAsync();
     }
 
@@ -98,19 +98,19 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
         if (Interlocked.Exchange(ref _apps[server], null) is { } app)
         {
             bool hasStarted = app.Lifetime.ApplicationStarted.IsCancellationRequested;
-            await (hasStarted ? app.StopAsync().WaitAsync(Quick.SafetyNet) : Task.CompletedTask);
+            await (hasStarted ? app.StopAsync().WaitAsync(TestBed.Timeout) : Task.CompletedTask);
             await app.DisposeAsync();
         }
     }
 
     public Task WriteThroughAllAsync() =>
-        Task.WhenAll(Enumerable.Range(0, servers).Select(server => Quick.AddAsync(ServerOf(server), 1)));
+        Task.WhenAll(Enumerable.Range(0, servers).Select(server => TestBed.AddAsync(ServerOf(server), 1)));
 
     /// <summary>Waits until a server leads all as voters, and returns its number.</summary>
     public async Task<int> FindLeaderAsync()
     {
         int leader = -1;
-        await Quick.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
+        await TestBed.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
         return leader;
 
         bool Leads(int server) =>
@@ -135,8 +135,8 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
 
     private void Configure(RaftServerOptions options, int server, WebHostSetup setup)
     {
-        Quick.Configure(options);
-        Quick.KeepDeadServers(options);
+        TestBed.Configure(options);
+        TestBed.KeepDeadServers(options);
         options.Name = $"s{server}";
         options.Engine = Engines.Of(engine);
         options.Tcp = TestTransports.WithShortBackoff;

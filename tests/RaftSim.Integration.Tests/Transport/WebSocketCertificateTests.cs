@@ -69,7 +69,7 @@ public sealed class WebSocketCertificateTests : IDisposable
     [InlineData(Engines.DotNext)]
     public async Task The_CA_and_all_certificates_rotate_by_three_rolling_restarts(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using WebHosts hosts = new(engine: engine);
         await hosts.StartAllAsync(Stored(MutualTls(_authority, _authority)));
 
@@ -86,7 +86,7 @@ public sealed class WebSocketCertificateTests : IDisposable
         Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("not signed", StringComparison.Ordinal));
 
         WebHostSetup Stored(WebHostSetup setup) =>
-            setup with { Server = options => options.DataFolder = Path.Combine(folder.Path, options.Name) };
+            setup with { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
     }
 
     private static X509Certificate2 CertificateOf(TestAuthority authority) =>

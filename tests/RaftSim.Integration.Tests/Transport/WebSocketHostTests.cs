@@ -32,7 +32,7 @@ public sealed class WebSocketHostTests
         await hosts.StopAsync(leader);
 
         Assert.NotEqual(RaftRole.Leader, server.Status.Role);
-        await Quick.AddAsync(hosts.ServerOf((leader + 1) % 3), 1);
+        await TestBed.AddAsync(hosts.ServerOf((leader + 1) % 3), 1);
         Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("unhandled", StringComparison.OrdinalIgnoreCase));
     }
 
@@ -60,7 +60,7 @@ public sealed class WebSocketHostTests
                 app.MapGet("/", async context =>
                 {
                     await (arrived.TrySetResult() ? released.Task : Task.CompletedTask);
-                    await Quick.AddAsync(context.RequestServices.GetRequiredService<ServerHost>(), 1);
+                    await TestBed.AddAsync(context.RequestServices.GetRequiredService<ServerHost>(), 1);
                 });
             },
         });
@@ -68,11 +68,11 @@ public sealed class WebSocketHostTests
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         Uri url = new($"http://{hosts.AddressOf(leader)}/");
         Task<HttpResponseMessage> inFlight = http.GetAsync(url);
-        await arrived.Task.WaitAsync(Quick.SafetyNet);
+        await arrived.Task.WaitAsync(TestBed.Timeout);
 
         Task stopping = hosts.StopAsync(leader);
         using HttpResponseMessage later =
-            await Quick.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
+            await TestBed.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
         released.SetResult();
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));
@@ -262,7 +262,7 @@ public sealed class WebSocketHostTests
 
         private async Task WriteAsync()
         {
-            await Quick.AddAsync(server, 1);
+            await TestBed.AddAsync(server, 1);
             Writes++;
         }
     }

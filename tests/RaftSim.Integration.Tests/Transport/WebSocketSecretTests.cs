@@ -115,7 +115,7 @@ public sealed class WebSocketSecretTests
 
         _ = hosts.ServerOf(0).RequestAsync(new JoinRequest([hosts.AddressOf(2)]));
 
-        Assert.NotNull(await outcome.Task.WaitAsync(Quick.SafetyNet));
+        Assert.NotNull(await outcome.Task.WaitAsync(TestBed.Timeout));
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class WebSocketSecretTests
         await hosts.StartAllAsync(WebHostSetup.BehindPlainProxy);
         using RawPeer eavesdropper = await RawPeer.ConnectAsync(new IPEndPoint(IPAddress.Loopback, hosts.PortOf(0)));
 
-        await eavesdropper.SayAsync([.. proxies[0].Recorded.SelectMany(static bytes => bytes)]);
+        await eavesdropper.SendAsync([.. proxies[0].Recorded.SelectMany(static bytes => bytes)]);
 
         await hosts.Log.LineWithAsync("it has not proved the shared secret");
     }
@@ -157,7 +157,7 @@ public sealed class WebSocketSecretTests
             },
         });
 
-        await Quick.AddAsync(hosts.ServerOf(1), 1);
+        await TestBed.AddAsync(hosts.ServerOf(1), 1);
         Assert.Equal(hosts.ServerOf(0).Status.Cluster, hosts.ServerOf(1).Status.Cluster);
     }
 
@@ -166,9 +166,9 @@ public sealed class WebSocketSecretTests
     [InlineData(Engines.DotNext)]
     public async Task The_secret_rotates_by_two_rolling_restarts(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using WebHosts hosts = new(engine: engine);
-        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(folder.Path, options.Name) };
+        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
         await hosts.StartAllAsync(stored);
 
         foreach (string[] secrets in (string[][])[[NewSecret, WebHosts.Secret], [NewSecret]])

@@ -14,9 +14,9 @@ namespace RaftSim.Integration.Tests.Variables;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class SimulatedLockTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public void Locks_survive_all_faults()
@@ -65,16 +65,16 @@ public sealed class SimulatedLockTests : IDisposable
     public async Task Replays_keep_the_option()
     {
         string[] world = ["--seed", "7", "--servers", "1", "--duration", "1s", "--faults", "bridge", "--variables"];
-        (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, ["simulate", .. world, "--shrink", "left"]);
+        (string text, _) = await InProcess.EndAsync(1, _directory.Path, null, ["simulate", .. world, "--shrink", "left"]);
         string file = Path.Combine("left", "seed-7.scenario");
         Assert.Contains($" simulate {string.Join(' ', world)}\n", text, StringComparison.Ordinal);
         string quoted = OperatingSystem.IsWindows() ? $"\"{file}\"" : file;
         Assert.Contains($" simulate --scenario {quoted} --variables\n", text, StringComparison.Ordinal);
 
-        await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", file, "--variables", "--trace", "again");
-        string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "again"));
+        await InProcess.EndAsync(1, _directory.Path, null, "simulate", "--scenario", file, "--variables", "--trace", "again");
+        string trace = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "again"));
         Assert.Contains("acquire", trace, StringComparison.Ordinal);
-        Assert.Equal(await File.ReadAllTextAsync(Path.Combine(_folder.Path, "left", "seed-7.trace")), trace);
+        Assert.Equal(await File.ReadAllTextAsync(Path.Combine(_directory.Path, "left", "seed-7.trace")), trace);
 
         SimulationRequest request = new(7, 7, 1, Duration.Seconds(1), FaultPlan.None, null, null) { HasVariables = true };
         Assert.EndsWith(" --variables", request.CommandFor(7), StringComparison.Ordinal);
@@ -84,11 +84,11 @@ public sealed class SimulatedLockTests : IDisposable
     public async Task Results_of_other_worlds_are_not_merged()
     {
         string[] worlds = ["simulate", "--servers", "1", "--duration", "1s", "--faults", "none"];
-        await InProcess.EndAsync(0, _folder.Path, null, [.. worlds, "--seeds", "1..1", "--results", "a"]);
-        await InProcess.EndAsync(0, _folder.Path, null, [.. worlds, "--seeds", "2..2", "--results", "b", "--variables"]);
+        await InProcess.EndAsync(0, _directory.Path, null, [.. worlds, "--seeds", "1..1", "--results", "a"]);
+        await InProcess.EndAsync(0, _directory.Path, null, [.. worlds, "--seeds", "2..2", "--results", "b", "--variables"]);
         Assert.Contains(
             " --variables, but the others with ",
-            await InProcess.FailAsync(_folder.Path, null, "simulate", "merge", "a", "b"),
+            await InProcess.FailAsync(_directory.Path, null, "simulate", "merge", "a", "b"),
             StringComparison.Ordinal);
     }
 

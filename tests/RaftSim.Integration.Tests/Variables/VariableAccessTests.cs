@@ -53,7 +53,7 @@ public sealed class VariableAccessTests
     [InlineData("destroy", "403 403 403 409", "")]
     public async Task A_capability_allows_its_requests_and_reveals_nothing_else(string capability, string statuses, string listed)
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await OfAsync(host);
         await api.BootstrapAsync();
         Reply locked = await api.PutAsync("/v1/var/a?lock-acquire", Secret);
@@ -80,7 +80,7 @@ public sealed class VariableAccessTests
     [InlineData("default", "", 200)]
     public async Task A_write_needs_its_right_in_the_default_namespace(string space, string query, int status)
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         await using ApiServer api = await ApiServer.StartAsync(host, options =>
         {
             options.Access.Enabled = true;
@@ -96,7 +96,7 @@ public sealed class VariableAccessTests
     [Fact]
     public async Task Pages_have_only_what_the_caller_may_list()
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await OfAsync(host);
         await api.BootstrapAsync();
         await Task.WhenAll(Enumerable.Range(10, 50).Select(number => api.PutAsync($"/v1/var/v{number}", Secret)));
@@ -117,7 +117,7 @@ public sealed class VariableAccessTests
     [Fact]
     public async Task A_waiting_read_loses_its_right_with_its_token()
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         WaitingServer waiting = new(host);
         await using GuardedApi api = await OfAsync(waiting);
         await api.BootstrapAsync();
@@ -136,7 +136,7 @@ public sealed class VariableAccessTests
     [Fact]
     public async Task A_waiting_list_ignores_hidden_variables()
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
+        await using ServerHost host = await VariableApiTests.SingleAsync();
         WaitingServer waiting = new(host);
         await using GuardedApi api = await OfAsync(waiting);
         await api.BootstrapAsync();

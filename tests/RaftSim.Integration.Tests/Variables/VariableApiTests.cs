@@ -19,9 +19,9 @@ public sealed class VariableApiTests
     [Vetted]
     public async Task Variables_work_through_followers_and_outlive_the_leader(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
         WaitingServer waiting = new(followers[1]);
         await using ApiServer one = await ApiServer.StartAsync(followers[0]);
@@ -33,12 +33,12 @@ public sealed class VariableApiTests
         Assert.Contains("""
             "Items":{"Sky":"é","sky":"<blue>\n"}
             """, written.Text, StringComparison.Ordinal);
-        Reply woken = await watch.WaitAsync(Quick.SafetyNet);
+        Reply woken = await watch.WaitAsync(TestBed.Timeout);
         Assert.Equal((written.Text, TextOf(written, "ModifyIndex")), (woken.Text, woken.Header(Index)));
         Reply locked = await one.SendAsync("PUT", "/v1/var/boss?lock-acquire", """{"Lock":{"TTL":"1h"}}""");
 
-        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(written.Text, (await other.SendAsync("GET", "/v1/var/app%2Fdb")).Text);
         Assert.Equal(409, (await other.SendAsync("PUT", "/v1/var/boss?lock-acquire", "{}")).Status);
         Assert.Equal(locked.Text, (await other.SendAsync("PUT", "/v1/var/boss?lock-renew", locked.Text)).Text);
@@ -50,8 +50,8 @@ public sealed class VariableApiTests
     public async Task Locking_with_keep_items_undoes_no_write()
     {
         const string Stale = """{"Items":{"n":"stale"},"Lock":{"ID":"mine","TTL":"1h"}}""";
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
         await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"n":"first"}}""");
 
         for (int n = 0; n < 50; n++)
@@ -120,7 +120,7 @@ public sealed class VariableApiTests
             ("PUT var/l?lock-release", "{}", 400, "missing lock information"),
             ("PUT var/a?lock-release", Mine, 500, "variable doesn't hold a lock"),
         ];
-        await using ServerHost host = await AloneAsync();
+        await using ServerHost host = await SingleAsync();
         await using ApiServer api = await ApiServer.StartAsync(host);
         await api.SendAsync("PUT", "/v1/var/a", Blue);
         await api.SendAsync("PUT", "/v1/var/l?lock-acquire", Mine);
@@ -141,7 +141,7 @@ public sealed class VariableApiTests
     [Fact]
     public async Task Any_text_within_the_limit_is_stored()
     {
-        await using ServerHost host = await AloneAsync();
+        await using ServerHost host = await SingleAsync();
         await using ApiServer api = await ApiServer.StartAsync(host);
         string large = new('\u0001', 65_535);
         await api.SendAsync("PUT", "/v1/var/nomad/jobs", $"{new JsonObject { ["items"] = new JsonObject { ["k"] = large } }}");
@@ -156,7 +156,7 @@ public sealed class VariableApiTests
     [InlineData("vars?prefix=app/", 200)]
     public async Task A_read_is_woken_only_by_its_own_paths(string target, int statusWhenDeleted)
     {
-        await using ServerHost host = await AloneAsync();
+        await using ServerHost host = await SingleAsync();
         WaitingServer waiting = new(host);
         await using ApiServer api = await ApiServer.StartAsync(waiting);
         Reply locked = await api.SendAsync("PUT", "/v1/var/app/db?lock-acquire", "{}");
@@ -168,12 +168,12 @@ public sealed class VariableApiTests
         await api.SendAsync("PUT", "/v1/var/app", Blue);
         await waiting.NextWaitAsync();
         Reply released = await api.SendAsync("PUT", "/v1/var/app/db?lock-release", locked.Text);
-        Assert.Equal((released.Header(Index), 2), ((await watch.WaitAsync(Quick.SafetyNet)).Header(Index), waiting.Queries));
+        Assert.Equal((released.Header(Index), 2), ((await watch.WaitAsync(TestBed.Timeout)).Header(Index), waiting.Queries));
         Assert.Equal(released.Header(Index), (await api.SendAsync("GET", $"{path}999&wait=1ms")).Header(Index));
 
         watch = api.SendAsync("GET", path + released.Header(Index));
         Reply deleted = await api.SendAsync("DELETE", "/v1/var/app/db");
-        Reply woken = await watch.WaitAsync(Quick.SafetyNet);
+        Reply woken = await watch.WaitAsync(TestBed.Timeout);
         Assert.Equal((statusWhenDeleted, deleted.Header(Index)), (woken.Status, woken.Header(Index)));
     }
 
@@ -181,7 +181,7 @@ public sealed class VariableApiTests
     [Fact]
     public async Task A_restore_wakes_a_reader()
     {
-        await using ServerHost host = await AloneAsync();
+        await using ServerHost host = await SingleAsync();
         WaitingServer waiting = new(host);
         await using ApiServer api = await ApiServer.StartAsync(waiting);
         Reply saved = await api.SendAsync("PUT", "/v1/var/a", Blue);
@@ -193,13 +193,13 @@ public sealed class VariableApiTests
         await waiting.NextWaitAsync();
         await new RaftClient(host).RestoreAsync(archive);
 
-        Assert.Equal(saved.Text, (await watch.WaitAsync(Quick.SafetyNet)).Text);
+        Assert.Equal(saved.Text, (await watch.WaitAsync(TestBed.Timeout)).Text);
     }
 
     /// <summary>Starts a single server with variables, and waits until it leads.</summary>
-    internal static async Task<ServerHost> AloneAsync()
+    internal static async Task<ServerHost> SingleAsync()
     {
-        ServerHost host = Quick.Alone(new VariableStore());
+        ServerHost host = TestBed.Single(new VariableStore());
         await host.StartAsync();
         await new RaftClient(host).QueryAsync<VariableQuery, FoundVariables>(new ReadVariable(""), VariableJson.Serializer);
         return host;

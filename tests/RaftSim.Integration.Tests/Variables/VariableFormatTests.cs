@@ -93,8 +93,8 @@ public sealed class VariableFormatTests
 
     private static VariableResult Apply(IStateMachine store, byte[] command)
     {
-        ArrayBufferWriter<byte> answer = new();
-        store.Apply(new AppliedEntry { Index = new(3), Payload = command }, answer);
-        return VariableJson.Serializer.Read<VariableResult>(answer.WrittenMemory);
+        ArrayBufferWriter<byte> response = new();
+        store.Apply(new AppliedEntry { Index = new(3), Payload = command }, response);
+        return VariableJson.Serializer.Read<VariableResult>(response.WrittenMemory);
     }
 }

@@ -44,8 +44,8 @@ public sealed class VariableListTests
     [Fact]
     public async Task A_long_list_is_read_in_parts()
     {
-        await using ServerHost host = await VariableApiTests.AloneAsync();
-        Measured measured = new(host);
+        await using ServerHost host = await VariableApiTests.SingleAsync();
+        MeasuringOperator measured = new(host);
         await using GuardedApi api = await GuardedApi.OfAsync(measured);
         await api.BootstrapAsync();
         string[] paths = [.. Enumerable.Range(1_000, 2_500).Select(static number => $"v{number}")];
@@ -102,7 +102,7 @@ public sealed class VariableListTests
     private static IReadOnlyDictionary<string, string>? ReadItems(byte[] body) =>
         new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
 
-    private sealed class Measured(IOperator server) : IOperator
+    private sealed class MeasuringOperator(IOperator server) : IOperator
     {
         public string Name => server.Name;
 
@@ -113,9 +113,9 @@ public sealed class VariableListTests
         public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
         {
             ServerReply reply = await server.RequestAsync(request, cancellationToken);
-            if (reply is QueryReply answer)
+            if (reply is QueryReply response)
             {
-                Most = Math.Max(Most, answer.Result.Span.Count("\"Path\":"u8));
+                Most = Math.Max(Most, response.Result.Span.Count("\"Path\":"u8));
             }
 
             return reply;

@@ -148,16 +148,16 @@ public sealed class VariableStoreTests
     {
         byte[] payload = Json.ToBytes(command);
         _store.ValidateCommand(payload);
-        ArrayBufferWriter<byte> answer = new();
-        _store.Apply(Entry(payload, second), answer);
-        return Json.Read<VariableResult>(answer.WrittenMemory);
+        ArrayBufferWriter<byte> response = new();
+        _store.Apply(Entry(payload, second), response);
+        return Json.Read<VariableResult>(response.WrittenMemory);
     }
 
     private FoundVariables Query(VariableQuery query)
     {
-        ArrayBufferWriter<byte> answer = new();
+        ArrayBufferWriter<byte> response = new();
         byte[] bytes = Json.ToBytes(query);
-        (_store.BeginQuery(bytes) ?? (result => _store.Query(bytes, result)))(answer);
-        return Json.Read<FoundVariables>(answer.WrittenMemory);
+        (_store.BeginQuery(bytes) ?? (result => _store.Query(bytes, result)))(response);
+        return Json.Read<FoundVariables>(response.WrittenMemory);
     }
 }

@@ -65,12 +65,12 @@ public sealed class CampaignRecordTests
     [InlineData("\"Events\":", "\"Evens\":", "it was not written by simulate --results")]
     [InlineData("\"Program\": \"1\"", "\"Program\": null", "it was not written by simulate --results")]
     [InlineData("\"1..2\"", "null", "Seeds \"\" is not a range A..B, or overlaps another one")]
-    public void A_corrupt_file_is_rejected_with_the_cause(string text, string damaged, string reason)
+    public void A_corrupt_file_is_rejected_with_the_cause(string text, string corrupt, string reason)
     {
         string json = Run(1, 2).ToJson();
         Assert.Contains(text, json, StringComparison.Ordinal);
         int at = json.IndexOf(text, StringComparison.Ordinal);
-        Assert.False(CampaignRecord.TryParse(json[..at] + damaged + json[(at + text.Length)..], out _, out string error));
+        Assert.False(CampaignRecord.TryParse(json[..at] + corrupt + json[(at + text.Length)..], out _, out string error));
         Assert.Equal(reason, error);
     }
 

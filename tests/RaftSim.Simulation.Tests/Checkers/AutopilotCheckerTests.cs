@@ -23,7 +23,7 @@ public sealed class AutopilotCheckerTests
     private readonly Forge _leader = new(0);
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
-    private bool _isHealthJudged = true;
+    private bool _checksHealth = true;
 
     public AutopilotCheckerTests()
     {
@@ -92,15 +92,15 @@ public sealed class AutopilotCheckerTests
     public void A_removal_of_the_last_server_of_a_zone_is_detected()
     {
         Configure(Members([0, 1], 2));
-        AutopilotState zoned = Told(StateOf(2), "a", "b", "c");
-        _isHealthJudged = false;
+        AutopilotState zoned = WithZones(StateOf(2), "a", "b", "c");
+        _checksHealth = false;
         Set(Config with { EnableRedundancyZones = true });
         Pass(Timeout * 2, heard: [1]);
         _state = zoned;
         Assert.Contains("the last server of zone c", Caught(_safety, () => Remove(2, Members([0, 1]))), StringComparison.Ordinal);
-        _state = Told(zoned, "a", "c", "c");
+        _state = WithZones(zoned, "a", "c", "c");
         Remove(2, Members([0, 1]));
-        _state = Told(zoned, "a", "", "c");
+        _state = WithZones(zoned, "a", "", "c");
         Remove(2, Members([0, 1]));
         _state = zoned;
         Set(Config);
@@ -142,7 +142,7 @@ public sealed class AutopilotCheckerTests
         Compute(StateOf(2));
         Promote(2);
         _tags = TagsOf(ServerTraits.NonVoterTag, "1");
-        Meet(2);
+        Register(2);
         Configure(Members([0, 1], 2));
         Assert.Contains("is a read replica", Caught(_safety, () => Promote(2)), StringComparison.Ordinal);
     }
@@ -164,20 +164,20 @@ public sealed class AutopilotCheckerTests
     {
         Configure(Members([0, 1], 2));
         AutopilotState good = StateOf(2);
-        Wrong(good with { Healthy = false });
-        Wrong(good with { FailureTolerance = 1 });
-        Wrong(good with { Voters = [new("id1"), new("id0")] });
-        Wrong(good with { Leader = new("id1") });
-        Wrong(good with { Servers = [.. good.Servers.Take(2)] });
-        Wrong(With(good, one => one with { Health = new(true, new(_now.Nanos + 1)) }));
-        Wrong(With(good, one => one with { Health = new(false, new(_now.Nanos)) }) with { Healthy = false });
-        Wrong(With(good, one => one with { Stats = one.Stats with { LastIndex = new(1) } }));
-        Wrong(With(good, one => one with { Stats = one.Stats with { LastContact = Duration.Milliseconds(7) } }));
-        Wrong(With(good, one => one with { State = RaftState.Voter }));
+        AssertRejected(good with { Healthy = false });
+        AssertRejected(good with { FailureTolerance = 1 });
+        AssertRejected(good with { Voters = [new("id1"), new("id0")] });
+        AssertRejected(good with { Leader = new("id1") });
+        AssertRejected(good with { Servers = [.. good.Servers.Take(2)] });
+        AssertRejected(With(good, one => one with { Health = new(true, new(_now.Nanos + 1)) }));
+        AssertRejected(With(good, one => one with { Health = new(false, new(_now.Nanos)) }) with { Healthy = false });
+        AssertRejected(With(good, one => one with { Stats = one.Stats with { LastIndex = new(1) } }));
+        AssertRejected(With(good, one => one with { Stats = one.Stats with { LastContact = Duration.Milliseconds(7) } }));
+        AssertRejected(With(good, one => one with { State = RaftState.Voter }));
         AutopilotState stalled = With(good, one => one with { Stats = one.Stats with { StalledFor = Timeout } });
-        Wrong(With(stalled, one => one with { Health = new(false, new(_now.Nanos)) }) with { Healthy = false });
-        Wrong(With(good, one => one with { Server = one.Server with { NodeStatus = NodeStatus.Failed } }));
-        Wrong(With(good, one => one with { Server = one.Server with { Address = new("elsewhere:1") } }));
+        AssertRejected(With(stalled, one => one with { Health = new(false, new(_now.Nanos)) }) with { Healthy = false });
+        AssertRejected(With(good, one => one with { Server = one.Server with { NodeStatus = NodeStatus.Failed } }));
+        AssertRejected(With(good, one => one with { Server = one.Server with { Address = new("elsewhere:1") } }));
         Compute(good);
     }
 
@@ -188,7 +188,7 @@ public sealed class AutopilotCheckerTests
         AutopilotState first = StateOf(2);
         Compute(first);
         Pass(Duration.Seconds(1), heard: [1, 2]);
-        Wrong(With(first, one => one with { Health = new(true, new(_now.Nanos)) }));
+        AssertRejected(With(first, one => one with { Health = new(true, new(_now.Nanos)) }));
         _state = first;
         Compute(StateOf(2));
     }
@@ -252,7 +252,7 @@ public sealed class AutopilotCheckerTests
         Assert.Contains("no leader had it", Caught(_health, () => Answer(late, first)), StringComparison.Ordinal);
     }
 
-    private void Meet(int server) => _registry.Observe(new Forge(server).Say(term: 1));
+    private void Register(int server) => _registry.Observe(new Forge(server).Say(term: 1));
 
     [Theory]
     [InlineData(0)]
@@ -272,12 +272,12 @@ public sealed class AutopilotCheckerTests
             state with { ReadReplicas = [new("id2")] },
             state with { RedundancyZones = [new("a", [], [], 0)] },
             state with { Upgrade = new() { Status = UpgradeStatus.Demoting } },
-            Told(state, "a", "b", "c"),
+            WithZones(state, "a", "b", "c"),
         ];
         Assert.Contains("no leader had it", Caught(_health, () => Answer(Ask(), wrong[part])), StringComparison.Ordinal);
     }
 
-    private void Wrong(AutopilotState state) => Caught(_health, () => Compute(state));
+    private void AssertRejected(AutopilotState state) => Caught(_health, () => Compute(state));
 
     private static AutopilotState With(AutopilotState state, Func<AutopilotServerState, AutopilotServerState> change) =>
         state with { Servers = [.. state.Servers.Take(2), change(state.Servers[2])] };
@@ -319,7 +319,7 @@ public sealed class AutopilotCheckerTests
     }
 
     // Sets the zone of each server. An empty zone means that the server has not reported anything yet.
-    private static AutopilotState Told(AutopilotState state, params string[] zones) => state with
+    private static AutopilotState WithZones(AutopilotState state, params string[] zones) => state with
     {
         Servers =
         [
@@ -391,7 +391,7 @@ public sealed class AutopilotCheckerTests
         _history.Observe(observation);
         _settings.Observe(observation);
         _model.Observe(observation);
-        if (_isHealthJudged)
+        if (_checksHealth)
         {
             _health.Observe(observation);
         }

@@ -21,7 +21,7 @@ public sealed class AutopilotLivenessTests
     private readonly AutopilotModel _model;
     private readonly AutopilotLiveness _checker;
     private readonly Forge _leader = new(0);
-    private readonly SortedDictionary<int, Part> _parts = [];
+    private readonly SortedDictionary<int, ServerSpec> _specs = [];
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
     private WallTime _firstStateTime;
@@ -31,7 +31,7 @@ public sealed class AutopilotLivenessTests
         _settings = new SettingsHistory(_history, new LastObservedIndex());
         Contacts contacts = new(_ => new LiveServerState(new(_now.Nanos), new(_now.Nanos), 1, Duration.Seconds(5), _state));
         contacts.RecordLeadership(0, new(1));
-        _registry = new ServerRegistry(number => ServerMetadata.Of(_parts[number].Of(number).Server));
+        _registry = new ServerRegistry(number => ServerMetadata.Of(_specs[number].Of(number).Server));
         _model = new AutopilotModel(_settings, contacts, _registry);
         _checker = new AutopilotLiveness(_model, contacts, _ => Duration.Seconds(10));
         Observe(_leader.Say(term: 1, role: RaftRole.Leader));
@@ -41,17 +41,17 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_stable_server_without_a_vote_is_detected()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(SinceSeconds: 85));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(SinceSeconds: 85));
         Configure(Members([0], 1));
         Assert.Contains("although id1 is stable", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
 
-        foreach (Part waiting in new Part[]
+        foreach (ServerSpec waiting in new ServerSpec[]
         {
             new(SinceSeconds: 10_000), new(IsHealthy: false, IsAlive: true), new(Version: ""), new(IsReplica: true),
         })
         {
-            Have(1, waiting);
+            SetServer(1, waiting);
             Configure(Members([0], 1));
             Show(Enough);
         }
@@ -60,28 +60,28 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_zone_that_is_left_without_a_healthy_voter_is_detected()
     {
-        Have(0, new Part(Votes: true, Zone: "a"));
-        Have(1, new Part(Votes: true, Zone: "b"));
-        Have(2, new Part(Zone: "b"));
+        SetServer(0, new ServerSpec(Votes: true, Zone: "a"));
+        SetServer(1, new ServerSpec(Votes: true, Zone: "b"));
+        SetServer(2, new ServerSpec(Zone: "b"));
         Set(Zones);
         Configure(Members([0, 1], 2));
         Show(Enough);
-        Have(1, new Part(Votes: true, IsHealthy: false, Zone: "b"));
+        SetServer(1, new ServerSpec(Votes: true, IsHealthy: false, Zone: "b"));
         Assert.Contains("zone b has no healthy voter", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_lost_zone_without_a_substitute_is_detected()
     {
-        Have(0, new Part(Votes: true, Zone: "a"));
-        Have(1, new Part(Votes: true, IsHealthy: false, Zone: "b"));
-        Have(2, new Part(Zone: "a"));
+        SetServer(0, new ServerSpec(Votes: true, Zone: "a"));
+        SetServer(1, new ServerSpec(Votes: true, IsHealthy: false, Zone: "b"));
+        SetServer(2, new ServerSpec(Zone: "a"));
         Set(Zones);
         Configure(Members([0, 1], 2));
         Assert.Contains("zone b is lost and has no substitute", Caught(_checker, () => Show(Enough)), StringComparison.Ordinal);
 
-        Have(2, new Part(Votes: true, Zone: "a"));
-        Have(3, new Part(Zone: "a"));
+        SetServer(2, new ServerSpec(Votes: true, Zone: "a"));
+        SetServer(3, new ServerSpec(Zone: "a"));
         Set(Zones with { CleanupDeadServers = false });
         Configure(Members([0, 1, 2], 3));
         Show(Enough);
@@ -92,8 +92,8 @@ public sealed class AutopilotLivenessTests
     public void A_change_restarts_the_deadline()
     {
         const int Some = 8;
-        Have(0, new Part(Votes: true));
-        Have(1, new Part());
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec());
         Configure(Members([0], 1));
         Show(Some);
         Configure(Members([0], 1));
@@ -120,10 +120,10 @@ public sealed class AutopilotLivenessTests
     [InlineData(95, false)]
     public void A_vote_that_is_given_at_once_counts_as_checked(int sinceSeconds, bool isDue)
     {
-        Have(0, new Part(Votes: true));
+        SetServer(0, new ServerSpec(Votes: true));
         Configure(Members([0], 1));
         Show(1);
-        Have(1, new Part(SinceSeconds: sinceSeconds));
+        SetServer(1, new ServerSpec(SinceSeconds: sinceSeconds));
         Compute();
         Raise(Forge.Issued(EventAction.Promote, 1));
         Configure(Members([0, 1]));
@@ -135,8 +135,8 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_new_leader_does_not_wait_for_stability()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(SinceSeconds: 10_000));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(SinceSeconds: 10_000));
         Configure(Members([0], 1));
         Show(Enough);
         Set(AutopilotConfig.Default with { ServerStabilizationTime = Duration.Seconds(60) });
@@ -151,8 +151,8 @@ public sealed class AutopilotLivenessTests
     [InlineData(EventAction.Demote)]
     public void A_promotion_that_Raft_keeps_refusing_is_no_violation(EventAction action)
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part());
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec());
         Configure(Members([0], 1));
         for (int round = 0; round < Enough; round++)
         {
@@ -169,15 +169,15 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void Newer_servers_must_be_promoted_when_there_are_enough()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(Votes: true));
-        Have(2, new Part(Version: "2.0"));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(Votes: true));
+        SetServer(2, new ServerSpec(Version: "2.0"));
         Configure(Members([0, 1], 2));
         Show(Enough);
-        Have(3, new Part(Version: "2.0"));
+        SetServer(3, new ServerSpec(Version: "2.0"));
         Configure(Members([0, 1], 2, 3));
         Caught(_checker, () => Show(Enough));
-        Have(3, new Part(Version: ""));
+        SetServer(3, new ServerSpec(Version: ""));
         Configure(Members([0, 1], 2, 3));
         Show(Enough);
         Set(AutopilotConfig.Default with { DisableUpgradeMigration = true });
@@ -190,12 +190,12 @@ public sealed class AutopilotLivenessTests
     public void Votes_wait_for_the_version_of_a_replica()
     {
         Set(Zones);
-        Have(0, new Part(Votes: true, Zone: "a"));
-        Have(1, new Part(Zone: "a", Version: "2.0"));
-        Have(2, new Part(Version: "3.0", IsReplica: true));
+        SetServer(0, new ServerSpec(Votes: true, Zone: "a"));
+        SetServer(1, new ServerSpec(Zone: "a", Version: "2.0"));
+        SetServer(2, new ServerSpec(Version: "3.0", IsReplica: true));
         Configure(Members([0], 1, 2));
         Show(Enough);
-        Have(2, new Part(Version: "2.0", IsReplica: true));
+        SetServer(2, new ServerSpec(Version: "2.0", IsReplica: true));
         Configure(Members([0], 1, 2));
         Caught(_checker, () => Show(Enough));
     }
@@ -203,8 +203,8 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_dead_server_that_is_not_removed_is_detected()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(IsHealthy: false));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(IsHealthy: false));
         Configure(Members([0], 1));
         Show(11);
         Assert.Equal("dead-removed", Assert.Throws<ViolationException>(() => Show(1)).Checker);
@@ -219,9 +219,9 @@ public sealed class AutopilotLivenessTests
     [InlineData("another leader", false)]
     public void Missing_voters_are_counted_without_the_record(string removedBy, bool isDue)
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(Votes: true));
-        Have(2, new Part(Votes: true));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(Votes: true));
+        SetServer(2, new ServerSpec(Votes: true));
         Configure(Members([0, 1, 2]));
         Show(1);
         bool isMissed = removedBy is "autopilot" or "both";
@@ -238,7 +238,7 @@ public sealed class AutopilotLivenessTests
         }
 
         Observe(_leader.Say(role: RaftRole.Leader));
-        Have(2, new Part(Version: "2.0"));
+        SetServer(2, new ServerSpec(Version: "2.0"));
         Configure(Members([0, 1], 2));
         if (isDue)
         {
@@ -255,14 +255,14 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void Voters_that_an_upgrade_adds_do_not_count()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(Votes: true));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(Votes: true));
         Configure(Members([0, 1]));
-        Have(2, new Part(Votes: true, Version: "2.0"));
+        SetServer(2, new ServerSpec(Votes: true, Version: "2.0"));
         Configure(Members([0, 1, 2]));
         Raise(Forge.Issued(EventAction.RemoveFailed, 2));
         Configure(Members([0, 1]));
-        Have(2, new Part(Version: "2.0"));
+        SetServer(2, new ServerSpec(Version: "2.0"));
         Configure(Members([0, 1], 2));
         Show(Enough);
         Configure(new(Members([0, 1], 2).Servers) { Upgrade = new(3, "2.0") });
@@ -272,13 +272,13 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_count_that_is_too_high_is_detected()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(Version: "2.0"));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(Version: "2.0"));
         Configure(Members([0], 1));
         Show(1);
         Raise(Forge.Issued(EventAction.Promote, 1));
         Configure(new(Members([0, 1]).Servers) { Upgrade = new(3, "2.0") });
-        Have(1, new Part(Votes: true, Version: "2.0"));
+        SetServer(1, new ServerSpec(Votes: true, Version: "2.0"));
         Assert.Equal("upgrade-ends", Assert.Throws<ViolationException>(() => Show(Enough)).Checker);
     }
 
@@ -300,11 +300,11 @@ public sealed class AutopilotLivenessTests
     [Fact]
     public void A_dead_server_that_outlasts_an_admission_is_detected()
     {
-        Have(0, new Part(Votes: true));
-        Have(1, new Part(IsHealthy: false));
+        SetServer(0, new ServerSpec(Votes: true));
+        SetServer(1, new ServerSpec(IsHealthy: false));
         Configure(Members([0], 1));
         Show(1);
-        Have(2, new Part(IsReplica: true));
+        SetServer(2, new ServerSpec(IsReplica: true));
         Raise(Forge.Issued(EventAction.AddServer, 2) with { Kind = ServerEventKind.Membership });
         Configuration pending = Members([0], 1, 2);
         LogEntry entry = new(
@@ -320,9 +320,9 @@ public sealed class AutopilotLivenessTests
         _checker.Raised(0, raised);
     }
 
-    private void Have(int server, Part part)
+    private void SetServer(int server, ServerSpec part)
     {
-        _parts[server] = part;
+        _specs[server] = part;
         _registry.Observe(new Forge(server).Say(term: 1));
     }
 
@@ -342,7 +342,7 @@ public sealed class AutopilotLivenessTests
     private void Compute() => _state = new AutopilotState
     {
         FirstStateTime = _firstStateTime,
-        Servers = [.. _parts.Select(static part => part.Value.Of(part.Key))],
+        Servers = [.. _specs.Select(static part => part.Value.Of(part.Key))],
     };
 
     private void Set(AutopilotConfig config) => Observe(_leader.Commit(config, _settings));
@@ -357,7 +357,7 @@ public sealed class AutopilotLivenessTests
         _checker.Observe(observation);
     }
 
-    private sealed record Part(
+    private sealed record ServerSpec(
         bool Votes = false, bool IsHealthy = true, string Zone = "", string Version = "1.0", bool IsReplica = false,
         int SinceSeconds = 0, bool IsAlive = false)
     {

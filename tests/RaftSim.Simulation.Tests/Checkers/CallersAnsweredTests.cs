@@ -72,7 +72,7 @@ public sealed class CallersAnsweredTests
         return write;
     }
 
-    private void Follow(ulong term) => _checker.Observe(Otherwise(
+    private void Follow(ulong term) => _checker.Observe(WithStatus(
         _server.Say(term: term), SimWorld.UnknownStatus with { Term = new Term(term), Leader = new ServerId("id1") }));
 
     private void Step(long milliseconds, Action? then = null)

@@ -81,7 +81,7 @@ public sealed class ElectionsBeginTests
     [Theory]
     [InlineData("s0:1", true)]
     [InlineData("elsewhere:1", false)]
-    public void A_server_at_another_address_than_the_configured_one_need_not_ask(string address, bool isOwed)
+    public void A_server_at_another_address_than_the_configured_one_need_not_ask(string address, bool isExpected)
     {
         ElectionsBegin checker = new(_ => _now, _ => Duration.Seconds(1)) { AddressOf = _ => new(address) };
         checker.Observe(_server.Say(term: 3, configuration: Members([0, 1, 2])));
@@ -90,7 +90,7 @@ public sealed class ElectionsBeginTests
         checker.Received(0, Carry(step, default));
         Pass(1);
         Exception? seen = Record.Exception(() => checker.Observe(_server.Say(commit: 0)));
-        Assert.Equal(isOwed, seen is ViolationException);
+        Assert.Equal(isExpected, seen is ViolationException);
     }
 
     // No false alarm for a paused or busy server, which has taken no step in which it could have started an election.

@@ -35,5 +35,5 @@ public sealed class EveryCheckerTests
             .Select(match => match.Groups["name"].Value).Except(Watchers),
     ];
 
-    private static IEnumerable<string> Sources(string folder) => SourceTree.Files(folder).Select(Golden.Read);
+    private static IEnumerable<string> Sources(string directory) => SourceTree.Files(directory).Select(Golden.Read);
 }

@@ -118,7 +118,7 @@ internal sealed class Forge(int server)
     }
 
     /// <summary>Returns the same observation with another state.</summary>
-    public static ServerObservation Otherwise(
+    public static ServerObservation WithStatus(
         in ServerObservation seen, RaftStatus now, RaftStatus? before = null, RaftChanges? changes = null) =>
         new(seen.Server, seen.Incarnation, seen.Disk, before ?? seen.Before, now, changes ?? seen.Changes, seen.Log,
             seen.ChangedFrom);

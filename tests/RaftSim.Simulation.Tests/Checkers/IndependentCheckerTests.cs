@@ -22,7 +22,7 @@ public sealed class IndependentCheckerTests
         "IStateMachine.get_IsAddedLater",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
-        "RecordTable.get_All",
+        "AclRecordTable.get_All",
         "ServerInput.get_Envelope",
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
@@ -35,7 +35,7 @@ public sealed class IndependentCheckerTests
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];
 
-    private static readonly string[] _judged =
+    private static readonly string[] _checkedNamespaces =
         ["RaftSim.Autopilot", "RaftSim.Membership", "RaftSim.Raft", "RaftSim.Server", "RaftSim.Storage", "RaftSim.Wire"];
 
     // No checker uses logic of the engines that it checks, and the list above contains no unused member.
@@ -44,7 +44,7 @@ public sealed class IndependentCheckerTests
     {
         IEnumerable<Type> checkers =
             typeof(SimWorld).Assembly.GetTypes().Where(type => type.Namespace == "RaftSim.Simulation.Checkers");
-        string[] used = [.. CallRules.LogicUsed(checkers, _judged)];
+        string[] used = [.. CallScanner.LogicUsed(checkers, _checkedNamespaces)];
         Assert.True(_lookUps.SequenceEqual(used), string.Join(", ", used.Except(_lookUps).Concat(_lookUps.Except(used))));
     }
 
@@ -54,7 +54,7 @@ public sealed class IndependentCheckerTests
         Type[] closures = typeof(BadChecker).GetNestedTypes(BindingFlags.NonPublic);
         Assert.Equal(
             ["Configuration.get_Quorum", "ServerTraits.IsReadReplica", "UpgradeVersion.Compare", "UpgradeVersion.Parse"],
-            CallRules.LogicUsed([typeof(BadChecker), .. closures], _judged));
+            CallScanner.LogicUsed([typeof(BadChecker), .. closures], _checkedNamespaces));
     }
 
     private static class BadChecker

@@ -171,7 +171,7 @@ public sealed class LeasePromisesTests
     private void Say(ulong term, string vote, string leader)
     {
         ServerObservation seen = _server.Say(term: term, vote: vote);
-        _checker.Observe(Otherwise(
+        _checker.Observe(WithStatus(
             seen, seen.Now with { Leader = new ServerId(leader) }, before: seen.Before with { Leader = default }));
     }
 

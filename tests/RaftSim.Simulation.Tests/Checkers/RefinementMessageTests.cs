@@ -18,7 +18,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: 2, logTerm: 3);
-        scene.Objects($"of term {term}, but was in term 3", () => scene.Send(kind, term, index: 2, logTerm: 3));
+        scene.Rejects($"of term {term}, but was in term 3", () => scene.Send(kind, term, index: 2, logTerm: 3));
     }
 
     // A candidate must report the actual end of its log (§3.6.1).
@@ -28,7 +28,7 @@ public sealed class RefinementMessageTests
     public void A_candidate_that_misreports_its_log_is_detected(ulong index, ulong logTerm)
     {
         RefinementScene scene = Candidate(1, 3);
-        scene.Objects("asks for votes in term 4", () => scene.Send(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm));
+        scene.Rejects("asks for votes in term 4", () => scene.Send(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm));
     }
 
     // The same holds for pre-votes (§9.6). A violation is detected when the next step begins.
@@ -37,10 +37,10 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Send(RaftMessageKind.PreVote, 4, index: 3, logTerm: 3);
-        scene.Objects("asks for pre-votes in term 3", () => scene.Say(role: RaftRole.PreCandidate));
+        scene.Rejects("asks for pre-votes in term 3", () => scene.Say(role: RaftRole.PreCandidate));
         RefinementScene other = Follower(0, 1, 3);
         other.Send(RaftMessageKind.PreVote, 4, index: 3, logTerm: 3);
-        other.Objects("asks for pre-votes in term 3", () => other.Hear(RaftMessageKind.Heartbeat, 3));
+        other.Rejects("asks for pre-votes in term 3", () => other.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
     // A request for pre-votes may have to wait until the term is durable. It reports the log from the time when
@@ -57,7 +57,7 @@ public sealed class RefinementMessageTests
         scene.Send(RaftMessageKind.PreVote, 5, index: 2, logTerm: 3);
         scene.Hear(RaftMessageKind.Heartbeat, 4);
         scene.Send(RaftMessageKind.PreVote, 5, index: 1, logTerm: 1);
-        scene.Objects("asks for pre-votes in term 4", () => scene.Hear(RaftMessageKind.Heartbeat, 4));
+        scene.Rejects("asks for pre-votes in term 4", () => scene.Hear(RaftMessageKind.Heartbeat, 4));
     }
 
     // A candidate marks its election as a transfer if, and only if, the leader has requested it (§4.2.3).
@@ -65,13 +65,13 @@ public sealed class RefinementMessageTests
     public void An_unrequested_transfer_is_detected()
     {
         RefinementScene scene = Candidate(1, 3);
-        scene.Objects("but the leader had not asked it",
+        scene.Rejects("but the leader had not asked it",
             () => scene.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3, isTransfer: true));
         RefinementScene called = Follower(0, 1, 3);
         called.Hear(RaftMessageKind.Heartbeat, 3);
         called.Hear(RaftMessageKind.TimeoutNow, 3);
         called.Say(term: 4, role: RaftRole.Candidate, vote: "id0");
-        called.Objects("as a normal candidate", () => called.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3));
+        called.Rejects("as a normal candidate", () => called.Send(RaftMessageKind.Vote, 4, index: 2, logTerm: 3));
     }
 
     // A server may only send a vote that it gave in an earlier step, so that the vote can be durable (§3.4, figure 3.1).
@@ -80,7 +80,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 3, index: 2, logTerm: 3);
-        scene.Objects("had given it to no server", () => scene.Send(RaftMessageKind.VoteReply, 3));
+        scene.Rejects("had given it to no server", () => scene.Send(RaftMessageKind.VoteReply, 3));
     }
 
     // A follower must not acknowledge more than this leader has sent, nor more than is durable (§3.5).
@@ -93,7 +93,7 @@ public sealed class RefinementMessageTests
         scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, entries: [Entry(4, 3)]);
         scene.Say(durable: durable, append: [Entry(4, 3)]);
         scene.Send(RaftMessageKind.AppendReply, 3, index: index);
-        scene.Objects($"acknowledges index {index}", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
+        scene.Rejects($"acknowledges index {index}", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
     // A follower must not acknowledge entries after the end of an Append, because they may differ from the
@@ -104,7 +104,7 @@ public sealed class RefinementMessageTests
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 1, logTerm: 1, entries: [Entry(2, 2)]);
         scene.Send(RaftMessageKind.AppendReply, 3, index: 3);
-        scene.Objects("known to match the leader's up to 2", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
+        scene.Rejects("known to match the leader's up to 2", () => scene.Hear(RaftMessageKind.Heartbeat, 3));
     }
 
     [Theory]
@@ -115,10 +115,10 @@ public sealed class RefinementMessageTests
     public void A_leader_message_from_a_non_leader_is_detected(RaftMessageKind kind)
     {
         RefinementScene scene = Follower(0, 1, 3);
-        scene.Objects("which it does not lead", () => scene.Send(kind, 3));
+        scene.Rejects("which it does not lead", () => scene.Send(kind, 3));
         RefinementScene candidate = Candidate(1, 3);
         candidate.Send(kind, 4);
-        candidate.Objects("acts as its leader", () => candidate.Hear(RaftMessageKind.VoteReply, 4));
+        candidate.Rejects("acts as its leader", () => candidate.Hear(RaftMessageKind.VoteReply, 4));
     }
 
     // An Append must contain entries of the leader's log, together with the entry that precedes them there (§3.5).
@@ -130,7 +130,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Leader(1, 3);
         LogEntry[] entries = [Entry(previous + 1, term)];
-        scene.Objects($"sends entries after index {previous}", () => scene.Send(
+        scene.Rejects($"sends entries after index {previous}", () => scene.Send(
             RaftMessageKind.Append, 4, index: previous, logTerm: previousTerm, entries: entries));
     }
 
@@ -141,7 +141,7 @@ public sealed class RefinementMessageTests
         RefinementScene scene = Leader(1, 3);
         scene.Send(RaftMessageKind.Append, 4, index: 3, logTerm: 4, entries: [Entry(4, 4)]);
         scene.Send(RaftMessageKind.Append, 4, to: 2, index: 3, logTerm: 4, entries: [Entry(4, 4, "other")]);
-        scene.Objects("sends entries after index 3", () => scene.Say(append: [Entry(4, 4)]));
+        scene.Rejects("sends entries after index 3", () => scene.Say(append: [Entry(4, 4)]));
     }
 
     // A leader must not report a commit index beyond its own. For a snapshot, the commit index is the end of the
@@ -153,7 +153,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Leader(1, 3);
         scene.Send(kind, 4, index: 2, logTerm: 3, commit: 2);
-        scene.Objects("reports that index 2 is committed", () => scene.Hear(RaftMessageKind.AppendReply, 4));
+        scene.Rejects("reports that index 2 is committed", () => scene.Hear(RaftMessageKind.AppendReply, 4));
     }
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class RefinementMessageTests
         scene.Hear(RaftMessageKind.AppendReply, 3, from: 2, index: 3);
         scene.Say(commit: 3);
         scene.Send(RaftMessageKind.Heartbeat, 4, to: 1, commit: 3);
-        scene.Objects("log to match only up to 2", () => scene.Send(RaftMessageKind.Heartbeat, 4, to: 2, commit: 3));
+        scene.Rejects("log to match only up to 2", () => scene.Send(RaftMessageKind.Heartbeat, 4, to: 2, commit: 3));
     }
 
     // A leader that remains in office may only call a server with its whole log to campaign (§3.10). One that
@@ -176,7 +176,7 @@ public sealed class RefinementMessageTests
         RefinementScene scene = Leader(1, 3);
         scene.Hear(RaftMessageKind.AppendReply, 4, index: 2);
         scene.Send(RaftMessageKind.TimeoutNow, 4);
-        scene.Objects("asks id1 to campaign", () => scene.Hear(RaftMessageKind.HeartbeatReply, 4));
+        scene.Rejects("asks id1 to campaign", () => scene.Hear(RaftMessageKind.HeartbeatReply, 4));
         RefinementScene leaving = Leader(1, 3);
         leaving.Send(RaftMessageKind.TimeoutNow, 4);
         leaving.Say(role: RaftRole.Follower);
@@ -188,7 +188,7 @@ public sealed class RefinementMessageTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.HearForAnotherDisk(RaftMessageKind.Heartbeat, 5);
-        scene.Objects("went from term 3 to 5", () => scene.Say(term: 5));
+        scene.Rejects("went from term 3 to 5", () => scene.Say(term: 5));
     }
 
     [Fact]
@@ -201,6 +201,6 @@ public sealed class RefinementMessageTests
         }
 
         scene.Say(term: 39);
-        scene.Objects("went from term 39 to 41", () => scene.Say(term: 41));
+        scene.Rejects("went from term 39 to 41", () => scene.Say(term: 41));
     }
 }

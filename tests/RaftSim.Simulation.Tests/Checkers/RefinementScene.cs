@@ -63,7 +63,7 @@ internal sealed class RefinementScene
         LogPosition snapshot = default)
     {
         ServerObservation seen = _server.Say(term, role, configuration, durable, truncateFrom, append, commit, vote);
-        Checker.Observe(Otherwise(
+        Checker.Observe(WithStatus(
             seen, seen.Now with { Leader = leader is null ? default : new ServerId(leader), Snapshot = snapshot }));
     }
 
@@ -90,7 +90,7 @@ internal sealed class RefinementScene
             kind, term, 0, to, index, logTerm, commit, entries) with { IsTransfer = isTransfer }));
 
     /// <summary>Expects an action to cause a violation with the given words.</summary>
-    public void Objects(string expected, Action action) =>
+    public void Rejects(string expected, Action action) =>
         Assert.Contains(expected, Caught(Checker, action), StringComparison.Ordinal);
 
     private static RaftMessage Message(

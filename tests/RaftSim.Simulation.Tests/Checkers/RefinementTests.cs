@@ -28,7 +28,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.PreVote, 4, index: 2, logTerm: 3);
-        scene.Objects("went from term 3 to 4", () => scene.Say(term: 4));
+        scene.Rejects("went from term 3 to 4", () => scene.Say(term: 4));
     }
 
     // A candidate must have asked for pre-votes and received a majority of them, since its start and for this term (§9.6).
@@ -44,7 +44,7 @@ public sealed class RefinementTests
         }
 
         scene.Hear(RaftMessageKind.PreVoteReply, promised);
-        scene.Objects("it won no pre-vote", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
+        scene.Rejects("it won no pre-vote", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
     // Only the leader of the previous term may call a server to campaign (§3.10).
@@ -56,7 +56,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
         scene.Hear(RaftMessageKind.TimeoutNow, term, from);
-        scene.Objects("no leader of the previous term", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
+        scene.Rejects("no leader of the previous term", () => scene.Say(term: 4, role: RaftRole.Candidate, vote: "id0"));
     }
 
     // A server must not campaign if a committed configuration gives it no vote (§4.2.2).
@@ -68,7 +68,7 @@ public sealed class RefinementTests
         RefinementScene scene = new();
         scene.Say(term: 3, configuration: Members([1, 2], 0), append: [Entry(1, 1)], commit: 1, leader: "id1");
         scene.Hear(RaftMessageKind.TimeoutNow, 3);
-        scene.Objects("without being a voter in configuration", () => scene.Say(
+        scene.Rejects("without being a voter in configuration", () => scene.Say(
             term: isCalled ? 4UL : null,
             role: isCalled ? RaftRole.Candidate : RaftRole.PreCandidate,
             vote: isCalled ? "id0" : ""));
@@ -81,7 +81,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, from: 1, index: 2, logTerm: 3);
         scene.Hear(RaftMessageKind.Vote, 5, from: 2, index: 2, logTerm: 3);
-        scene.Objects("voted for id2 in term 4, which has not asked", () => scene.Say(term: 4, vote: "id2"));
+        scene.Rejects("voted for id2 in term 4, which has not asked", () => scene.Say(term: 4, vote: "id2"));
     }
 
     // A vote must not change once it is given, even if it has not been sent yet (§3.4).
@@ -95,7 +95,7 @@ public sealed class RefinementTests
         scene.Hear(RaftMessageKind.Vote, 4, from: 1, index: 2, logTerm: 3);
         scene.Say(term: 4, vote: "id1");
         scene.Hear(RaftMessageKind.Vote, 4, from: 2, index: 2, logTerm: 3);
-        scene.Objects("where it had one for id1", () => scene.Say(vote: vote));
+        scene.Rejects("where it had one for id1", () => scene.Say(vote: vote));
     }
 
     // A server must not vote for a candidate with an older log. The last term decides, then the length (§3.6.1).
@@ -106,7 +106,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Vote, 4, index: index, logTerm: logTerm);
-        scene.Objects("and its own at 2 with term 3", () => scene.Say(term: 4, vote: "id1"));
+        scene.Rejects("and its own at 2 with term 3", () => scene.Say(term: 4, vote: "id1"));
     }
 
     // Roles must follow each other as in figure 3.3. A leader must have been a candidate in the same term.
@@ -116,7 +116,7 @@ public sealed class RefinementTests
     public void A_skipped_role_is_detected(RaftRole role)
     {
         RefinementScene scene = Follower(0, 1, 3);
-        scene.Objects("but was Follower in term 3", () => scene.Say(role: role));
+        scene.Rejects("but was Follower in term 3", () => scene.Say(role: role));
     }
 
     [Fact]
@@ -124,9 +124,9 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Candidate(1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3);
-        scene.Objects("no leader of that term has sent a message", () => scene.Say(role: RaftRole.Follower));
+        scene.Rejects("no leader of that term has sent a message", () => scene.Say(role: RaftRole.Follower));
         RefinementScene other = Leader(1, 3);
-        other.Objects("asks for pre-votes", () => other.Say(role: RaftRole.PreCandidate));
+        other.Rejects("asks for pre-votes", () => other.Say(role: RaftRole.PreCandidate));
     }
 
     // A server may only follow a leader from which it has received a message (§3.5).
@@ -135,7 +135,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 3);
         scene.Hear(RaftMessageKind.Heartbeat, 3, from: 1);
-        scene.Objects("follows id2 in term 3", () => scene.Say(leader: "id2"));
+        scene.Rejects("follows id2 in term 3", () => scene.Say(leader: "id2"));
     }
 
     // A follower may only append entries that a leader has sent, without any change (§3.5).
@@ -148,7 +148,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 2, logTerm: 2, entries: [Entry(3, 3)]);
         LogEntry[] added = index == 3 ? [Entry(3, term, text)] : [Entry(3, 3), Entry(index, term, text)];
-        scene.Objects("which no leader has sent", () => scene.Say(append: added));
+        scene.Rejects("which no leader has sent", () => scene.Say(append: added));
     }
 
     // A follower may only remove entries if a leader has sent different ones for their indexes, and not because
@@ -158,7 +158,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 0, entries: [Entry(1, 1), Entry(2, 2)]);
-        scene.Objects("dropped its log from index 3 on", () => scene.Say(truncateFrom: 3));
+        scene.Rejects("dropped its log from index 3 on", () => scene.Say(truncateFrom: 3));
     }
 
     // A leader may only append entries of its own term, starting with a no-op (§3.5, §6.4).
@@ -166,16 +166,16 @@ public sealed class RefinementTests
     public void A_leader_that_appends_something_else_is_detected()
     {
         RefinementScene first = Candidate(1, 3);
-        first.Objects("kind Command", () => first.Say(role: RaftRole.Leader, append: [Entry(3, 4)]));
+        first.Rejects("kind Command", () => first.Say(role: RaftRole.Leader, append: [Entry(3, 4)]));
         RefinementScene scene = Leader(1, 3);
-        scene.Objects("an entry of term 3", () => scene.Say(append: [Entry(4, 3)]));
+        scene.Rejects("an entry of term 3", () => scene.Say(append: [Entry(4, 3)]));
     }
 
     [Fact]
     public void A_change_to_the_log_of_a_candidate_is_detected()
     {
         RefinementScene scene = Candidate(1, 3);
-        scene.Objects("dropped its log from index 2 on", () => scene.Say(role: RaftRole.Leader, truncateFrom: 2));
+        scene.Rejects("dropped its log from index 2 on", () => scene.Say(role: RaftRole.Leader, truncateFrom: 2));
     }
 
     // A leader must not change the configuration before it has committed an entry of its own term (§4.1 as amended).
@@ -184,7 +184,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Leader(1, 3);
         LogEntry change = First(4, 4) with { Kind = EntryKind.Configuration };
-        scene.Objects("changes the configuration at index 4", () => scene.Say(append: [change]));
+        scene.Rejects("changes the configuration at index 4", () => scene.Say(append: [change]));
         RefinementScene other = Leader(1, 3);
         other.Say(commit: 3);
         other.Say(append: [change]);
@@ -199,7 +199,7 @@ public sealed class RefinementTests
     {
         RefinementScene scene = Follower(0, 1, 2, 2, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 3, logTerm: 2, commit: leaderCommit, entries: [Entry(4, 2)]);
-        scene.Objects($"may do so only up to {allowed}", () => scene.Say(commit: commit));
+        scene.Rejects($"may do so only up to {allowed}", () => scene.Say(commit: commit));
     }
 
     [Fact]
@@ -208,7 +208,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(0, 1, 2, 2);
         scene.Hear(RaftMessageKind.Append, 3, index: 2, logTerm: 2);
         scene.Hear(RaftMessageKind.Heartbeat, 3, commit: 3);
-        scene.Objects("treats index 3 of term 2 as committed", () => scene.Say(commit: 3));
+        scene.Rejects("treats index 3 of term 2 as committed", () => scene.Say(commit: 3));
     }
 
     // A leader may only commit through an entry of its own term (§3.6.2).
@@ -216,7 +216,7 @@ public sealed class RefinementTests
     public void A_leader_that_commits_by_an_older_entry_is_detected()
     {
         RefinementScene scene = Leader(1, 3);
-        scene.Objects("treats index 2 of term 3 as committed", () => scene.Say(commit: 2));
+        scene.Rejects("treats index 2 of term 3 as committed", () => scene.Say(commit: 2));
     }
 
     // A snapshot may replace a log only if a leader has sent it (§5.2).
@@ -226,7 +226,7 @@ public sealed class RefinementTests
         RefinementScene scene = Follower(1, 1, 2);
         scene.Hear(RaftMessageKind.Snapshot, 3, index: 4, logTerm: 3);
         LogEntry[] log = [Entry(2, 3), Entry(3, 3)];
-        scene.Objects("which no leader has offered", () => scene.Say(
+        scene.Rejects("which no leader has offered", () => scene.Say(
             truncateFrom: 2, append: log, commit: 3, snapshot: new(new LogIndex(3), new Term(3))));
     }
 
@@ -238,9 +238,9 @@ public sealed class RefinementTests
         scene.Hear(RaftMessageKind.Vote, 4, index: 2, logTerm: 3);
         scene.Say(term: 4, vote: "id1");
         scene.Restart();
-        scene.Objects("starts in term 4 with a vote for id2", () => scene.Say(term: 4, vote: "id2"));
+        scene.Rejects("starts in term 4 with a vote for id2", () => scene.Say(term: 4, vote: "id2"));
         scene.Restart();
-        scene.Objects("starts in term 6", () => scene.Say(term: 6));
+        scene.Rejects("starts in term 6", () => scene.Say(term: 6));
     }
 
     // No false alarm if a server handles a message that arrived during its start in the same step in which it has
@@ -286,7 +286,7 @@ public sealed class RefinementTests
         Action step = () => scene.Say(term: 5, append: [Entry(3, 3), First(4, 5)], commit: commit, leader: "id2");
         if (isTooFar)
         {
-            scene.Objects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
+            scene.Rejects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
         }
         else
         {
@@ -309,7 +309,7 @@ public sealed class RefinementTests
         Action step = () => scene.Say(term: 5, truncateFrom: 4, append: [First(4, 5)], commit: commit, leader: "id2");
         if (isTooFar)
         {
-            scene.Objects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
+            scene.Rejects("treats index 4 of term 5 as committed, but may do so only up to 3", step);
         }
         else
         {

@@ -6,7 +6,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 namespace RaftSim.Simulation.Tests.Checkers;
 
 /// <summary>
-/// Tests elections of server 0 among the voters 0, 1 and 2, while server 3 runs on a copy of server 1's folder.
+/// Tests elections of server 0 among the voters 0, 1 and 2, while server 3 runs on a copy of server 1's directory.
 /// </summary>
 public sealed class SingleVotePerTermTests
 {
@@ -18,7 +18,7 @@ public sealed class SingleVotePerTermTests
     {
         Grant(voter: 1, term: 5, isCopy: true);
         string message = Caught(_checker, () => _checker.Observe(Leads(0, 5)));
-        Assert.Contains("leads term 5 by the vote of a copy of id1", message, StringComparison.Ordinal);
+        Assert.Contains("leads term 5 by the vote of a clone of id1", message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class SingleVotePerTermTests
         Configuration changed = new(
             [all.Servers[0], all.Servers[1] with { Address = CopyAddress, Suffrage = suffrage }, all.Servers[2]]);
         ServerObservation seen = new Forge(2).Say(term: 5, configuration: changed);
-        seen = Otherwise(seen, seen.Now, changes: RaftChanges.Configuration);
+        seen = WithStatus(seen, seen.Now, changes: RaftChanges.Configuration);
         Assert.Equal(isWrong, Record.Exception(() => _checker.Observe(seen)) is ViolationException);
     }
 

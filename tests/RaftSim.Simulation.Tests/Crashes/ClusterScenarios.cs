@@ -30,7 +30,7 @@ internal static class ClusterScenarios
         new("a session expires", 3, Expire),
     ];
 
-    private static void LeaderStops(Stage stage)
+    private static void LeaderStops(CrashDriver stage)
     {
         int old = stage.Leader();
         stage.World.Crash(old, SimDiskCrash.LoseAll);
@@ -40,7 +40,7 @@ internal static class ClusterScenarios
         stage.AwaitCaughtUp(old);
     }
 
-    private static void LeadersAreCutOff(Stage stage)
+    private static void LeadersAreCutOff(CrashDriver stage)
     {
         for (int i = 0; i < 2; i++)
         {
@@ -54,7 +54,7 @@ internal static class ClusterScenarios
     }
 
     // The remaining servers hear no leader at first, so all of them have a reason to ask for votes at once.
-    private static void Contention(Stage stage)
+    private static void Contention(CrashDriver stage)
     {
         int old = stage.Leader();
         stage.World.Network.Options = LinkOptions.Calm with { DelayMin = Duration.Milliseconds(300) };
@@ -65,18 +65,18 @@ internal static class ClusterScenarios
         stage.Write();
     }
 
-    private static void Transfer(Stage stage)
+    private static void Transfer(CrashDriver stage)
     {
         int old = stage.Leader();
         string target = $"s{stage.World.Next(old)}:4647";
-        stage.Until(
+        stage.RetryUntil(
             () => stage.World.Leader is int leader && leader != old,
             () => new TransferLeadershipRequest(null, target),
             "another leader");
         stage.Write();
     }
 
-    private static void Wipe(Stage stage)
+    private static void Wipe(CrashDriver stage)
     {
         int wiped = stage.Follower();
         DiskId former = stage.World.DiskOf(wiped);
@@ -84,31 +84,31 @@ internal static class ClusterScenarios
         stage.World.Restart(wiped);
         stage.Await(
             () => stage.World.DiskOf(wiped) is { IsNone: false } disk && disk != former
-                && stage.World.Standing(wiped) == Suffrage.Voter,
+                && stage.World.SuffrageOf(wiped) == Suffrage.Voter,
             "the new disk votes");
     }
 
-    private static void Remove(Stage stage, int removed)
+    private static void Remove(CrashDriver stage, int removed)
     {
         ServerId id = stage.World.Status(removed).Self;
         bool isGone = false;
-        stage.Until(
-            () => isGone |= stage.World.Leader is not null && stage.World.Standing(removed) is null,
+        stage.RetryUntil(
+            () => isGone |= stage.World.Leader is not null && stage.World.SuffrageOf(removed) is null,
             () => new RemoveServerRequest(id.Value, null),
             "it is removed");
-        stage.Await(() => stage.World.Standing(removed) == Suffrage.Voter, "it is back and votes");
+        stage.Await(() => stage.World.SuffrageOf(removed) == Suffrage.Voter, "it is back and votes");
     }
 
-    private static void Prune(Stage stage)
+    private static void Prune(CrashDriver stage)
     {
         int dead = stage.Follower();
         stage.World.Crash(dead);
         stage.Await(() => stage.World.Members() == 4, "the dead server is pruned");
         stage.World.Restart(dead);
-        stage.Await(() => stage.World.Standing(dead) == Suffrage.Voter, "it is back and votes");
+        stage.Await(() => stage.World.SuffrageOf(dead) == Suffrage.Voter, "it is back and votes");
     }
 
-    private static void Configure(Stage stage)
+    private static void Configure(CrashDriver stage)
     {
         AutopilotConfig config = AutopilotConfig.Default with
         {
@@ -124,7 +124,7 @@ internal static class ClusterScenarios
         Assert.Equal(0UL, stage.Ask<AutopilotConfigReply>(new GetAutopilotConfigRequest(false)).Config.MinQuorum);
     }
 
-    private static void Session(Stage stage)
+    private static void Session(CrashDriver stage)
     {
         LogIndex session = stage.Ask<SessionReply>(new OpenSessionRequest(Duration.Seconds(60))).Session;
         ProposeRequest command = new(new byte[] { 1 }) { Session = new SessionNumber(session, 1, 1) };
@@ -135,7 +135,7 @@ internal static class ClusterScenarios
         stage.Ask<DoneReply>(new CloseSessionRequest(session));
     }
 
-    private static void Expire(Stage stage)
+    private static void Expire(CrashDriver stage)
     {
         LogIndex session = stage.Ask<SessionReply>(new OpenSessionRequest(Duration.Seconds(1))).Session;
         ProposeRequest late = new(new byte[] { 1 }) { Session = new SessionNumber(session, 1, 1) };

@@ -31,7 +31,7 @@ internal static class LogScenarios
         new("a disk is full for a while", 3, FullDisk) { Change = _shortSegments },
     ];
 
-    private static void CatchUp(Stage stage)
+    private static void CatchUp(CrashDriver stage)
     {
         int follower = stage.Follower();
         stage.World.Isolate(follower);
@@ -40,7 +40,7 @@ internal static class LogScenarios
         stage.AwaitCaughtUp(follower);
     }
 
-    private static void CatchUpFar(Stage stage)
+    private static void CatchUpFar(CrashDriver stage)
     {
         int follower = stage.Follower();
         stage.World.Isolate(follower);
@@ -49,7 +49,7 @@ internal static class LogScenarios
         stage.AwaitCaughtUp(follower);
     }
 
-    private static void Conflict(Stage stage, int count, int bytes)
+    private static void Conflict(CrashDriver stage, int count, int bytes)
     {
         int old = stage.Leader();
         stage.World.Isolate(old);
@@ -60,7 +60,7 @@ internal static class LogScenarios
         stage.AwaitCaughtUp(old);
     }
 
-    private static void RestartOnce(Stage stage)
+    private static void RestartOnce(CrashDriver stage)
     {
         int server = stage.Follower();
         stage.World.Crash(server, SimDiskCrash.LoseAll);
@@ -69,7 +69,7 @@ internal static class LogScenarios
         stage.Write();
     }
 
-    private static void RestartTwice(Stage stage)
+    private static void RestartTwice(CrashDriver stage)
     {
         int server = stage.Follower();
         stage.Write(2);
@@ -81,7 +81,7 @@ internal static class LogScenarios
         stage.AwaitCaughtUp(server);
     }
 
-    private static void Tear(Stage stage)
+    private static void Tear(CrashDriver stage)
     {
         int server = stage.Leader();
         stage.Begin(server, 3, 900);
@@ -91,7 +91,7 @@ internal static class LogScenarios
         stage.Write(2, 900);
     }
 
-    private static void PowerFailure(Stage stage)
+    private static void PowerFailure(CrashDriver stage)
     {
         stage.Begin(stage.Leader(), 3, 300);
         stage.World.RunFor(Duration.Microseconds(400));
@@ -108,7 +108,7 @@ internal static class LogScenarios
         stage.Write();
     }
 
-    private static void FullDisk(Stage stage)
+    private static void FullDisk(CrashDriver stage)
     {
         int full = stage.Follower();
         stage.World.FillDisk(full, isFull: true);

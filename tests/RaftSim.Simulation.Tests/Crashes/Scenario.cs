@@ -7,13 +7,13 @@ namespace RaftSim.Simulation.Tests.Crashes;
 /// <param name="Name">What it is about.</param>
 /// <param name="Servers">How many servers there are.</param>
 /// <param name="Play">What happens.</param>
-internal sealed record Scenario(string Name, int Servers, Action<Stage> Play)
+internal sealed record Scenario(string Name, int Servers, Action<CrashDriver> Play)
 {
     /// <summary>Changes the options of the servers.</summary>
     public Func<ServerOptions, ServerOptions>? Change { get; init; }
 
     /// <summary>What happens before, without crashes. Default: the cluster forms and has its first settings.</summary>
-    public Action<Stage> Before { get; init; } = stage =>
+    public Action<CrashDriver> Before { get; init; } = stage =>
     {
         int leader = stage.Leader();
         stage.Await(() => stage.World.Node(leader).State.Autopilot is not null, "the first settings");
@@ -24,14 +24,14 @@ internal sealed record Scenario(string Name, int Servers, Action<Stage> Play)
     public CrashEnumeration Enumerate(Action<SimWorld>? spoil = null) => new(
         () =>
         {
-            Stage stage = new(Stage.Make(Servers, Change));
+            CrashDriver stage = new(CrashDriver.Make(Servers, Change));
             Before(stage);
             return stage.World;
         },
         world =>
         {
             spoil?.Invoke(world);
-            Stage stage = new(world);
+            CrashDriver stage = new(world);
             Play(stage);
             stage.End();
         });

@@ -42,7 +42,7 @@ internal static class SnapshotScenarios
         new("a vote outlives the segment in which it was given", 3, VoteAndCompaction) { Change = _small },
     ];
 
-    private static void Take(Stage stage, int commands)
+    private static void Take(CrashDriver stage, int commands)
     {
         stage.Leader();
         LogIndex from = stage.World.Committed;
@@ -50,7 +50,7 @@ internal static class SnapshotScenarios
         stage.AwaitSnapshots(from.Next);
     }
 
-    private static void Fetch(Stage stage)
+    private static void Fetch(CrashDriver stage)
     {
         int follower = stage.Follower();
         LogIndex last = stage.World.Status(follower).LastIndex;
@@ -61,7 +61,7 @@ internal static class SnapshotScenarios
         stage.AwaitCaughtUp(follower);
     }
 
-    private static void FetchOverTail(Stage stage, int tail)
+    private static void FetchOverTail(CrashDriver stage, int tail)
     {
         int old = stage.Leader();
         LogIndex last = stage.World.Status(old).LastIndex;
@@ -74,7 +74,7 @@ internal static class SnapshotScenarios
         stage.AwaitCaughtUp(old);
     }
 
-    private static void FetchWhileTaking(Stage stage)
+    private static void FetchWhileTaking(CrashDriver stage)
     {
         int follower = stage.Follower();
         stage.Batch(4);
@@ -91,7 +91,7 @@ internal static class SnapshotScenarios
         stage.World.SlowDisk(follower, 1);
     }
 
-    private static void Restart(Stage stage)
+    private static void Restart(CrashDriver stage)
     {
         int server = stage.Follower();
         stage.Write(2);
@@ -100,7 +100,7 @@ internal static class SnapshotScenarios
         stage.AwaitCaughtUp(server);
     }
 
-    private static void RestartAll(Stage stage)
+    private static void RestartAll(CrashDriver stage)
     {
         for (int server = 0; server < stage.World.ServerCount; server++)
         {
@@ -116,7 +116,7 @@ internal static class SnapshotScenarios
     }
 
     // The vote of the second election lies in a segment that is deleted after the snapshot.
-    private static void VoteAndCompaction(Stage stage)
+    private static void VoteAndCompaction(CrashDriver stage)
     {
         int first = stage.Leader();
         stage.World.Isolate(first);
@@ -132,7 +132,7 @@ internal static class SnapshotScenarios
     }
 
     // A server that crashes with a new snapshot and its whole log keeps the log until the next snapshot, so one must follow.
-    private static void AwaitCompaction(Stage stage, int without, LogIndex through) => stage.Until(
+    private static void AwaitCompaction(CrashDriver stage, int without, LogIndex through) => stage.RetryUntil(
         () => Enumerable.Range(0, stage.World.ServerCount)
             .All(server => server == without || stage.World.Status(server).LogStart.Index > through),
         () => new ProposeRequest(new byte[] { 1 }),

@@ -37,7 +37,7 @@ public sealed class ChecksumTests
     }
 
     // An old version that ignores a command is named. Its snapshots keep the finding through an upgrade, and a new data
-    // folder ends it.
+    // directory ends it.
     [Fact]
     public void An_ignored_command_is_reported_until_the_state_is_replaced()
     {
@@ -131,7 +131,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = new(1, 3, new SimOptions
         {
-            StateMachine = () => new DriftingMachine(hasChecksum: true),
+            StateMachine = () => new DivergingMachine(hasChecksum: true),
             Configure = (_, options) => options with { ReconciliationEnabled = false },
         });
         world.RunFor(Duration.Seconds(8));
@@ -154,7 +154,7 @@ public sealed class ChecksumTests
         for (int seed = 1; seed <= Repeats.Of(4, 200); seed++)
         {
             SimWorld world = SimWorld.Swarm(
-                (ulong)seed, options => options with { StateMachine = () => new DriftingMachine(hasChecksum) });
+                (ulong)seed, options => options with { StateMachine = () => new DivergingMachine(hasChecksum) });
             world.RunFor(Duration.Seconds(5));
             Drift(world, 0);
             world.Run(Duration.Seconds(20)).RequireSuccess();
@@ -180,7 +180,7 @@ public sealed class ChecksumTests
     public void An_unexpected_divergence_is_found(bool waits, string text)
     {
         SimWorld world = Start(3, hasChecksum: true);
-        ((DriftingMachine)world.StateMachine(1)).Drift();
+        ((DivergingMachine)world.StateMachine(1)).Drift();
         Assert.Throws<SimulationFailedException>(waits ? () => world.RunFor(_minute) : new FinalChecksumCheck(world).Run);
         Assert.Equal("checksums", world.Result.Violation?.Checker);
         Assert.Contains(text, world.Result.Violation?.ToString(), StringComparison.Ordinal);
@@ -190,7 +190,7 @@ public sealed class ChecksumTests
     {
         SimWorld world = new(1, servers, new SimOptions
         {
-            StateMachine = () => new DriftingMachine(hasChecksum),
+            StateMachine = () => new DivergingMachine(hasChecksum),
             EncodesMessages = true,
             Configure = configure ?? (static (_, options) => options),
         });
@@ -203,7 +203,7 @@ public sealed class ChecksumTests
     private static void Drift(SimWorld world, int server, long by = 1_000_000)
     {
         world.Checkers.Checksums!.MarkDiverged(server);
-        ((DriftingMachine)world.StateMachine(server)).Drift(by);
+        ((DivergingMachine)world.StateMachine(server)).Drift(by);
     }
 
     private static void Write(SimWorld world, int commands)

@@ -85,7 +85,7 @@ public sealed class ClusterTimeTests
     public void The_empty_state_is_woken()
     {
         List<AlarmMachine.Alarm> rings = [];
-        SimWorld world = new(1, 3, new() { StateMachine = () => new Preset(rings.Add) });
+        SimWorld world = new(1, 3, new() { StateMachine = () => new PresetAlarmMachine(rings.Add) });
         Assert.True(world.RunUntil(() => rings.Count == 3, Duration.Seconds(20)));
         Assert.InRange(Assert.Single(rings.Distinct()).Time, 7 * TimeSpan.TicksPerSecond, 8 * TimeSpan.TicksPerSecond);
     }
@@ -94,7 +94,7 @@ public sealed class ClusterTimeTests
     [Fact]
     public void A_wake_that_changes_nothing_is_found() => Assert.Equal(
         "wakes",
-        new SimWorld(1, 3, new() { StateMachine = () => new Sleeper(), Workload = _alarms })
+        new SimWorld(1, 3, new() { StateMachine = () => new WakeIgnoringMachine(), Workload = _alarms })
             .Run(Duration.Seconds(5)).Violation?.Checker);
 
     [Theory]
@@ -108,7 +108,7 @@ public sealed class ClusterTimeTests
         order.Applied(new(0, 1, EntryAt(2, 10), default));
         order.Replied(new(0, new ProposeRequest(default), new CommandReply(new(2), default)) { AskedAt = Duration.Seconds(100) });
         ViolationException violation = Assert.Throws<ViolationException>(
-            () => order.Applied(new(1, 1, EntryAt(index, seconds) with { IndexShift = shift }, default)));
+            () => order.Applied(new(1, 1, EntryAt(index, seconds) with { RestoreIndexOffset = shift }, default)));
         Assert.Equal("command-order", violation.Checker);
         Assert.Contains(text, violation.Message, StringComparison.Ordinal);
         Assert.Throws<ViolationException>(
@@ -118,13 +118,13 @@ public sealed class ClusterTimeTests
     private static AppliedEntry EntryAt(ulong index, int seconds) =>
         new(new(index), new(1), default, default, default) { ClusterTime = TimeSpan.FromSeconds(seconds) };
 
-    private sealed class Preset : AlarmMachine
+    private sealed class PresetAlarmMachine : AlarmMachine
     {
-        public Preset(Action<Alarm> rang)
+        public PresetAlarmMachine(Action<Alarm> rang)
             : base(rang) => Load(Encoding.UTF8.GetBytes($"0 0 {7 * TimeSpan.TicksPerSecond} 0"));
     }
 
-    private sealed class Sleeper : AlarmMachine
+    private sealed class WakeIgnoringMachine : AlarmMachine
     {
         public override void Wake(in AppliedEntry entry) { }
     }

@@ -5,19 +5,19 @@ namespace RaftSim.Simulation.Tests.Machines;
 /// <summary>Tests which states of real files a crash within a call can leave.</summary>
 public sealed class DirectoryWatcherTests : IDisposable
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("raftsim-test-").FullName;
+    private readonly string _directory = Directory.CreateTempSubdirectory("raftsim-test-").FullName;
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     // A crash leaves every state that the order of the changes determines, and none that the code did not go through.
-    // The folder begins with a=1 and b=1. A step writes (=), appends (+), renames (>) or deletes (-).
+    // The directory begins with a=1 and b=1. A step writes (=), appends (+), renames (>) or deletes (-).
     [TheoryOn(Systems.Linux)]
     [InlineData("a=2 b=2", "a=2 b=1 | a=2 b=2")]
     [InlineData("b=2 a+2", "a=1 b=2 | a=12 b=2")]
     [InlineData("a=2 b=2 a=3", "a=3 b=2")]
     [InlineData("a>c b-", "b=1 c=1 | c=1")]
     [InlineData("t=2 t>a t=3 t>b", "a=1 b=1 t= | a=2 b=1 | a=2 b=1 t= | a=2 b=3")]
-    public void A_crash_leaves_only_states_that_the_folder_has_had(string steps, string states) =>
+    public void A_crash_leaves_only_states_that_the_directory_has_had(string steps, string states) =>
         Assert.Equal(states, StatesLeftBy(steps));
 
     // The order is known on every system if only one file changes.
@@ -29,9 +29,9 @@ public sealed class DirectoryWatcherTests : IDisposable
     public void A_change_of_unknown_order_leaves_only_the_last_state()
     {
         Array.ForEach(["a=1", "b=1"], Do);
-        DirectoryImage before = DirectoryImage.Of(_folder)!;
+        DirectoryImage before = DirectoryImage.Of(_directory)!;
         Array.ForEach(["a=2", "b+2345"], Do);
-        DirectoryImage after = DirectoryImage.Of(_folder)!;
+        DirectoryImage after = DirectoryImage.Of(_directory)!;
 
         Assert.All(Enumerable.Range(1, 20), seed =>
             Assert.Same(after, before.RandomStateBetween(after, [new("b", FileChangeKind.Written)], new Prng((ulong)seed))));
@@ -40,10 +40,10 @@ public sealed class DirectoryWatcherTests : IDisposable
     private string StatesLeftBy(string steps)
     {
         Array.ForEach(["a=1", "b=1"], Do);
-        DirectoryImage before = DirectoryImage.Of(_folder)!;
-        using DirectoryWatcher watch = new(_folder);
+        DirectoryImage before = DirectoryImage.Of(_directory)!;
+        using DirectoryWatcher watch = new(_directory);
         Array.ForEach(steps.Split(' '), Do);
-        DirectoryImage after = DirectoryImage.Of(_folder)!;
+        DirectoryImage after = DirectoryImage.Of(_directory)!;
         IReadOnlyList<FileChange> changes = watch.ChangesUntil(after);
 
         IEnumerable<string> left = Enumerable.Range(1, 60)
@@ -53,12 +53,12 @@ public sealed class DirectoryWatcherTests : IDisposable
 
     private void Do(string step)
     {
-        string file = Path.Combine(_folder, step[..1]);
+        string file = Path.Combine(_directory, step[..1]);
         Action action = step[1] switch
         {
             '=' => () => File.WriteAllText(file, step[2..]),
             '+' => () => File.AppendAllText(file, step[2..]),
-            '>' => () => File.Move(file, Path.Combine(_folder, step[2..]), overwrite: true),
+            '>' => () => File.Move(file, Path.Combine(_directory, step[2..]), overwrite: true),
             _ => () => File.Delete(file),
         };
         action();
@@ -66,8 +66,8 @@ public sealed class DirectoryWatcherTests : IDisposable
 
     private string Describe(DirectoryImage image)
     {
-        image.WriteTo(_folder);
-        return string.Join(' ', Directory.GetFiles(_folder).Order(StringComparer.Ordinal)
+        image.WriteTo(_directory);
+        return string.Join(' ', Directory.GetFiles(_directory).Order(StringComparer.Ordinal)
             .Select(static file => $"{Path.GetFileName(file)}={File.ReadAllText(file)}"));
     }
 }

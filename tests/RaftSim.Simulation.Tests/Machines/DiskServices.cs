@@ -10,26 +10,26 @@ internal static class DiskServices
     {
         "wakes and watches" => options with
         {
-            StateMachine = static () => new InOneFile(new NewsMachine()),
+            StateMachine = static () => new SingleFileMachine(new EventMachine()),
             Workload = Workload.Of(
-                static random => NewsMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)), _ => [1]),
+                static random => EventMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)), _ => [1]),
         },
         "upgrades" => options with
         {
-            StateMachine = static () => new InOneFile(new VersionedMachine(1)),
-            UpgradedStateMachine = static () => new InOneFile(new VersionedMachine(2)),
+            StateMachine = static () => new SingleFileMachine(new VersionedMachine(1)),
+            UpgradedStateMachine = static () => new SingleFileMachine(new VersionedMachine(2)),
             Workload = Workload.Of(static random => [(byte)(1 + random.Below(2))], _ => [0]),
         },
         _ => options with
         {
-            StateMachine = static () => new InOneFile(new Fragile()),
+            StateMachine = static () => new SingleFileMachine(new ThrowingMachine()),
             Workload = Workload.Of(static _ => VersionedMachine.Add, _ => [0]) with { SessionsPerMille = 600 },
             FatalCommand = new byte[] { 0 },
         },
     };
 
     // It throws after the state has changed, so that state must never be persisted.
-    private sealed class Fragile() : VersionedMachine(1)
+    private sealed class ThrowingMachine() : VersionedMachine(1)
     {
         public override int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 

@@ -26,7 +26,7 @@ public enum Storing
     OneCallLate,
 }
 
-/// <summary>Counts commands in real files, and holds a lock on its folder.</summary>
+/// <summary>Counts commands in real files, and holds a lock on its directory.</summary>
 internal sealed class FileCounter(Storing storing) : IDiskStateMachine
 {
     private FileStream? _lock;
@@ -40,10 +40,10 @@ internal sealed class FileCounter(Storing storing) : IDiskStateMachine
     /// <summary>The number of commands that this instance has applied.</summary>
     public int Applied { get; private set; }
 
-    public byte[]? Open(string folder)
+    public byte[]? Open(string directory)
     {
-        Folder = folder;
-        _lock = File.Create(Path.Combine(folder, "lock"));
+        Folder = directory;
+        _lock = File.Create(Path.Combine(directory, "lock"));
         _lock.SetLength(storing == Storing.BesideLockedFile ? 1 : 0);
         if (Read("state") is { } state)
         {

@@ -35,7 +35,7 @@ public sealed class MachineUpgradeTests
     public void A_forgotten_version_is_found(bool validates, string checker) => Assert.Equal(
         checker,
         Enumerable.Range(1, 10)
-            .Select(seed => Swarm(seed, () => new Careless(1, validates), () => new Careless(2, validates)))
+            .Select(seed => Swarm(seed, () => new UngatedMachine(1, validates), () => new UngatedMachine(2, validates)))
             .Select(world => world.Run(Duration.Seconds(20)).Violation?.Checker)
             .FirstOrDefault(found => found is not null));
 
@@ -44,7 +44,7 @@ public sealed class MachineUpgradeTests
     public void A_version_that_is_used_too_early_is_found()
     {
         int claimed = 2;
-        SimWorld world = Start(_twoVersions with { StateMachine = () => new Claiming(() => claimed) }, upgraded: 0);
+        SimWorld world = Start(_twoVersions with { StateMachine = () => new FalseVersionMachine(() => claimed) }, upgraded: 0);
         world.Propose(world.Leader!.Value, VersionedMachine.Twice);
         claimed = 1;
         Assert.Throws<SimulationFailedException>(() => world.RunFor(Duration.Seconds(1)));
@@ -171,7 +171,7 @@ public sealed class MachineUpgradeTests
         return asked.Reply;
     }
 
-    private sealed class Careless(int version, bool validates) : VersionedMachine(version)
+    private sealed class UngatedMachine(int version, bool validates) : VersionedMachine(version)
     {
         public override int RequiredVersion(ReadOnlyMemory<byte> command) => 0;
 
@@ -179,7 +179,7 @@ public sealed class MachineUpgradeTests
             ArgumentOutOfRangeException.ThrowIfGreaterThan(validates ? command.Span[0] : 0, CodeVersion, nameof(command));
     }
 
-    private sealed class Claiming(Func<int> version) : VersionedMachine(1)
+    private sealed class FalseVersionMachine(Func<int> version) : VersionedMachine(1)
     {
         public override int CodeVersion => version();
     }

@@ -52,7 +52,7 @@ public sealed class MalformedCommandTests
     public void A_refusal_is_one_line(string shift)
     {
         string message = $"a\r\nb\u2028c\ed {shift}{string.Concat(Enumerable.Repeat("😀", 5_000))}{shift}\nend";
-        SimWorld world = new(1, 1, new() { StateMachine = () => new Talker(message) });
+        SimWorld world = new(1, 1, new() { StateMachine = () => new RejectingMachine(message) });
         Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
         SimRequest[] requests =
         [
@@ -93,7 +93,7 @@ public sealed class MalformedCommandTests
         Assert.Equal(ApplyOutcome.RestoreRefused, runner.Apply(begin with { Restore = new(RestoreVerb.Verify) }).Outcome);
     }
 
-    private sealed class Talker(string message) : IStateMachine
+    private sealed class RejectingMachine(string message) : IStateMachine
     {
         public void ValidateCommand(ReadOnlyMemory<byte> command) => throw new FormatException(message);
 

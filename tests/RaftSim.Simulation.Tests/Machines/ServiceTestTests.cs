@@ -16,7 +16,7 @@ public sealed class ServiceTestTests
         Workload.Of(random => Encoding.UTF8.GetBytes($"take {random.Below(3)}")) with { Gap = Duration.Milliseconds(300) };
 
     /// <summary>What is wrong with the lock.</summary>
-    public enum Mistake
+    public enum LockBug
     {
         None,
         WallClock,
@@ -27,13 +27,13 @@ public sealed class ServiceTestTests
     public void A_correct_lock_passes()
     {
         int seeds = Repeats.Of(3, 300);
-        Assert.Equal((ulong)seeds, TestOf(Mistake.None).Run(seeds).Worlds);
+        Assert.Equal((ulong)seeds, TestOf(LockBug.None).Run(seeds).Worlds);
     }
 
     [Theory]
-    [InlineData(Mistake.WallClock, FaultKind.ClockJump, "lease-lasts", "has a wall clock that jumps")]
-    [InlineData(Mistake.CountedFence, FaultKind.Restore, "fence-grows", "an operator restores an archive")]
-    public void A_bug_is_found_and_shrunk(Mistake bug, FaultKind fault, string invariant, string cause)
+    [InlineData(LockBug.WallClock, FaultKind.ClockJump, "lease-lasts", "has a wall clock that jumps")]
+    [InlineData(LockBug.CountedFence, FaultKind.Restore, "fence-grows", "an operator restores an archive")]
+    public void A_bug_is_found_and_shrunk(LockBug bug, FaultKind fault, string invariant, string cause)
     {
         ServiceTest<Lock> test = TestOf(bug, FaultPlan.Of(fault));
 
@@ -51,7 +51,7 @@ public sealed class ServiceTestTests
     [InlineData(true, "a second grant")]
     public void A_broken_state_is_reduced_to_its_commands(bool throws, string text)
     {
-        ServiceTest<Lock> test = Calm().Always(
+        ServiceTest<Lock> test = FaultFree().Always(
             "once",
             (machine, _) => machine.Grants < 2 || (throws ? throw new InvalidOperationException("a second grant") : false));
 
@@ -67,7 +67,7 @@ public sealed class ServiceTestTests
     public void Commands_have_the_real_times_of_their_requests()
     {
         List<SimCommand> commands = [];
-        Calm().InOrder("times", _ => "", Keep).Run(seeds: 1);
+        FaultFree().InOrder("times", _ => "", Keep).Run(seeds: 1);
 
         Assert.All(commands, command => Assert.InRange(command.AppliedAt - command.AskedAt, new(1), TimeSpan.FromSeconds(3)));
         Assert.InRange(commands.DistinctBy(command => command.AskedAt).Count(), 10, 100);
@@ -83,7 +83,7 @@ public sealed class ServiceTestTests
     [Fact]
     public void An_invariant_without_work_fails()
     {
-        ServiceTest<Lock> test = Calm().InOrder("idle", _ => null, (_, _) => false);
+        ServiceTest<Lock> test = FaultFree().InOrder("idle", _ => null, (_, _) => false);
         Assert.StartsWith(
             "idle: there was nothing to check",
             Assert.Throws<SimulationFailedException>(() => test.Run(seeds: 1)).Message,
@@ -94,7 +94,7 @@ public sealed class ServiceTestTests
     public void A_failure_that_does_not_reproduce_is_reported()
     {
         int calls = 0;
-        ServiceTest<Lock> test = Calm().Always("fickle", (_, _) => calls++ > 0);
+        ServiceTest<Lock> test = FaultFree().Always("fickle", (_, _) => calls++ > 0);
         Assert.Matches(
             "(?s)fickle: .*not shrunk: .*commands:\n  \"take",
             Assert.Throws<SimulationFailedException>(() => test.Run()).Message);
@@ -119,10 +119,10 @@ public sealed class ServiceTestTests
         };
     }
 
-    private static ServiceTest<Lock> Calm() =>
-        new(() => new Lock(Mistake.None), _takes) { Faults = FaultPlan.None, Duration = Duration.Seconds(8) };
+    private static ServiceTest<Lock> FaultFree() =>
+        new(() => new Lock(LockBug.None), _takes) { Faults = FaultPlan.None, Duration = Duration.Seconds(8) };
 
-    private static ServiceTest<Lock> TestOf(Mistake bug, FaultPlan? faults = null) =>
+    private static ServiceTest<Lock> TestOf(LockBug bug, FaultPlan? faults = null) =>
         new ServiceTest<Lock>(() => new Lock(bug), _takes) { Faults = faults ?? FaultPlan.All }
             .Always("sees-its-entry", (machine, entry) => machine.Last == entry.Index)
             .InOrder("fence-grows", Granted, (earlier, later) => FenceOf(later) > FenceOf(earlier))
@@ -135,7 +135,7 @@ public sealed class ServiceTestTests
 
     private static ulong FenceOf(SimCommand command) => ulong.Parse(command.AnswerText, CultureInfo.InvariantCulture);
 
-    private sealed class Lock(Mistake bug) : SimpleStateMachine
+    private sealed class Lock(LockBug bug) : SimpleStateMachine
     {
         private long _end;
 
@@ -146,12 +146,12 @@ public sealed class ServiceTestTests
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
             Last = entry.Index;
-            long now = bug == Mistake.WallClock ? entry.Time.ToDateTimeOffset().Ticks : entry.ClusterTime.Ticks;
+            long now = bug == LockBug.WallClock ? entry.Time.ToDateTimeOffset().Ticks : entry.ClusterTime.Ticks;
             if (now >= _end)
             {
                 _end = now + _lease.Ticks;
                 Grants++;
-                result.Write(Encoding.UTF8.GetBytes(bug == Mistake.CountedFence ? $"{Grants}" : $"{entry.Index}"));
+                result.Write(Encoding.UTF8.GetBytes(bug == LockBug.CountedFence ? $"{Grants}" : $"{entry.Index}"));
             }
         }
 

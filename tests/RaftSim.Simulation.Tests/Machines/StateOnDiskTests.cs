@@ -75,7 +75,7 @@ public sealed class StateOnDiskTests
     }
 
     // Release 0.2.0 could leave a state that is ahead of the log. A server starts from it, and keeps the log until a stub
-    // replaces it. So the tools can read the folder even if a full disk delays the stub.
+    // replaces it. So the tools can read the directory even if a full disk delays the stub.
     [Fact]
     public void A_log_that_the_state_has_overtaken_waits_for_the_stub()
     {
@@ -86,12 +86,12 @@ public sealed class StateOnDiskTests
         int leader = world.AwaitLeader(), follower = world.Next(leader);
         world.RunFor(Duration.Seconds(3));
         SimDisk earlier = new(new Prng(1), new SimDiskOptions(), static (_, _) => { });
-        earlier.CopyFrom(world.At(follower).Disk, new Prng(1));
+        earlier.CloneFrom(world.At(follower).Disk, new Prng(1));
         LogIndex applied = world.Commit(leader, "only in the state of one follower");
         world.RunFor(Duration.Seconds(3));
         world.Crash(follower);
         world.At(follower).Disk.Wipe();
-        world.At(follower).Disk.CopyFrom(earlier, new Prng(1));
+        world.At(follower).Disk.CloneFrom(earlier, new Prng(1));
         world.FillDisk(follower, isFull: true);
 
         world.Restart(follower);
@@ -127,7 +127,7 @@ public sealed class StateOnDiskTests
     [Theory]
     [InlineData(Storing.OneFile)]
     [InlineData(Storing.BesideLockedFile)]
-    public void A_correct_store_passes_and_its_folders_are_deleted(Storing storing)
+    public void A_correct_store_passes_and_its_directories_are_deleted(Storing storing)
     {
         List<FileCounter> counters = [];
         ServiceTest<FileCounter> test = new(

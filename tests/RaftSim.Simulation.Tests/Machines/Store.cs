@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Tests.Machines;
 
 /// <summary>The bugs that a state machine can have.</summary>
-public enum Mistake
+public enum StoreBug
 {
     /// <summary>No bug.</summary>
     None,
@@ -20,7 +20,7 @@ public enum Mistake
     Clock,
 
     /// <summary>Answers to queries are cached and never updated.</summary>
-    OldAnswers,
+    OldResults,
 
     /// <summary>Queries see a state that is up to nine commands old.</summary>
     OldState,
@@ -32,11 +32,11 @@ public enum Mistake
     Throws,
 
     /// <summary>Queries get no answer.</summary>
-    AnswersNothing,
+    NeverResponds,
 }
 
 /// <summary>A small store that contains one bug. A command is <c>set KEY VALUE</c>, and a query is a key.</summary>
-internal sealed class Store(Mistake bug, TimeProvider clock) : IStateMachine
+internal sealed class Store(StoreBug bug, TimeProvider clock) : IStateMachine
 {
     private readonly SortedDictionary<string, string> _answers = new(StringComparer.Ordinal);
     private SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
@@ -47,18 +47,18 @@ internal sealed class Store(Mistake bug, TimeProvider clock) : IStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         string[] words = Encoding.UTF8.GetString(entry.Payload.Span).Split(' ');
-        if (bug == Mistake.Throws && words[1] == "k7")
+        if (bug == StoreBug.Throws && words[1] == "k7")
         {
             throw new FormatException("keys end at k6");
         }
 
-        _values[words[1]] = bug == Mistake.Clock ? $"{words[2]} at {clock.GetUtcNow():O}" : words[2];
+        _values[words[1]] = bug == StoreBug.Clock ? $"{words[2]} at {clock.GetUtcNow():O}" : words[2];
         if (++_commands % 10 == 0)
         {
             _shown = new(_values, StringComparer.Ordinal);
         }
 
-        if (bug == Mistake.CountsQueries)
+        if (bug == StoreBug.CountsQueries)
         {
             result.Write(Encoding.UTF8.GetBytes($"{_queries}"));
         }
@@ -68,21 +68,21 @@ internal sealed class Store(Mistake bug, TimeProvider clock) : IStateMachine
     {
         _queries++;
         string key = Encoding.UTF8.GetString(query.Span);
-        string answer = (bug == Mistake.OldState ? _shown : _values).GetValueOrDefault(key, "");
-        if (bug == Mistake.OldAnswers && !_answers.TryAdd(key, answer))
+        string reply = (bug == StoreBug.OldState ? _shown : _values).GetValueOrDefault(key, "");
+        if (bug == StoreBug.OldResults && !_answers.TryAdd(key, reply))
         {
-            answer = _answers[key];
+            reply = _answers[key];
         }
 
-        if (bug == Mistake.AnswersNothing)
+        if (bug == StoreBug.NeverResponds)
         {
             throw new NotSupportedException("ask another one");
         }
 
-        result.Write(Encoding.UTF8.GetBytes(answer));
+        result.Write(Encoding.UTF8.GetBytes(reply));
     }
 
-    public ISnapshotSource Capture() => bug == Mistake.SnapshotIsLate
+    public ISnapshotSource Capture() => bug == StoreBug.SnapshotIsLate
         ? new LateSource(() => ByteSnapshot.Of(Save()))
         : ByteSnapshot.Of(Save());
 
@@ -92,7 +92,7 @@ internal sealed class Store(Mistake bug, TimeProvider clock) : IStateMachine
             line => line.Split('=')[0], line => line.Split('=')[1], StringComparer.Ordinal), StringComparer.Ordinal));
 
     private byte[] Save() => Encoding.UTF8.GetBytes(string.Concat(_values
-        .Where(pair => bug != Mistake.SnapshotLacksKey || pair.Key != "k7")
+        .Where(pair => bug != StoreBug.SnapshotLacksKey || pair.Key != "k7")
         .Select(pair => $"{pair.Key}={pair.Value}\n")));
 
     private sealed class LateSource(Func<ISnapshotSource> capture) : ISnapshotSource

@@ -11,7 +11,7 @@ public sealed class WatchTests
 
     private static readonly Workload _news = new()
     {
-        Command = random => NewsMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)),
+        Command = random => EventMachine.PublishCommand((int)random.Below(3), 0, 1 + (long)random.Below(300)),
         Query = _ => [1],
         SessionsPerMille = 300,
     };
@@ -23,7 +23,7 @@ public sealed class WatchTests
         for (ulong seed = 1; seed <= (ulong)Repeats.Of(4, 200) || (seed <= 40 && !replies.Exists(one => one.IsLost)); seed++)
         {
             SimWorld world =
-                SimWorld.Swarm(seed, options => options with { StateMachine = () => new NewsMachine(), Workload = _news });
+                SimWorld.Swarm(seed, options => options with { StateMachine = () => new EventMachine(), Workload = _news });
             world.Run(Duration.Seconds(20)).RequireSuccess();
             replies.AddRange(world.Requests.Select(request => request.Reply).OfType<WatchReply>());
         }
@@ -44,10 +44,10 @@ public sealed class WatchTests
         world.RunFor(_moment);
         Assert.False(watch.IsOver || wait.IsOver);
 
-        Assert.Equal(last.Next, Write(world, NewsMachine.PublishCommand(events: 0)));
+        Assert.Equal(last.Next, Write(world, EventMachine.PublishCommand(events: 0)));
         Assert.Equal((true, false), (wait.IsOver, watch.IsOver));
-        LogIndex index = Write(world, NewsMachine.PublishCommand(events: 2));
-        Assert.Equal([$"{index}: 0 1"], Assert.IsType<WatchReply>(watch.Reply).Batches.Select(NewsMachine.Text));
+        LogIndex index = Write(world, EventMachine.PublishCommand(events: 2));
+        Assert.Equal([$"{index}: 0 1"], Assert.IsType<WatchReply>(watch.Reply).Batches.Select(EventMachine.Text));
 
         Assert.False(far.IsOver);
         world.RunFor(Duration.Seconds(11));
@@ -61,7 +61,7 @@ public sealed class WatchTests
         for (int i = 0; i < 10; i++)
         {
             SimRequest watch = world.Request((world.Leader!.Value + 1) % 3, new WatchRequest(world.Committed));
-            SimRequest write = world.Propose(world.Leader.Value, NewsMachine.PublishCommand());
+            SimRequest write = world.Propose(world.Leader.Value, EventMachine.PublishCommand());
             Assert.True(world.RunUntil(() => write.IsOver, _moment));
             Assert.True(world.RunUntil(() => watch.IsOver, Duration.Milliseconds(15)));
         }
@@ -73,7 +73,7 @@ public sealed class WatchTests
     public void A_slow_reader_loses_events(int events, int bytes)
     {
         SimWorld world = Started(1);
-        LogIndex[] indexes = [.. Enumerable.Range(0, 5).Select(_ => Write(world, NewsMachine.PublishCommand(events, bytes)))];
+        LogIndex[] indexes = [.. Enumerable.Range(0, 5).Select(_ => Write(world, EventMachine.PublishCommand(events, bytes)))];
         Assert.True(Watch(world, indexes[0].Previous).IsLost);
         for (int i = 1; i < indexes.Length; i++)
         {
@@ -86,19 +86,19 @@ public sealed class WatchTests
     public void Too_many_events_at_one_index_are_lost()
     {
         SimWorld world = Started(1);
-        LogIndex large = Write(world, NewsMachine.PublishCommand(EventBuffer.EventsMax + 1));
-        LogIndex next = Write(world, NewsMachine.PublishCommand());
+        LogIndex large = Write(world, EventMachine.PublishCommand(EventBuffer.EventsMax + 1));
+        LogIndex next = Write(world, EventMachine.PublishCommand());
         Assert.True(Watch(world, large.Previous).IsLost);
-        Assert.Equal([$"{next}: 0"], Watch(world, large).Batches.Select(NewsMachine.Text));
+        Assert.Equal([$"{next}: 0"], Watch(world, large).Batches.Select(EventMachine.Text));
     }
 
     [Fact]
     public void Events_belong_to_a_call()
     {
-        Keeper keeper = new();
-        AppliedEntry entry = EntryAt(1) with { Payload = NewsMachine.PublishCommand() };
+        EntryKeepingMachine keeper = new();
+        AppliedEntry entry = EntryAt(1) with { Payload = EventMachine.PublishCommand() };
         keeper.Apply(entry, new ArrayBufferWriter<byte>());
-        Assert.Equal("1: 0", NewsMachine.Text(new SessionMachine(keeper).Apply(entry).Events!));
+        Assert.Equal("1: 0", EventMachine.Text(new SessionMachine(keeper).Apply(entry).Events!));
         Assert.Throws<InvalidOperationException>(() => keeper.Kept.Publish("late"u8));
     }
 
@@ -106,7 +106,7 @@ public sealed class WatchTests
     public void Events_that_differ_are_found()
     {
         byte made = 0;
-        SimWorld world = new(1, 3, new() { StateMachine = () => new Signer(made++), Workload = _news });
+        SimWorld world = new(1, 3, new() { StateMachine = () => new DivergentEventMachine(made++), Workload = _news });
         Assert.Equal("watches", world.Run(Duration.Seconds(5)).Violation?.Checker);
     }
 
@@ -137,7 +137,7 @@ public sealed class WatchTests
 
     private static SimWorld Started(int servers)
     {
-        SimWorld world = new(1, servers, new() { StateMachine = () => new NewsMachine() });
+        SimWorld world = new(1, servers, new() { StateMachine = () => new EventMachine() });
         Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
         world.RunFor(Duration.Seconds(30));
         return world;
@@ -157,14 +157,14 @@ public sealed class WatchTests
         return Assert.IsType<WatchReply>(watch.Reply);
     }
 
-    private sealed class Keeper : NewsMachine
+    private sealed class EntryKeepingMachine : EventMachine
     {
         public AppliedEntry Kept { get; private set; }
 
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => base.Apply(Kept = entry, result);
     }
 
-    private sealed class Signer(byte name) : NewsMachine
+    private sealed class DivergentEventMachine(byte name) : EventMachine
     {
         public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => entry.Publish([name]);
     }

@@ -90,10 +90,10 @@ public sealed class NomadRuleTests
     public void A_run_depends_only_on_its_seed()
     {
         const string Lines = "servers 5;at 1s kill any 2";
-        string[] stories =
+        string[] reports =
             [.. new ulong[] { 1, 1, 2 }.Select(seed => string.Join('\n', Tell("product nomad;for 60s", Lines, seed).Lines))];
-        Assert.Equal(stories[0], stories[1]);
-        Assert.NotEqual(stories[0], stories[2]);
+        Assert.Equal(reports[0], reports[1]);
+        Assert.NotEqual(reports[0], reports[2]);
         Assert.Throws<OperationCanceledException>(
             () => SimScenario.Parse("product nomad\nfor 8760h").RunReport(static () => true, 1));
     }
@@ -102,8 +102,8 @@ public sealed class NomadRuleTests
     {
         for (ulong seed = 1; seed <= 3; seed++)
         {
-            RunStory story = Tell(defaults, lines, seed);
-            Assert.True(story.Broken.Count == 0, $"seed {seed}:\n{string.Join('\n', story.Lines)}");
+            RunStory report = Tell(defaults, lines, seed);
+            Assert.True(report.Broken.Count == 0, $"seed {seed}:\n{string.Join('\n', report.Lines)}");
         }
     }
 

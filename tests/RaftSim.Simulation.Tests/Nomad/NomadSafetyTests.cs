@@ -18,13 +18,13 @@ public sealed class NomadSafetyTests
     {
         for (int seed = 1; seed <= Repeats.Of(12, 1000); seed++)
         {
-            string question = QuestionOf(new Prng((ulong)seed));
-            RunStory story = SimScenario.Parse(question).Tell((ulong)seed);
-            Assert.True(story.Broken.Count == 0, $"seed {seed}:\n{question}\n{string.Join('\n', story.Lines)}");
+            string scenario = ScenarioOf(new Prng((ulong)seed));
+            RunStory report = SimScenario.Parse(scenario).Tell((ulong)seed);
+            Assert.True(report.Broken.Count == 0, $"seed {seed}:\n{scenario}\n{string.Join('\n', report.Lines)}");
         }
     }
 
-    private static string QuestionOf(Prng random)
+    private static string ScenarioOf(Prng random)
     {
         int servers = 3 + (int)random.Below(4);
         string[] steps =

@@ -30,20 +30,20 @@ internal sealed class Comparison
     // A process of RaftSim needs up to this many seconds to start, and a simulated server none.
     private const decimal StartMax = 2;
 
-    private readonly Course[] _predicted;
+    private readonly RunSummary[] _predicted;
     private readonly decimal _firstSlowStart;
 
     /// <summary>Simulates the scenario of the first run. The other runs differ only in the names of the servers.</summary>
     public Comparison(string name, string recording, int seeds)
     {
         RecordedRun[] runs = RecordedRun.ReadAll(recording);
-        SimScenario question = SimScenario.Parse(runs[0].Question);
+        SimScenario scenario = SimScenario.Parse(runs[0].ScenarioText);
         Name = name;
         _firstSlowStart = runs[0].Actions
-            .Where(action => action.Verb is "add" or "restart" && (question.Cluster.Product == Product.RaftSim || runs[0].IsBusy))
+            .Where(action => action.Verb is "add" or "restart" && (scenario.Cluster.Product == Product.RaftSim || runs[0].IsBusy))
             .Select(static action => action.At).FirstOrDefault(decimal.MaxValue);
         Recorded = [.. runs.Select(static run => run.Observe())];
-        _predicted = [.. Enumerable.Range(1, seeds).Select(seed => Course.Of(Slowed(seed).Tell((ulong)seed), runs[0]))];
+        _predicted = [.. Enumerable.Range(1, seeds).Select(seed => RunSummary.Of(Slowed(seed).Tell((ulong)seed), runs[0]))];
         ILookup<string, decimal> predicted = _predicted.SelectMany(static course => course.Times)
             .ToLookup(static one => one.Name, static one => one.At, StringComparer.Ordinal);
         Timings =
@@ -57,7 +57,7 @@ internal sealed class Comparison
 
         // On a busy machine, a start took up to 6 s.
         SimScenario Slowed(int seed) =>
-            runs[0].IsBusy && seed % 2 == 0 ? question with { StartDelay = Duration.Seconds(seed % 7) } : question;
+            runs[0].IsBusy && seed % 2 == 0 ? scenario with { StartDelay = Duration.Seconds(seed % 7) } : scenario;
 
         // 3 s, or 20 % of the time since the latest action.
         decimal Allowance(ReportEventKind kind, decimal at) => Math.Max(3, 0.2m * (kind == ReportEventKind.WritesResume
@@ -72,7 +72,7 @@ internal sealed class Comparison
     public int Seeds => _predicted.Length;
 
     /// <summary>The recorded runs.</summary>
-    public IReadOnlyList<Course> Recorded { get; }
+    public IReadOnlyList<RunSummary> Recorded { get; }
 
     /// <summary>The recorded events that the simulator has, too.</summary>
     public IReadOnlyList<Timing> Timings { get; }
@@ -107,11 +107,11 @@ internal sealed class Comparison
         return Recorded.Where(course => isMixed ? Like(course) * 10 < Seeds : Like(course) < count).Select(course =>
             Invariant($"outcome: {Name} ends with {course.Outcome}, but {count} of {_predicted.Length} stories with {usual}"));
 
-        int Like(Course run) => _predicted.Count(story => story.Outcome.Equals(run.Outcome, StringComparison.Ordinal));
+        int Like(RunSummary run) => _predicted.Count(report => report.Outcome.Equals(run.Outcome, StringComparison.Ordinal));
     }
 
     private IEnumerable<string> OrderMisses() => Recorded
-        .Where(course => !_predicted.Any(story => course.HasOrderOf(story, Margin)))
+        .Where(course => !_predicted.Any(report => course.HasOrderOf(report, Margin)))
         .Select(course => $"order: no story of {Name} has {course}; the first has {_predicted[0]}");
 
     private IEnumerable<string> TimeMisses()

@@ -47,7 +47,7 @@ internal sealed partial class RecordedRun
     public IReadOnlyList<(decimal At, string Verb, string Server)> Actions { get; }
 
     /// <summary>The scenario of this run. It has the cluster at second 0 and the actions, and nothing that followed.</summary>
-    public string Question => string.Join(
+    public string ScenarioText => string.Join(
         '\n',
         [
             .. _cluster, $"leads {_leader}", .. FirstNonVoters.Select(static server => $"waiting {server}"),
@@ -85,9 +85,9 @@ internal sealed partial class RecordedRun
     }
 
     /// <summary>What the real cluster did.</summary>
-    public Course Observe()
+    public RunSummary Observe()
     {
-        Course course = new(this, _longestWait);
+        RunSummary course = new(this, _longestWait);
         string leader = _leader;
         string[] nonVoters = FirstNonVoters;
         string[] voters = [.. Founders.Except(nonVoters, StringComparer.Ordinal)];

@@ -14,7 +14,7 @@ public sealed class RecordingTests
     [InlineData("nomad", 200)]
     [InlineData("builtin", 40)]
     [Extended]
-    public void Stories_agree_with_real_clusters(string kind, int seeds)
+    public void Reports_agree_with_real_clusters(string kind, int seeds)
     {
         string? fresh = Environment.GetEnvironmentVariable("RECORDINGS");
         Comparison[] all = Compare($"{fresh ?? Stored}/{kind}", fresh is null ? seeds : 200);
@@ -93,11 +93,12 @@ public sealed class RecordingTests
         }
     }
 
-    private static Comparison[] Compare(string folder, int seeds)
+    private static Comparison[] Compare(string directory, int seeds)
     {
-        string[] names = [.. Golden.Find(folder, "*.txt").Select(static file => file[..^".txt".Length])];
+        string[] names = [.. Golden.Find(directory, "*.txt").Select(static file => file[..^".txt".Length])];
         Assert.NotEmpty(names);
-        return [.. names.Order(StringComparer.Ordinal).Select(name => Compare(name, Golden.Read($"{folder}/{name}.txt"), seeds))];
+        return [.. names.Order(StringComparer.Ordinal)
+            .Select(name => Compare(name, Golden.Read($"{directory}/{name}.txt"), seeds))];
     }
 
     // More seeds only add orders and widen ranges, so the quick test stops when those so far suffice.

@@ -85,7 +85,7 @@ public sealed class ClusterScenarioTests
     [Fact]
     public void A_cluster_is_read_as_it_is_written()
     {
-        SimScenario story = SimScenario.Parse("""
+        SimScenario report = SimScenario.Parse("""
             SERVERS 5
             Zone east s0 S1
             zone west s2 s3
@@ -103,10 +103,10 @@ public sealed class ClusterScenarioTests
             at 15s  flap-link leader follower 1s 2s
             never removed s2
             """);
-        SimScenario again = SimScenario.Parse(story.ToString());
-        Assert.Equal(story.ToString(), again.ToString());
-        Assert.Contains("\nservers nomad-1 s1 s2 s3 s4\n", story.ToString(), StringComparison.Ordinal);
-        Assert.Equal(story.Run().TraceHash, again.Run().TraceHash);
+        SimScenario again = SimScenario.Parse(report.ToString());
+        Assert.Equal(report.ToString(), again.ToString());
+        Assert.Contains("\nservers nomad-1 s1 s2 s3 s4\n", report.ToString(), StringComparison.Ordinal);
+        Assert.Equal(report.Run().TraceHash, again.Run().TraceHash);
     }
 
     [Fact]
@@ -124,9 +124,9 @@ public sealed class ClusterScenarioTests
     [Fact]
     public void Servers_may_have_names_that_look_like_numbers()
     {
-        SimScenario story = SimScenario.Parse("name s1 s0\nname s2 s1\nname s3 s2\nat 1s stop s3\nat 2s stop S1");
-        Assert.Contains("\nservers s1 s2 s3\n", story.ToString(), StringComparison.Ordinal);
-        Assert.False(SimScenario.TryParse(story + "at 3s stop s0", out _, out string error));
+        SimScenario report = SimScenario.Parse("name s1 s0\nname s2 s1\nname s3 s2\nat 1s stop s3\nat 2s stop S1");
+        Assert.Contains("\nservers s1 s2 s3\n", report.ToString(), StringComparison.Ordinal);
+        Assert.False(SimScenario.TryParse(report + "at 3s stop s0", out _, out string error));
         Assert.EndsWith("there is no s0: servers are s1, s2, s3", error, StringComparison.Ordinal);
     }
 

@@ -54,10 +54,10 @@ public sealed class SimScenarioTests
     [Fact]
     public void A_scenario_is_read_as_it_is_written()
     {
-        SimScenario story = SimScenario.Parse(Story);
-        SimScenario again = SimScenario.Parse(story.ToString());
-        Assert.Equal(story.ToString(), again.ToString());
-        Assert.Equal(story.Run().TraceHash, again.Run().TraceHash);
+        SimScenario report = SimScenario.Parse(Story);
+        SimScenario again = SimScenario.Parse(report.ToString());
+        Assert.Equal(report.ToString(), again.ToString());
+        Assert.Equal(report.Run().TraceHash, again.Run().TraceHash);
     }
 
     [Fact]

@@ -17,13 +17,13 @@ public sealed class ShrinkerTests
     [Fact]
     public void A_run_is_reduced_to_exactly_the_decisions_that_cause_the_failure()
     {
-        ShrunkRun left = Shrink(() => new Grudge());
+        ShrunkRun left = Shrink(() => new FailsAfterRemoval());
         Assert.True(left.Before > 1_000, $"{left.Before} decisions are easily reduced");
         Assert.Equal(
             [FaultKind.Crash, FaultKind.Crash, FaultKind.Remove],
             left.Decisions.Select(entry => entry.Decision.Fault).Order());
         Assert.All(left.Decisions, entry => Assert.Equal(DecisionKind.Strike, entry.Decision.Kind));
-        Assert.Equal(Grudge.Called, left.Result.Violation!.Checker);
+        Assert.Equal(FailsAfterRemoval.CheckerName, left.Result.Violation!.Checker);
         Assert.Equal(SwarmTraits.All, left.Scenario.Calm);
         Assert.Equal(left.Result.Violation.Time, left.Scenario.Duration);
     }
@@ -32,13 +32,13 @@ public sealed class ShrinkerTests
     public void Requests_and_messages_that_matter_are_kept()
     {
         // After the faults have ended, every server gets one more request.
-        ShrunkRun asked = Shrink(() => new Offended(commands: 4 + 3, isTwice: false));
+        ShrunkRun asked = Shrink(() => new FailsAfterCommands(commands: 4 + 3, isTwice: false));
         Assert.Equal(4, asked.Decisions.Count);
         Assert.All(asked.Decisions, entry => Assert.Equal(DecisionKind.Request, entry.Decision.Kind));
 
         SimScenario lossless = Scenario with { Faults = FaultPlan.Of(FaultKind.Duplicate, FaultKind.Pause) };
         ShrunkRun twice = Assert.IsType<ShrunkRun>(
-            new Shrinker(lossless, With(() => new Offended(commands: 1 + 3, isTwice: true))).Shrink());
+            new Shrinker(lossless, With(() => new FailsAfterCommands(commands: 1 + 3, isTwice: true))).Shrink());
         Assert.Equal(
             [DecisionKind.Message, DecisionKind.Request],
             twice.Decisions.Select(entry => entry.Decision.Kind).Order());
@@ -47,23 +47,23 @@ public sealed class ShrinkerTests
     [Fact]
     public void A_shrunk_run_can_be_written_and_read_again()
     {
-        ShrunkRun left = Shrink(() => new Grudge());
+        ShrunkRun left = Shrink(() => new FailsAfterRemoval());
         SimScenario read = SimScenario.Parse(left.ToScenario());
         Assert.Equal(left.Scenario.ToString(), read.ToString());
-        SimulationResult again = read.Run(adjust: With(() => new Grudge()));
+        SimulationResult again = read.Run(adjust: With(() => new FailsAfterRemoval()));
         Assert.Equal(left.Result.TraceHash, again.TraceHash);
         Assert.Equal(left.Result.Violation, again.Violation);
 
         using StringWriter trace = new();
         left.WriteTrace(trace);
-        Assert.Contains($" FAILED {Grudge.Called}: ", trace.ToString(), StringComparison.Ordinal);
+        Assert.Contains($" FAILED {FailsAfterRemoval.CheckerName}: ", trace.ToString(), StringComparison.Ordinal);
         Assert.Contains("3 of ", left.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
     public void A_failure_after_the_faults_end_is_reduced_to_a_short_fault_period()
     {
-        ShrunkRun left = Shrink(() => new Resentful());
+        ShrunkRun left = Shrink(() => new FailsAtEnd());
         DecisionEntry only = Assert.Single(left.Decisions);
         Assert.Equal(FaultKind.Crash, only.Decision.Fault);
         Assert.True(left.Scenario.Duration < only.At + Duration.Seconds(2), $"{left.Scenario.Duration} after {only.At}");
@@ -80,12 +80,12 @@ public sealed class ShrinkerTests
         SimScenario scenario = new() { Seed = 2, Zones = 3, IsSwarm = true, Faults = FaultPlan.Of(FaultKind.Crash) };
         int founders = scenario.ServerCount - SimWorld.Swarm(2, faults: scenario.Faults, zones: 3).Options.Newcomers;
         ShrunkRun left = Assert.IsType<ShrunkRun>(
-            new Shrinker(scenario, With(() => new Latecomer(founders))) { RunsMax = runsMax }.Shrink());
+            new Shrinker(scenario, With(() => new FailsOnLateJoin(founders))) { RunsMax = runsMax }.Shrink());
         Assert.Equal("latecomer", left.Result.Violation!.Checker);
         Assert.Equal(left.Result.Violation.Time, left.Scenario.Duration);
         SimScenario read = SimScenario.Parse(left.ToScenario());
         Assert.Equal(left.Scenario.ToString(), read.ToString());
-        Assert.Equal(left.Result.TraceHash, read.Run(adjust: With(() => new Latecomer(founders))).TraceHash);
+        Assert.Equal(left.Result.TraceHash, read.Run(adjust: With(() => new FailsOnLateJoin(founders))).TraceHash);
     }
 
     [Fact]
@@ -93,8 +93,8 @@ public sealed class ShrinkerTests
     {
         int runs = 0;
         ShrunkRun left = Assert.IsType<ShrunkRun>(
-            new Shrinker(Scenario, options => runs++ == 0 ? With(() => new Grudge())(options) : options).Shrink());
-        Assert.Equal(Grudge.Called, left.Result.Violation!.Checker);
+            new Shrinker(Scenario, options => runs++ == 0 ? With(() => new FailsAfterRemoval())(options) : options).Shrink());
+        Assert.Equal(FailsAfterRemoval.CheckerName, left.Result.Violation!.Checker);
         Assert.Null(left.Scenario.Only);
     }
 
@@ -123,13 +123,13 @@ public sealed class ShrinkerTests
     public void Shrinking_respects_its_run_limit_and_reports_progress()
     {
         List<ShrinkProgress> reports = [];
-        Shrinker shrinker = new(Scenario, With(() => new Grudge()))
+        Shrinker shrinker = new(Scenario, With(() => new FailsAfterRemoval()))
         {
             RunsMax = 5,
             Progress = reports.Add,
         };
         ShrunkRun left = Assert.IsType<ShrunkRun>(shrinker.Shrink());
-        Assert.Equal(Grudge.Called, left.Result.Violation!.Checker);
+        Assert.Equal(FailsAfterRemoval.CheckerName, left.Result.Violation!.Checker);
         Assert.Equal(6, left.Runs);
         Assert.Equal([1, 2, 3, 4, 5, 6], reports.Select(progress => progress.Runs));
     }
@@ -138,17 +138,17 @@ public sealed class ShrinkerTests
     public void Cancelled_shrinking_returns_the_smallest_run_so_far()
     {
         int runs = 0;
-        Shrinker shrinker = new(Scenario, With(() => new Grudge()))
+        Shrinker shrinker = new(Scenario, With(() => new FailsAfterRemoval()))
         {
             IsCancelled = () => runs >= 4,
             Progress = progress => runs = progress.Runs,
         };
         ShrunkRun left = Assert.IsType<ShrunkRun>(shrinker.Shrink());
-        Assert.Equal(Grudge.Called, left.Result.Violation!.Checker);
+        Assert.Equal(FailsAfterRemoval.CheckerName, left.Result.Violation!.Checker);
         Assert.Equal(5, left.Runs);
         Assert.True(left.IsCut);
 
-        ShrunkRun untried = Assert.IsType<ShrunkRun>(new Shrinker(Scenario, With(() => new Grudge()))
+        ShrunkRun untried = Assert.IsType<ShrunkRun>(new Shrinker(Scenario, With(() => new FailsAfterRemoval()))
         {
             IsCancelled = () => true,
         }.Shrink());
@@ -200,15 +200,15 @@ public sealed class ShrinkerTests
 
     // Fails once servers have stopped twice and the removal of a server has been requested. The final requests of a run do both
     // without any decision, so they do not count.
-    private sealed class Grudge : IChecker
+    private sealed class FailsAfterRemoval : IChecker
     {
-        public const string Called = "grudge";
+        public const string CheckerName = "grudge";
 
         private int _stopped;
         private bool _isRemoved;
         private bool _hasEnded;
 
-        public string Name => Called;
+        public string Name => CheckerName;
 
         public void Stopped(int server)
         {
@@ -234,7 +234,7 @@ public sealed class ShrinkerTests
     }
 
     // Fails after the given number of commands and, if required, after a message has arrived twice.
-    private sealed class Offended(int commands, bool isTwice) : IChecker
+    private sealed class FailsAfterCommands(int commands, bool isTwice) : IChecker
     {
         private int _commands;
         private int _sent;
@@ -263,7 +263,7 @@ public sealed class ShrinkerTests
     }
 
     // Fails when a server that joins later is first observed, if many entries are committed by then.
-    private sealed class Latecomer(int founders) : IChecker
+    private sealed class FailsOnLateJoin(int founders) : IChecker
     {
         private bool _hasCome;
         private LogIndex _committed;
@@ -284,7 +284,7 @@ public sealed class ShrinkerTests
     }
 
     // Fails at the end of a run in which a server has stopped.
-    private sealed class Resentful : IChecker
+    private sealed class FailsAtEnd : IChecker
     {
         private int _stopped;
 

@@ -2,7 +2,7 @@ using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Tests.Checkers;
-using static RaftSim.Simulation.Tests.States.WatchRig;
+using static RaftSim.Simulation.Tests.States.StateCoverageRig;
 
 namespace RaftSim.Simulation.Tests.States;
 
@@ -12,7 +12,7 @@ namespace RaftSim.Simulation.Tests.States;
 /// </summary>
 public sealed class ElectionStateTests
 {
-    private readonly WatchRig _rig = new();
+    private readonly StateCoverageRig _rig = new();
 
     [Fact]
     public void Votes_are_split_when_a_later_term_is_won()
@@ -137,7 +137,7 @@ public sealed class ElectionStateTests
     private void Transfer(ServerId target)
     {
         ServerObservation said = _rig.Of(0).Say();
-        _rig.Say(Forge.Otherwise(said, said.Now with { TransferTarget = target }, changes: RaftChanges.Transfer));
+        _rig.Say(Forge.WithStatus(said, said.Now with { TransferTarget = target }, changes: RaftChanges.Transfer));
     }
 
     private static RaftMessage Message(RaftMessageKind kind, ulong term) =>

@@ -1,6 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Server;
-using static RaftSim.Simulation.Tests.States.WatchRig;
+using static RaftSim.Simulation.Tests.States.StateCoverageRig;
 
 namespace RaftSim.Simulation.Tests.States;
 
@@ -10,7 +10,7 @@ namespace RaftSim.Simulation.Tests.States;
 /// </summary>
 public sealed class LogAndRequestStateTests
 {
-    private readonly WatchRig _rig = new();
+    private readonly StateCoverageRig _rig = new();
 
     [Fact]
     public void Truncated_log_tails_are_counted()

@@ -11,10 +11,10 @@ namespace RaftSim.Simulation.Tests.States;
 /// </summary>
 public sealed class PolicyStateTests
 {
-    private readonly StateCoverage _watch;
+    private readonly StateCoverage _coverage;
     private AutopilotState? _state;
 
-    public PolicyStateTests() => _watch = new StateCoverage(
+    public PolicyStateTests() => _coverage = new StateCoverage(
         2, () => default, _ => new LiveServerState(default, new(Duration.Seconds(100).Nanos), 1, default, _state));
 
     [Theory]
@@ -28,10 +28,10 @@ public sealed class PolicyStateTests
     {
         Raise(0, new(EventAction.Promote, EventPhase.Issued, ReasonCode.Stable));
         Raise(0, new(action, EventPhase.Refused, reason));
-        Assert.Equal(0, _watch.Reached.Count);
+        Assert.Equal(0, _coverage.Reached.Count);
         Raise(0, new(action, EventPhase.Issued, reason));
-        Assert.True(_watch.Reached.Contains(state));
-        Assert.Equal(1, _watch.Reached.Count);
+        Assert.True(_coverage.Reached.Contains(state));
+        Assert.Equal(1, _coverage.Reached.Count);
     }
 
     [Fact]
@@ -39,21 +39,21 @@ public sealed class PolicyStateTests
     {
         Show(0, UpgradeStatus.Idle);
         Show(1, UpgradeStatus.Disabled);
-        Assert.Equal(0, _watch.Reached.Count);
+        Assert.Equal(0, _coverage.Reached.Count);
         Show(0, UpgradeStatus.AwaitNewVoters);
         Show(0, UpgradeStatus.Promoting);
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeAwaitsVoters));
-        Assert.True(_watch.Reached.Contains(SimState.UpgradePromotes));
-        Assert.False(_watch.Reached.Contains(SimState.UpgradeOutlivesLeader));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeAwaitsVoters));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradePromotes));
+        Assert.False(_coverage.Reached.Contains(SimState.UpgradeOutlivesLeader));
         Show(1, UpgradeStatus.Demoting);
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeDemotes));
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeOutlivesLeader));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeDemotes));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeOutlivesLeader));
         Show(1, UpgradeStatus.AwaitNewServers);
         Show(1, UpgradeStatus.AwaitServerRemoval);
         Show(1, UpgradeStatus.Disabled, isMixed: true);
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeAwaitsServers));
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeAwaitsRemoval));
-        Assert.True(_watch.Reached.Contains(SimState.UpgradeDisabled));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeAwaitsServers));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeAwaitsRemoval));
+        Assert.True(_coverage.Reached.Contains(SimState.UpgradeDisabled));
     }
 
     // A replica counts as kept from voting only if it was healthy for long enough to be promoted.
@@ -77,7 +77,7 @@ public sealed class PolicyStateTests
             ],
         };
         Raise(0, default);
-        Assert.Equal(isKept, _watch.Reached.Contains(SimState.ReplicaKept));
+        Assert.Equal(isKept, _coverage.Reached.Contains(SimState.ReplicaKept));
     }
 
     private void Show(int server, UpgradeStatus status, bool isMixed = false)
@@ -94,5 +94,5 @@ public sealed class PolicyStateTests
     }
 
     private void Raise(int server, EventCode code) =>
-        _watch.Raised(server, new ServerEvent(ServerEventKind.Autopilot, "", new("id1")) { Code = code });
+        _coverage.Raised(server, new ServerEvent(ServerEventKind.Autopilot, "", new("id1")) { Code = code });
 }

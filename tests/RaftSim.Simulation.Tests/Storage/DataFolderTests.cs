@@ -5,7 +5,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Storage;
 
-/// <summary>Tests what a data folder holds. The server takes a snapshot every 20 entries and keeps 5 before it.</summary>
+/// <summary>Tests what a data directory holds. The server takes a snapshot every 20 entries and keeps 5 before it.</summary>
 public sealed class DataFolderTests
 {
     private readonly SimWorld _world = new(seed: 1, servers: 1, new SimOptions

@@ -2,12 +2,12 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Storage;
 
-/// <summary>Tests that reading a folder after a crash shows what the server will recover from it.</summary>
+/// <summary>Tests that reading a directory after a crash shows what the server will recover from it.</summary>
 public sealed class LogReaderCrashTests
 {
     [Fact]
     [Extended]
-    public void Reading_a_crashed_folder_shows_what_its_server_recovers()
+    public void Reading_a_crashed_directory_shows_what_its_server_recovers()
     {
         int torn = 0;
         for (ulong seed = 500; seed < 700; seed++)

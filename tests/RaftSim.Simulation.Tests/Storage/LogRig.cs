@@ -17,7 +17,7 @@ internal sealed class LogRig
         Disk = new(prng.Derive(1), options ?? new(), (wake, _) => _wakes.Enqueue(wake));
         Model = new(prng.Derive(2));
         Script = prng.Derive(3);
-        Luck = prng.Derive(4);
+        CrashRandom = prng.Derive(4);
         Hint = $"seed {seed}";
     }
 
@@ -29,7 +29,7 @@ internal sealed class LogRig
     internal Prng Script { get; }
 
     /// <summary>Decides the effects of crashes.</summary>
-    internal Prng Luck { get; set; }
+    internal Prng CrashRandom { get; set; }
 
     internal string Hint { get; set; }
 
@@ -61,14 +61,14 @@ internal sealed class LogRig
         _log.Open();
     }
 
-    /// <summary>Starts a server and lets it read its folder.</summary>
+    /// <summary>Starts a server and lets it read its directory.</summary>
     internal void StartAndRun(WriteAheadLogOptions? options = null)
     {
         Start(options);
         Run();
     }
 
-    /// <summary>Reads the folder without a server.</summary>
+    /// <summary>Reads the directory without a server.</summary>
     internal LogReading Read()
     {
         LogReader reader = new(Disk);
@@ -133,7 +133,7 @@ internal sealed class LogRig
     }
 
     /// <summary>Carries out one disk operation without reporting it to the server.</summary>
-    internal bool CarryOutUnheard() => TryCarryOut(out _);
+    internal bool CarryOutUnreported() => TryCarryOut(out _);
 
     /// <summary>Runs until the disk has nothing left to do.</summary>
     internal void Run()
@@ -143,7 +143,7 @@ internal sealed class LogRig
         }
     }
 
-    internal void Crash(SimDiskCrash crash) => Disk.Crash(Luck, crash);
+    internal void Crash(SimDiskCrash crash) => Disk.Crash(CrashRandom, crash);
 
     private bool TryCarryOut(out DiskCompletion completion)
     {

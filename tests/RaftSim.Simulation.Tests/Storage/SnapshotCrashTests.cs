@@ -30,18 +30,18 @@ public sealed class SnapshotCrashTests
                 int tries = crash is SimDiskCrash.LoseAll or SimDiskCrash.KeepAll ? 2 : 4;
                 for (int unheard = 0; unheard < tries; unheard++)
                 {
-                    SnapshotLogRig rig = new(seed) { Luck = new Prng(seed).Derive((ulong)unheard) };
+                    SnapshotLogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)unheard) };
                     rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt} and {unheard % 3} unheard";
                     goesOn = rig.Live(rig.Life(), crashAt);
                     for (int i = 0; i < unheard % 3; i++)
                     {
-                        rig.CarryOutUnheard();
+                        rig.CarryOutUnreported();
                     }
 
                     rig.Crash(crash);
                     LiveOn(rig);
                     shortened += rig.Model.Shortened;
-                    untold += rig.Model.Untold;
+                    untold += rig.Model.Unreported;
                 }
             }
         }
@@ -51,7 +51,7 @@ public sealed class SnapshotCrashTests
         Assert.True(untold > 10, $"{untold} snapshots whole but not told show little");
     }
 
-    // The same holds if the server crashes again while it opens, cleans up and continues to use a crashed folder.
+    // The same holds if the server crashes again while it opens, cleans up and continues to use a crashed directory.
     [Theory]
     [MemberData(nameof(OpeningSeeds))]
     [Extended]
@@ -66,7 +66,7 @@ public sealed class SnapshotCrashTests
                 int again = 0;
                 for (bool goesOn = true; goesOn; again++)
                 {
-                    SnapshotLogRig rig = new(seed) { Luck = new Prng(seed).Derive((ulong)again) };
+                    SnapshotLogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)again) };
                     rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt}, again behind {again}";
                     lives = rig.Live(rig.Life(), crashAt);
                     rig.Crash(SimDiskCrash.Each);
@@ -131,7 +131,7 @@ public sealed class SnapshotCrashTests
         rig.Run();
         Assert.True(rig.IsOpened, $"{rig.Hint}: not opened");
         rig.Live(rig.GoOn());
-        HoldsOneSnapshot(rig);
+        AssertOneSnapshot(rig);
         ulong sequence = rig.Model.Last.Sequence;
         StoredSnapshot? finished = rig.Model.Finished;
 
@@ -141,10 +141,10 @@ public sealed class SnapshotCrashTests
         Assert.True(rig.IsOpened, $"{rig.Hint}: not opened the second time");
         Assert.True(sequence == rig.Model.Last.Sequence, $"{rig.Hint}: batch {sequence} is lost");
         Assert.True(finished == rig.Model.Finished, $"{rig.Hint}: {finished} is lost");
-        HoldsOneSnapshot(rig);
+        AssertOneSnapshot(rig);
     }
 
-    private static void HoldsOneSnapshot(SnapshotLogRig rig)
+    private static void AssertOneSnapshot(SnapshotLogRig rig)
     {
         string[] files = [.. rig.Snapshots];
         Assert.True(

@@ -21,7 +21,7 @@ internal sealed class SnapshotLogModel(Prng prng)
     internal int Shortened { get; private set; }
 
     /// <summary>The number of recovered snapshots that were never reported as finished.</summary>
-    internal int Untold { get; private set; }
+    internal int Unreported { get; private set; }
 
     internal State Last => _states[^1];
 
@@ -100,7 +100,7 @@ internal sealed class SnapshotLogModel(Prng prng)
         Assert.True(snapshot is null || _begun.Contains(snapshot.Value), $"{hint}: nobody began {snapshot}");
         Assert.True(index >= (Finished?.Last.Index ?? LogIndex.Zero), $"{hint}: {Finished} was finished, {snapshot} found");
         Assert.True(logStart <= index, $"{hint}: the log begins behind {logStart}, the snapshot ends at {index}");
-        Untold += snapshot != Finished ? 1 : 0;
+        Unreported += snapshot != Finished ? 1 : 0;
         Finished = snapshot;
     }
 

@@ -21,7 +21,7 @@ internal sealed class SnapshotLogRig
         Disk = new(prng.Derive(1), new(), (wake, _) => _wakes.Enqueue(wake));
         Model = new(prng.Derive(2));
         Script = prng.Derive(3);
-        Luck = prng.Derive(4);
+        CrashRandom = prng.Derive(4);
     }
 
     internal SimDisk Disk { get; }
@@ -30,7 +30,7 @@ internal sealed class SnapshotLogRig
 
     internal Prng Script { get; }
 
-    internal Prng Luck { get; set; }
+    internal Prng CrashRandom { get; set; }
 
     internal string Hint { get; set; } = "";
 
@@ -78,7 +78,7 @@ internal sealed class SnapshotLogRig
     }
 
     /// <summary>Carries out one disk operation without reporting it to the server.</summary>
-    internal bool CarryOutUnheard() => TryCarryOut(out _);
+    internal bool CarryOutUnreported() => TryCarryOut(out _);
 
     internal void Run()
     {
@@ -87,7 +87,7 @@ internal sealed class SnapshotLogRig
         }
     }
 
-    /// <summary>Reads the folder without a server.</summary>
+    /// <summary>Reads the directory without a server.</summary>
     internal LogReading Read()
     {
         LogReader reader = new(Disk);
@@ -101,7 +101,7 @@ internal sealed class SnapshotLogRig
         return reader.Result;
     }
 
-    internal void Crash(SimDiskCrash crash) => Disk.Crash(Luck, crash);
+    internal void Crash(SimDiskCrash crash) => Disk.Crash(CrashRandom, crash);
 
     /// <summary>
     /// The life of a server, in which time advances at each element. The server starts, appends entries, takes
@@ -116,8 +116,8 @@ internal sealed class SnapshotLogRig
         }
 
         foreach (IEnumerable<bool> part in (IEnumerable<bool>[])
-            [Appends(6), Own(), Appends(4), GivenUp(), Appends(2), Own(),
-                Appends(3), Fetched(), Appends(4), Own(), Rest()])
+            [Appends(6), TakeSnapshot(), Appends(4), AbandonSnapshot(), Appends(2), TakeSnapshot(),
+                Appends(3), FetchSnapshot(), Appends(4), TakeSnapshot(), DrainDisk()])
         {
             foreach (bool moment in part)
             {
@@ -138,7 +138,7 @@ internal sealed class SnapshotLogRig
             Restart(current.Last);
         }
 
-        return Appends(2).Concat(Rest()).Concat(Own()).Concat(Appends(2)).Concat(Rest());
+        return Appends(2).Concat(DrainDisk()).Concat(TakeSnapshot()).Concat(Appends(2)).Concat(DrainDisk());
     }
 
     /// <summary>
@@ -211,7 +211,7 @@ internal sealed class SnapshotLogRig
         }
     }
 
-    private IEnumerable<bool> Rest()
+    private IEnumerable<bool> DrainDisk()
     {
         while (Disk.InFlight > 0)
         {
@@ -219,7 +219,7 @@ internal sealed class SnapshotLogRig
         }
     }
 
-    private IEnumerable<bool> Own()
+    private IEnumerable<bool> TakeSnapshot()
     {
         if (Model.OwnSnapshot() is not { } snapshot)
         {
@@ -234,7 +234,7 @@ internal sealed class SnapshotLogRig
         Log.Release(snapshot.Last.Index);
     }
 
-    private IEnumerable<bool> Fetched()
+    private IEnumerable<bool> FetchSnapshot()
     {
         StoredSnapshot snapshot = Model.FetchedSnapshot();
         foreach (bool moment in Write(snapshot))
@@ -267,7 +267,7 @@ internal sealed class SnapshotLogRig
 
     // Abandons a snapshot shortly after its last chunk: before, during or after the rename, but before it is reported
     // as finished.
-    private IEnumerable<bool> GivenUp()
+    private IEnumerable<bool> AbandonSnapshot()
     {
         if (Model.OwnSnapshot() is not { } snapshot)
         {

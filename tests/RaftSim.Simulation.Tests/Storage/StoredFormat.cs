@@ -7,8 +7,8 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>
-/// Reads a data folder as docs/STORAGE.md describes it. A server's writer and reader share code, so they would agree on a wrong
-/// checksum or name, but the next release would not. The tool that inspects folders must count the same.
+/// Reads a data directory as docs/STORAGE.md describes it. A server's writer and reader share code, so they would agree on a
+/// wrong checksum or name, but the next release would not. The tool that inspects directories must count the same.
 /// </summary>
 internal static class StoredFormat
 {
@@ -22,14 +22,14 @@ internal static class StoredFormat
     /// <summary>Returns the last index before a segment.</summary>
     public static LogIndex IndexBefore(ReadOnlySpan<byte> segment) => new(Long(segment, 80));
 
-    /// <summary>Requires the format of a whole folder. Returns whether a mark proves its last batch to be synced.</summary>
+    /// <summary>Requires the format of a whole directory. Returns whether a mark proves its last batch to be synced.</summary>
     public static bool Read(SimServer server)
     {
-        DataDirectoryCopy folder = DataDirectoryCopy.Of(server);
+        DataDirectoryCopy directory = DataDirectoryCopy.Of(server);
         List<(FileId File, long Bytes, ulong First, ulong Count, long End)> segments = [];
         (FileId? File, ulong? Chunks, long? Bytes) snapshot = default;
         Frames? last = null;
-        foreach ((FileId file, byte[] bytes) in folder.Files)
+        foreach ((FileId file, byte[] bytes) in directory.Files)
         {
             if (file.Name.EndsWith(".seg", StringComparison.Ordinal))
             {
@@ -50,11 +50,11 @@ internal static class StoredFormat
         }
 
         Assert.True(last is { IsClean: true }, "the log ends with something other than frames and zeros");
-        LogReading tool = folder.Inspect();
+        LogReading tool = directory.Inspect();
         Assert.Equal(segments, tool.Segments.Select(static one => (one.File, one.Bytes, one.FirstOrdinal, one.Frames, one.End)));
         Assert.Equal((last.Next - 1, last.Synced, 0L), (tool.Frames, tool.SyncedThrough, tool.Segments[^1].Rest));
         Assert.Equal(snapshot, (tool.Snapshot?.File, tool.Snapshot?.Chunks, tool.Snapshot?.Bytes));
-        Assert.Equal(folder.Files.Keys.Where(IsUnfinished), tool.Unfinished);
+        Assert.Equal(directory.Files.Keys.Where(IsUnfinished), tool.Unfinished);
         return last.Synced >= last.LastBatch;
     }
 

@@ -24,12 +24,12 @@ public sealed class WriteAheadLogCrashTests
             {
                 for (int unheard = 0; unheard < 6; unheard++)
                 {
-                    LogRig rig = new(seed) { Luck = new Prng(seed).Derive((ulong)unheard) };
+                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)unheard) };
                     rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt} and {unheard % 3} unheard";
                     goesOn = Live(rig, 12, crashAt);
                     for (int i = 0; i < unheard % 3; i++)
                     {
-                        rig.CarryOutUnheard();
+                        rig.CarryOutUnreported();
                     }
 
                     rig.Crash(crash);
@@ -55,7 +55,7 @@ public sealed class WriteAheadLogCrashTests
                 int again = 0;
                 for (bool goesOn = true; goesOn; again++)
                 {
-                    LogRig rig = new(seed) { Luck = new Prng(seed).Derive((ulong)again) };
+                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)again) };
                     rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt}, again behind {again}";
                     Live(rig, 12, crashAt);
                     rig.Crash(SimDiskCrash.Each);
@@ -119,7 +119,7 @@ public sealed class WriteAheadLogCrashTests
 
             int appended = rig.Model.Batches;
             Assert.True(Steps(rig, 2));
-            rig.CarryOutUnheard();
+            rig.CarryOutUnreported();
             rig.Crash(SimDiskCrash.Each);
             rig.StartAndRun();
             shorter += rig.Model.Batches < appended ? 1 : 0;
@@ -154,7 +154,7 @@ public sealed class WriteAheadLogCrashTests
 
                 if (rig.Script.Chance(1, 2))
                 {
-                    rig.Disk.Kill(rig.Luck);
+                    rig.Disk.Kill(rig.CrashRandom);
                 }
                 else
                 {

@@ -15,19 +15,19 @@ public sealed class GradeTests
     [InlineData("servers 4;at 1s kill leader", "Survives weakened, and with an outage of up to ")]
     [InlineData("servers 4;waiting s3;at 1s kill any 2", "May be lost.")]
     [InlineData("just-died s0;at 1s stop s1", "Lost.")]
-    public void The_worst_runs_decide(string question, string headline) =>
-        Assert.StartsWith(headline, new Grade(Tell(question)).Headline, StringComparison.Ordinal);
+    public void The_worst_runs_decide(string scenario, string headline) =>
+        Assert.StartsWith(headline, new Grade(Tell(scenario)).Headline, StringComparison.Ordinal);
 
     // A server that has left has not failed, and one that was wiped is not removed as a whole.
     [Theory]
     [InlineData("timing leave_on_terminate=true;leads s0;waiting s1 s2;at 1s stop s0", "s0 has left, but still counts")]
     [InlineData("leads s0;at 1s wipe s1;at 2s restart s1", "he old identity of s1")]
-    public void Reports_do_not_mislead(string question, string said) => Assert.Contains(
-        said, string.Join('\n', Tell(question)[0].Lines.Select(static line => line.Text)), StringComparison.Ordinal);
+    public void Reports_do_not_mislead(string scenario, string said) => Assert.Contains(
+        said, string.Join('\n', Tell(scenario)[0].Lines.Select(static line => line.Text)), StringComparison.Ordinal);
 
     private static RunStory[] Tell(string lines)
     {
-        SimScenario question = SimScenario.Parse($"product nomad;for 30s;{lines}".Replace(';', '\n'));
-        return [.. Enumerable.Range(1, 8).Select(seed => question.Tell((ulong)seed))];
+        SimScenario scenario = SimScenario.Parse($"product nomad;for 30s;{lines}".Replace(';', '\n'));
+        return [.. Enumerable.Range(1, 8).Select(seed => scenario.Tell((ulong)seed))];
     }
 }

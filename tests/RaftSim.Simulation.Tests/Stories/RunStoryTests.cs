@@ -8,46 +8,47 @@ public sealed class RunStoryTests
     [Fact]
     public void Two_servers_that_fail_are_reported_and_removed()
     {
-        RunStory story = SimScenario.Parse("servers 5\nat 10s stop s3 s4").Tell(1);
-        Assert.Equal("s3 and s4 stop.", story.Lines[0].Text);
-        Assert.Equal(Duration.Seconds(10), RunStory.Round(story.Lines[0].At));
-        Assert.Equal((StoryHealth.Healthy, 2), (story.Lines[0].Health, story.Lines[0].FailureTolerance));
-        StoryLine reported = Assert.Single(story.Lines, static line => line.Text.StartsWith(
+        RunStory report = SimScenario.Parse("servers 5\nat 10s stop s3 s4").Tell(1);
+        Assert.Equal("s3 and s4 stop.", report.Lines[0].Text);
+        Assert.Equal(Duration.Seconds(10), RunStory.Round(report.Lines[0].At));
+        Assert.Equal((StoryHealth.Healthy, 2), (report.Lines[0].Health, report.Lines[0].FailureTolerance));
+        StoryLine reported = Assert.Single(report.Lines, static line => line.Text.StartsWith(
             "s3 and s4 are reported as failed. One more failure would stop the cluster.", StringComparison.Ordinal));
         Assert.Equal((StoryHealth.Unhealthy, 0), (reported.Health, reported.FailureTolerance));
-        Assert.Contains(story.Lines, static line => line.Text.Contains("Autopilot removes s3 and s4.", StringComparison.Ordinal));
-        Assert.EndsWith(" is the leader; 3 voters: s0, s1 and s2.", story.Lines[^1].Text, StringComparison.Ordinal);
-        Assert.Equal((StoryHealth.Healthy, 1), (story.Lines[^1].Health, story.Lines[^1].FailureTolerance));
-        Assert.Null(story.Result.Violation);
+        Assert.Contains(
+            report.Lines, static line => line.Text.Contains("Autopilot removes s3 and s4.", StringComparison.Ordinal));
+        Assert.EndsWith(" is the leader; 3 voters: s0, s1 and s2.", report.Lines[^1].Text, StringComparison.Ordinal);
+        Assert.Equal((StoryHealth.Healthy, 1), (report.Lines[^1].Health, report.Lines[^1].FailureTolerance));
+        Assert.Null(report.Result.Violation);
     }
 
     [Fact]
     public void A_lost_majority_leaves_no_leader()
     {
-        RunStory story = SimScenario.Parse("name db-1 s0\nat 10s stop db-1 s1").Tell(2);
-        Assert.Contains("db-1 and s1 stop.", story.Lines[0].Text, StringComparison.Ordinal);
-        Assert.Contains(story.Lines, static line => line.Text.Contains("There is no leader.", StringComparison.Ordinal));
-        Assert.Equal(StoryHealth.NoLeader, story.Lines[^1].Health);
-        Assert.True(story.Leaderless > Duration.Seconds(40));
-        Assert.True(story.Standstill > Duration.Seconds(40));
-        Assert.Null(story.HealthyFrom);
+        RunStory report = SimScenario.Parse("name db-1 s0\nat 10s stop db-1 s1").Tell(2);
+        Assert.Contains("db-1 and s1 stop.", report.Lines[0].Text, StringComparison.Ordinal);
+        Assert.Contains(report.Lines, static line => line.Text.Contains("There is no leader.", StringComparison.Ordinal));
+        Assert.Equal(StoryHealth.NoLeader, report.Lines[^1].Health);
+        Assert.True(report.Leaderless > Duration.Seconds(40));
+        Assert.True(report.Standstill > Duration.Seconds(40));
+        Assert.Null(report.HealthyFrom);
     }
 
     [Fact]
     public void A_refusal_is_reported_once_with_its_reason()
     {
-        RunStory story = SimScenario.Parse("autopilot MinQuorum=3\nfor 90s\nat 10s stop s2").Tell(3);
-        string text = string.Join('\n', story.Lines.Select(static line => line.Text));
+        RunStory report = SimScenario.Parse("autopilot MinQuorum=3\nfor 90s\nat 10s stop s2").Tell(3);
+        string text = string.Join('\n', report.Lines.Select(static line => line.Text));
         Assert.Equal(2, text.Split("Autopilot keeps s2: removing it would leave 2 voters, fewer than MinQuorum 3.").Length);
     }
 
     [Fact]
     public void A_broken_expectation_does_not_end_the_report()
     {
-        RunStory story = SimScenario.Parse("at 10s stop s2\nat 11s expect voters 5\nnever unhealthy for 2s").Tell(4);
-        Assert.Equal(2, story.Broken.Count);
-        Assert.Equal("expect voters 5: but there are 3", story.Broken[0]);
-        Assert.True(story.Lines[^1].At >= Duration.Seconds(60));
+        RunStory report = SimScenario.Parse("at 10s stop s2\nat 11s expect voters 5\nnever unhealthy for 2s").Tell(4);
+        Assert.Equal(2, report.Broken.Count);
+        Assert.Equal("expect voters 5: but there are 3", report.Broken[0]);
+        Assert.True(report.Lines[^1].At >= Duration.Seconds(60));
     }
 
     [Fact]
@@ -64,12 +65,12 @@ public sealed class RunStoryTests
     [Fact]
     public void The_most_common_outcome_and_the_worst_are_found()
     {
-        SimScenario question = SimScenario.Parse("servers 3\nfor 40s\nat 10s stop any 1");
-        WhatIfAnswer stories = new(Enumerable.Range(1, 20).Select(seed => question.Tell((ulong)seed)));
-        Assert.Equal(20, stories.Count);
-        Assert.InRange(stories.UsualCount, 8, 20);
-        Assert.Equal(stories.FromBest.Max(static story => story.Standstill.Nanos / 1_000_000_000),
-            stories.Worst.Standstill.Nanos / 1_000_000_000);
+        SimScenario scenario = SimScenario.Parse("servers 3\nfor 40s\nat 10s stop any 1");
+        WhatIfAnswer reports = new(Enumerable.Range(1, 20).Select(seed => scenario.Tell((ulong)seed)));
+        Assert.Equal(20, reports.Count);
+        Assert.InRange(reports.UsualCount, 8, 20);
+        Assert.Equal(reports.FromBest.Max(static report => report.Standstill.Nanos / 1_000_000_000),
+            reports.Worst.Standstill.Nanos / 1_000_000_000);
         Assert.Throws<ArgumentException>(() => new WhatIfAnswer([]));
     }
 }

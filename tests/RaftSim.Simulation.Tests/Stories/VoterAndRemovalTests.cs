@@ -11,18 +11,18 @@ public sealed class VoterAndRemovalTests
     [InlineData("crash")]
     public void Any_voters_are_chosen_among_the_voters(string verb)
     {
-        SimScenario question = SimScenario.Parse(
+        SimScenario scenario = SimScenario.Parse(
             $"servers 6\nreplica s0 s2 s4\nfor 6s\nat 1s {verb} any 2 voters\nexpect no-leader");
-        Assert.All((ulong[])[1, 2, 3], seed => Assert.Empty(question.RunReport(null, seed).Broken));
+        Assert.All((ulong[])[1, 2, 3], seed => Assert.Empty(scenario.RunReport(null, seed).Broken));
     }
 
     [Fact]
     public void The_operator_removes_every_dead_server()
     {
-        RunStory story = SimScenario.Parse(
+        RunStory report = SimScenario.Parse(
             "servers 5\nautopilot CleanupDeadServers=false\nfor 12s\nat 500ms remove-dead\nat 1s kill s0 s1\nat 5s remove-dead\n"
                 + "at 7s expect removed s0 s1\nat 7s kill s2\nexpect voters 3").Tell(1);
-        Assert.Empty(story.Broken);
-        Assert.Single(story.Lines, static line => line.Text.Contains("The operator removes", StringComparison.Ordinal));
+        Assert.Empty(report.Broken);
+        Assert.Single(report.Lines, static line => line.Text.Contains("The operator removes", StringComparison.Ordinal));
     }
 }

@@ -41,7 +41,7 @@ public sealed class AddressTests
     {
         SimWorld world = new(seed: 52);
         world.AwaitLeader();
-        world.Await(() => !world.DiskOf(0).IsNone && !world.DiskOf(1).IsNone, "two data folders");
+        world.Await(() => !world.DiskOf(0).IsNone && !world.DiskOf(1).IsNone, "two data directories");
         (ServerAddress First, ServerAddress Second) before = (world.AddressOf(0), world.AddressOf(1));
         (DiskId First, DiskId Second) disks = (world.DiskOf(0), world.DiskOf(1));
         world.SwapAddresses(0, 1);
@@ -99,7 +99,7 @@ public sealed class AddressTests
         Assert.DoesNotContain(failed, server => server != absent);
 
         world.Restart(4);
-        world.Await(() => world.Standing(4) == Suffrage.Voter, "the last server with a vote at its new address");
+        world.Await(() => world.SuffrageOf(4) == Suffrage.Voter, "the last server with a vote at its new address");
     }
 
     [Fact]

@@ -46,7 +46,7 @@ public sealed class BrokenWorldTests
     [Fact]
     public void A_checker_of_the_user_ends_the_run_and_is_reported()
     {
-        SimWorld world = new(seed: 603, servers: 3, new SimOptions { Checkers = [new Impatient(10)] });
+        SimWorld world = new(seed: 603, servers: 3, new SimOptions { Checkers = [new FailsAfterReplies(10)] });
         SimulationResult result = world.Run(Span);
         Assert.Equal("impatience", result.Violation!.Checker);
         Assert.Equal("10 answers are enough", result.Violation.Explanation);
@@ -62,7 +62,7 @@ public sealed class BrokenWorldTests
     [InlineData("observation")]
     public void A_checker_that_throws_is_named_and_no_server(string at)
     {
-        SimWorld world = new(seed: 609, servers: 3, new SimOptions { Checkers = [new Clumsy(at)] });
+        SimWorld world = new(seed: 609, servers: 3, new SimOptions { Checkers = [new ThrowingChecker(at)] });
         Violation violation = Assert.IsType<Violation>(world.Run(Span).Violation);
         Assert.Equal("clumsiness", violation.Checker);
         Assert.Contains($"divided by zero at an {at}", violation.Explanation, StringComparison.Ordinal);
@@ -103,7 +103,7 @@ public sealed class BrokenWorldTests
     [Fact]
     public void A_script_ends_with_the_violation_and_goes_no_further()
     {
-        SimWorld world = new(seed: 604, servers: 3, new SimOptions { Checkers = [new Impatient(1)] });
+        SimWorld world = new(seed: 604, servers: 3, new SimOptions { Checkers = [new FailsAfterReplies(1)] });
         int leader = world.AwaitLeader();
         world.Begin(leader, "once");
         SimulationFailedException failure =
@@ -175,7 +175,7 @@ public sealed class BrokenWorldTests
     private static StubStateMachine Throwing() =>
         new() { OnApply = static (_, _) => throw new InvalidOperationException("out of ink") };
 
-    private sealed class Impatient(int enough) : IChecker
+    private sealed class FailsAfterReplies(int enough) : IChecker
     {
         private int _answers;
 
@@ -190,7 +190,7 @@ public sealed class BrokenWorldTests
         }
     }
 
-    private sealed class Clumsy(string at) : IChecker
+    private sealed class ThrowingChecker(string at) : IChecker
     {
         public string Name => "clumsiness";
 

@@ -40,7 +40,7 @@ public sealed class DeterminismTests
     [InlineData(522)]
     public void A_checker_of_the_user_changes_nothing(ulong seed)
     {
-        Busybody checker = new();
+        CountingChecker checker = new();
         SimulationResult without = Plain(seed, []).Run(Span).RequireSuccess();
         SimulationResult with = Plain(seed, [checker]).Run(Span).RequireSuccess();
         Assert.Equal(without.TraceHash, with.TraceHash);
@@ -100,7 +100,7 @@ public sealed class DeterminismTests
     private static SimWorld Plain(ulong seed, IReadOnlyList<IChecker> checkers) =>
         new SimWorld(seed, 3, new SimOptions { Checkers = checkers }).WithFaults(FaultPlan.All);
 
-    private sealed class Busybody : IChecker
+    private sealed class CountingChecker : IChecker
     {
         public string Name => "busybody";
 

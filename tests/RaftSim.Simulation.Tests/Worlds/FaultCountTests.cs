@@ -8,7 +8,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
     private static readonly Duration Span = Duration.Seconds(12);
 
     // The runs of the seeds from 1 on without faults, which all kinds are compared with.
-    private static readonly Lazy<SimulationResult[]> Calm = new(static () =>
+    private static readonly Lazy<SimulationResult[]> FaultFreeRuns = new(static () =>
         [.. Enumerable.Range(1, 4).Select(static seed => SimWorld.Swarm((ulong)seed, 3, FaultPlan.None, zones: 0).Run(Span))]);
 
     /// <summary>Every kind of fault.</summary>
@@ -23,7 +23,7 @@ public sealed class FaultCountTests(ITestOutputHelper output)
         for (ulong seed = 1; seed <= 4; seed++)
         {
             SimulationResult with = SimWorld.Swarm(seed, 3, FaultPlan.Of(kind), zones: 0).Run(Span);
-            SimulationResult without = Calm.Value[seed - 1];
+            SimulationResult without = FaultFreeRuns.Value[seed - 1];
 
             // Wall clocks only produce timestamps, which are not part of the hash.
             Assert.True(

@@ -14,7 +14,7 @@ public sealed class FollowerReadTests
         SimRequest[] queries = [.. Enumerable.Range(0, 20).Select(_ => Ask(world, follower))];
         world.Await(() => queries.All(query => query.IsOver), "the answers");
         Assert.All(queries, query => Assert.True(Assert.IsType<QueryReply>(query.Reply).Index >= written));
-        Assert.Equal(Enumerable.Repeat(follower, 20), traffic.Answerers);
+        Assert.Equal(Enumerable.Repeat(follower, 20), traffic.Responders);
         Assert.InRange(traffic.Requests, 1, 2);
     }
 
@@ -39,7 +39,7 @@ public sealed class FollowerReadTests
         LogIndex written = world.Commit(leader, "b");
         world.Heal();
         Assert.True(world.Ask<QueryReply>(follower, new QueryRequest(default)).Index >= written);
-        Assert.Equal([follower], traffic.Answerers);
+        Assert.Equal([follower], traffic.Responders);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class FollowerReadTests
         world.Await(() => query.IsOver, "an answer");
         ErrorReply error = Assert.IsType<ErrorReply>(query.Reply);
         Assert.EndsWith("has not caught up with the leader within 10s", error.Text, StringComparison.Ordinal);
-        Assert.Empty(traffic.Answerers);
+        Assert.Empty(traffic.Responders);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class FollowerReadTests
         world.Kill(leader);
         world.Await(() => query.IsOver, "an answer");
         Assert.IsType<QueryReply>(query.Reply);
-        Assert.Equal([follower], traffic.Answerers);
+        Assert.Equal([follower], traffic.Responders);
     }
 
     // Among three voters the request itself confirms the leader, which answers at once. Among five, it must ask others.
@@ -100,7 +100,7 @@ public sealed class FollowerReadTests
     {
         public string Name => "traffic";
 
-        public List<int> Answerers { get; } = [];
+        public List<int> Responders { get; } = [];
 
         public int Requests { get; private set; }
 
@@ -110,7 +110,7 @@ public sealed class FollowerReadTests
 
         public int Arrived { get; private set; }
 
-        public void Queried(in QueryObservation observation) => Answerers.Add(observation.Server);
+        public void Queried(in QueryObservation observation) => Responders.Add(observation.Server);
 
         public void Sent(int server, in Envelope envelope)
         {

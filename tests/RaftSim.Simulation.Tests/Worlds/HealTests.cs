@@ -33,13 +33,13 @@ public sealed class HealTests
 
             void Look(SimWorld world, int step)
             {
-                cuts += Follow(trace, open);
-                blocked += RequireSo(world, open);
+                cuts += ReadCuts(trace, open);
+                blocked += AssertCutsMatch(world, open);
                 if (step % 8 == 0)
                 {
                     world.Heal();
                     open.Clear();
-                    Assert.Equal(0, RequireSo(world, open));
+                    Assert.Equal(0, AssertCutsMatch(world, open));
                 }
             }
         }
@@ -73,7 +73,7 @@ public sealed class HealTests
     }
 
     // Reads the new network events from the trace, and returns the number of cuts.
-    private static int Follow(StringWriter trace, SortedDictionary<string, int> open)
+    private static int ReadCuts(StringWriter trace, SortedDictionary<string, int> open)
     {
         int cuts = 0;
         foreach (string line in trace.ToString().Split('\n'))
@@ -93,7 +93,7 @@ public sealed class HealTests
         return cuts;
     }
 
-    private static int RequireSo(SimWorld world, SortedDictionary<string, int> open)
+    private static int AssertCutsMatch(SimWorld world, SortedDictionary<string, int> open)
     {
         Assert.Equal(open.GetValueOrDefault("s0>s1") > 0, world.Network.IsBlocked(0, 1));
         Assert.Equal(open.GetValueOrDefault("s1>s0") > 0, world.Network.IsBlocked(1, 0));

@@ -17,7 +17,7 @@ public sealed class JoiningTests
         SimWorld world = World(seed, events);
         world.AwaitLeader();
         world.Admit();
-        world.Await(() => world.Standing(3) == Suffrage.Voter, "a vote for the newcomer");
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote for the newcomer");
         world.Commit(3, "through the newcomer");
         Assert.Equal(4, events.Count(EventAction.Start, EventPhase.Done));
         Assert.Equal("s3.global", Find(world, 3).JoinedAs);
@@ -33,13 +33,13 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         world.Admit();
         world.Await(
-            () => world.Standing(3) is not null && world.Status(3).Commit >= world.Status(leader).ConfigurationIndex,
+            () => world.SuffrageOf(3) is not null && world.Status(3).Commit >= world.Status(leader).ConfigurationIndex,
             "admission");
 
         world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Node(3).Id.Value, null));
         world.RunFor(Duration.Seconds(20));
 
-        Assert.Null(world.Standing(3));
+        Assert.Null(world.SuffrageOf(3));
     }
 
     [Fact]
@@ -49,12 +49,12 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         world.Admit();
         world.RunFor(Duration.Seconds(10));
-        Assert.Null(world.Standing(3));
+        Assert.Null(world.SuffrageOf(3));
         Assert.True(world.Node(3).Cluster.IsNone);
 
         JoinRequest join = new([new("s3:4647")]);
         Assert.Equal(new JoinReply(1, "", ""), world.Ask<JoinReply>(world.Next(leader) % 3, join));
-        Assert.Equal(Suffrage.NonVoter, world.Standing(3));
+        Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(3));
         Assert.Equal(new JoinReply(1, "", ""), world.Ask<JoinReply>(leader, join));
     }
 
@@ -78,7 +78,7 @@ public sealed class JoiningTests
         world.AwaitLeader();
         world.Admit();
         world.RunFor(Duration.Seconds(20));
-        Assert.Null(world.Standing(3));
+        Assert.Null(world.SuffrageOf(3));
         Assert.Contains(events.All, seen => seen.Server == 3
             && seen.Event.Code == new EventCode(EventAction.JoinCluster, EventPhase.Refused, ReasonCode.OtherRegion));
         Assert.Contains(events.All, seen => seen.Server != 3
@@ -91,7 +91,7 @@ public sealed class JoiningTests
         SimWorld world = World(8, new());
         world.AwaitLeader();
         world.Admit();
-        world.Await(() => world.Standing(3) == Suffrage.Voter, "a vote for the newcomer");
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote for the newcomer");
         ServerId id = world.Node(3).Id;
         world.Ask<DoneReply>(3, new LeaveRequest());
         world.Await(() => !world.IsUp(3), "the process ends");
@@ -101,10 +101,10 @@ public sealed class JoiningTests
         world.Membership.ClearJoin(3);
         world.Restart(3);
         world.RunFor(Duration.Seconds(20));
-        Assert.Null(world.Standing(3));
+        Assert.Null(world.SuffrageOf(3));
         JoinReply reply = world.Ask<JoinReply>(3, new JoinRequest([world.AddressOf(world.Next(leader) % 3)]));
         Assert.Equal(1, reply.Joined);
-        world.Await(() => world.Standing(3) == Suffrage.Voter, "a vote again");
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote again");
         Assert.Equal(id, world.Node(3).Id);
     }
 
@@ -122,7 +122,7 @@ public sealed class JoiningTests
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(leave.Reply).Kind);
 
         world.Heal();
-        world.Await(() => world.Standing(leaving) == Suffrage.Voter, "its vote");
+        world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Ask<DoneReply>(leaving, new LeaveRequest());
         world.Await(() => !world.IsUp(leaving), "the process ends");
     }
@@ -140,18 +140,18 @@ public sealed class JoiningTests
         Assert.IsType<ErrorReply>(leave.Reply);
 
         world.Heal();
-        world.Await(() => world.Standing(leaving) == Suffrage.Voter, "its vote");
+        world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.RunFor(Duration.Seconds(20));
         Assert.Equal(3, world.Members());
     }
 
     [Fact]
-    public void A_server_with_an_empty_folder_needs_no_contact_that_answers()
+    public void A_server_with_an_empty_directory_needs_no_contact_that_answers()
     {
         SimWorld world = new(seed: 13, servers: 6, new SimOptions { Newcomers = 1, NewcomersJoin = true });
         world.AwaitLeader();
         world.Admit();
-        world.Await(() => world.Standing(5) == Suffrage.Voter, "a vote for the newcomer");
+        world.Await(() => world.SuffrageOf(5) == Suffrage.Voter, "a vote for the newcomer");
         world.Network.Rule = (from, _, envelope) =>
             from == 5 && envelope.ToAddress == world.Servers[5].Options.Join[0] ? Verdict.Drop : Verdict.Keep;
         DiskId old = world.DiskOf(5);
@@ -170,7 +170,7 @@ public sealed class JoiningTests
         world.Kill(0);
         world.AwaitLeader();
         world.Admit();
-        world.Await(() => Enumerable.Range(3, 3).All(i => world.Standing(i) == Suffrage.Voter), "votes for the newcomers");
+        world.Await(() => Enumerable.Range(3, 3).All(i => world.SuffrageOf(i) == Suffrage.Voter), "votes for the newcomers");
         world.Ask<TransferLeadershipReply>(world.AwaitLeader(), new TransferLeadershipRequest(world.Node(3).Id.Value, null));
         world.Await(() => world.Leader == 3, "a leader that the server does not know");
         world.Readdress(0);
@@ -214,7 +214,7 @@ public sealed class JoiningTests
         // Its first answer comes after the entry that admits it is committed.
         Enumerable.Range(0, 3).ToList().ForEach(member => world.SlowLink(3, member, 20));
         world.Admit();
-        world.Await(() => world.Standing(3) == Suffrage.Voter, "a vote for the newcomer");
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote for the newcomer");
         Assert.DoesNotContain(events.All, seen => seen.Event.Code.Action == EventAction.RemoveFailed);
     }
 
@@ -226,17 +226,17 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         world.Admit();
         world.RunFor(Duration.Seconds(30));
-        Assert.Null(world.Standing(3));
+        Assert.Null(world.SuffrageOf(3));
         const string Taken = "s1 at s3:4647 is not admitted: the name s1 belongs to the running server at s1:4647";
         Assert.Contains(events.RefusalsOf(leader), text => text.Contains(Taken, StringComparison.Ordinal));
         Assert.Contains(events.RefusalsOf(3), text => text.Contains(Taken, StringComparison.Ordinal));
 
         world.Crash(1);
-        world.Await(() => world.Standing(3) is not null, "the newcomer is admitted");
-        Assert.Null(world.Standing(1));
+        world.Await(() => world.SuffrageOf(3) is not null, "the newcomer is admitted");
+        Assert.Null(world.SuffrageOf(1));
         world.Restart(1);
         world.RunFor(Duration.Seconds(30));
-        Assert.Null(world.Standing(1));
+        Assert.Null(world.SuffrageOf(1));
         Assert.Contains(events.RefusalsOf(1), text => text.Contains("belongs to the running server", StringComparison.Ordinal));
     }
 
@@ -289,7 +289,7 @@ public sealed class JoiningTests
             Configure = (number, options) => number == 3 && newcomer is not null ? newcomer(options, number) : options,
         });
 
-    // Whether the leader has a server as a voter, with its current folder and at its current address.
+    // Whether the leader has a server as a voter, with its current directory and at its current address.
     private static bool Votes(SimWorld world, int server) => world.Leader is int leader
         && world.Status(leader).Configuration.Servers.ToArray().Any(member => member.Disk == world.DiskOf(server)
             && member.Address == world.AddressOf(server) && member.Suffrage == Suffrage.Voter);

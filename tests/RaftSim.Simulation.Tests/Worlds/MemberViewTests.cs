@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class MemberViewTests
 {
     // More than the failure timeout and a round of stats.
-    private static readonly Duration _calm = Duration.Seconds(9);
+    private static readonly Duration _settleTime = Duration.Seconds(9);
 
     [Theory]
     [InlineData(1, 3, false)]
@@ -18,20 +18,20 @@ public sealed class MemberViewTests
     {
         SimWorld world = new(seed, servers);
         int leader = world.AwaitLeader();
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
         int dead = killsLeader ? leader : world.Next(leader);
         world.Crash(dead);
-        RequireAfterCalm(world);
-        world.Await(() => world.Standing(dead) is null, "the removal");
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
+        world.Await(() => world.SuffrageOf(dead) is null, "the removal");
+        SettleAndAssertViews(world);
 
         // A server that starts again has never heard of the removed one.
         int other = world.Next(world.AwaitLeader()) == dead ? world.Next(dead) : world.Next(world.AwaitLeader());
         world.Crash(other);
         world.Restart(other);
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
         world.Restart(dead);
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class MemberViewTests
     {
         SimWorld world = new(seed: 5, servers: 5);
         int dead = world.AwaitLeader();
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
         for (int i = 0; i < failures; i++, dead = world.Next(dead))
         {
             world.Crash(dead);
@@ -54,7 +54,7 @@ public sealed class MemberViewTests
                 Members(world, asked), member => member.Id == world.Node(other).Id && member.Status == NodeStatus.Alive)));
         }
 
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
     }
 
     // A late announcement from before an upgrade does not hide the roster for good, although no newer one follows it.
@@ -70,14 +70,14 @@ public sealed class MemberViewTests
         };
         int leader = world.AwaitLeader();
         int follower = world.Next(leader);
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
         Envelope late = announced.FindLast(one => (one.From, one.To) == (leader, follower)).Envelope;
         Announcement said = (Announcement)late.Message.Body!;
 
         world.Network.TryRedeliver(leader, follower, late with { Message = ServerMessage.Of(said with { Version = "0.0.1" }) });
         world.RunFor(Duration.Milliseconds(10));
         Assert.Equal("0.0.1", Members(world, follower).Single(member => member.Id == late.From).Version);
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
 
         Assert.Equal(said.Version, Members(world, follower).Single(member => member.Id == late.From).Version);
     }
@@ -90,10 +90,10 @@ public sealed class MemberViewTests
         for (int i = 3; i < world.ServerCount; i++)
         {
             world.Admit();
-            world.Await(() => world.Standing(i) is not null, "the admission");
+            world.Await(() => world.SuffrageOf(i) is not null, "the admission");
         }
 
-        RequireAfterCalm(world);
+        SettleAndAssertViews(world);
     }
 
     [Fact]
@@ -124,15 +124,15 @@ public sealed class MemberViewTests
     {
         SimWorld world = new(seed: 7);
         int alone = world.Next(world.AwaitLeader());
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
         world.Isolate(alone);
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
         Assert.Equal(2, Members(world, alone).Count(member => member.Status == NodeStatus.Failed));
     }
 
-    private static void RequireAfterCalm(SimWorld world)
+    private static void SettleAndAssertViews(SimWorld world)
     {
-        world.RunFor(_calm);
+        world.RunFor(_settleTime);
         string[] truth = [.. Enumerable.Range(0, world.ServerCount)
             .Select(server => $"s{server}.global {world.AddressOf(server)} {StatusOf(world, server)} 3")
             .Order(StringComparer.Ordinal)];
@@ -144,7 +144,7 @@ public sealed class MemberViewTests
     private static NodeStatus StatusOf(SimWorld world, int server) => server switch
     {
         _ when world.IsUp(server) => NodeStatus.Alive,
-        _ when world.Leader is not null && world.Standing(server) is null => NodeStatus.Left,
+        _ when world.Leader is not null && world.SuffrageOf(server) is null => NodeStatus.Left,
         _ => NodeStatus.Failed,
     };
 

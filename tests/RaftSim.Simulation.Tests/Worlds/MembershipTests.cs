@@ -15,10 +15,10 @@ public sealed class MembershipTests
         int removed = world.Next(leader);
         ServerId id = world.Status(removed).Self;
         world.Ask<DoneReply>(world.Next(removed), new RemoveServerRequest(id.Value, null));
-        Assert.Null(world.Standing(removed));
+        Assert.Null(world.SuffrageOf(removed));
 
-        world.Await(() => world.Standing(removed) == Suffrage.NonVoter, "let in as a non-voter");
-        world.Await(() => world.Standing(removed) == Suffrage.Voter, "promoted");
+        world.Await(() => world.SuffrageOf(removed) == Suffrage.NonVoter, "let in as a non-voter");
+        world.Await(() => world.SuffrageOf(removed) == Suffrage.Voter, "promoted");
         Assert.Equal(id, world.Status(removed).Self);
         world.Commit(removed, "through the one that came back");
     }
@@ -30,7 +30,7 @@ public sealed class MembershipTests
         int removed = world.AwaitLeader();
         world.Ask<DoneReply>(world.Next(removed), new RemoveServerRequest(null, $"s{removed}:4647"));
         world.AwaitLeaderOtherThan(removed);
-        world.Await(() => world.Standing(removed) == Suffrage.Voter, "promoted");
+        world.Await(() => world.SuffrageOf(removed) == Suffrage.Voter, "promoted");
         world.Commit(removed, "through the one that came back");
     }
 
@@ -106,9 +106,9 @@ public sealed class MembershipTests
         world.Restart(wiped);
         world.Await(() => world.IsUp(wiped) && world.Status(wiped).Self != former, "a new identity");
         Assert.NotEqual(formerDisk, world.DiskOf(wiped));
-        world.Await(() => world.Standing(wiped) == Suffrage.NonVoter, "let in as a non-voter");
+        world.Await(() => world.SuffrageOf(wiped) == Suffrage.NonVoter, "let in as a non-voter");
         Assert.False(world.Status(leader).Configuration.TryFind(former, out _));
-        world.Await(() => world.Standing(wiped) == Suffrage.Voter, "promoted");
+        world.Await(() => world.SuffrageOf(wiped) == Suffrage.Voter, "promoted");
         world.AwaitTally(1);
     }
 
@@ -176,7 +176,7 @@ public sealed class MembershipTests
         Assert.Null(pruned.Find(id));
 
         world.Restart(dead);
-        world.Await(() => world.Standing(dead) == Suffrage.Voter, "the server is back and promoted");
+        world.Await(() => world.SuffrageOf(dead) == Suffrage.Voter, "the server is back and promoted");
         AwaitHealth(world, asked, state => state is { Healthy: true, FailureTolerance: 2 });
     }
 
@@ -199,11 +199,11 @@ public sealed class MembershipTests
         Assert.Equal(5, world.Members());
 
         world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Status(joins).Self.Value, null));
-        world.Await(() => world.Standing(joins) == Suffrage.NonVoter, "let in again");
+        world.Await(() => world.SuffrageOf(joins) == Suffrage.NonVoter, "let in again");
         Duration joined = world.Now;
         world.Await(() => world.Members() == 4, "the dead server is removed");
         Assert.True(world.Now < joined + Duration.Seconds(1), $"joined at {joined}, pruned at {world.Now}");
-        Assert.Equal(Suffrage.NonVoter, world.Standing(joins));
+        Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(joins));
     }
 
     [Fact]

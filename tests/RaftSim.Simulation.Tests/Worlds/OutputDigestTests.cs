@@ -45,7 +45,7 @@ public sealed class OutputDigestTests
 
         // Neither reply has an index to which the restore index offset applies.
         Assert.Equal(
-            ["JoinReply.Error", "JoinReply.Warning", "ServerReply.IndexShift"],
+            ["JoinReply.Error", "JoinReply.Warning", "ServerReply.RestoreIndexOffset"],
             Ignored([asked.Reply!, new JoinReply(1, "a", "b")], OutputDigest.Of));
     }
 

@@ -154,7 +154,7 @@ public sealed class PagedLogTests
     [Fact]
     public void A_skip_is_found_beyond_the_entries_that_are_handed_out()
     {
-        SimWorld world = WorldOf(new SimOptions { StateMachine = Fragile, FatalCommand = _fatal });
+        SimWorld world = WorldOf(new SimOptions { StateMachine = ThrowingMachine, FatalCommand = _fatal });
         int leader = world.AwaitLeader();
         world.RunFor(Duration.Seconds(1));
         world.Propose(leader, _fatal);
@@ -222,7 +222,7 @@ public sealed class PagedLogTests
         });
 
     private static IChecker[] BoundOf(SimWorld world) =>
-        [new LogMemory(_ => MemoryBytes, server => world.Node(server).Raft!)];
+        [new LogMemoryChecker(_ => MemoryBytes, server => world.Node(server).Raft!)];
 
     private static ulong CountOf(SimWorld world, int server) => ((TallyMachine)world.StateMachine(server)).Count;
 
@@ -240,7 +240,7 @@ public sealed class PagedLogTests
         Array.ForEach(all, world.Restart);
     }
 
-    private static StubStateMachine Fragile() => new()
+    private static StubStateMachine ThrowingMachine() => new()
     {
         OnApply = static (entry, _) =>
             ArgumentOutOfRangeException.ThrowIfEqual(entry.Payload.Length, _fatal.Length, nameof(entry)),

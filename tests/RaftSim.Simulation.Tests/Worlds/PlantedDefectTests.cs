@@ -21,7 +21,7 @@ public sealed class PlantedDefectTests
         world.Crash(0, SimDiskCrash.KeepAll);
         SimDisk disk = world.Servers[0].Disk;
         disk.FlipBit(disk.Files[^1], 0, 0);
-        Assert.StartsWith("server 0 stopped with an error: ", Broken("no-fatal", () =>
+        Assert.StartsWith("server 0 stopped with an error: ", FailureOf("no-fatal", () =>
         {
             world.Restart(0);
             world.RunFor(Duration.Seconds(5));
@@ -45,7 +45,7 @@ public sealed class PlantedDefectTests
             ((List<SimRequest>)world.Requests).Clear();
         }
 
-        string why = Broken("one-answer", () => world.RunFor(Duration.Seconds(2)));
+        string why = FailureOf("one-answer", () => world.RunFor(Duration.Seconds(2)));
         Assert.Contains(isSecond ? "answered request 0 twice" : "answered request 0, which it never received", why,
             StringComparison.Ordinal);
     }
@@ -68,7 +68,7 @@ public sealed class PlantedDefectTests
         world.Network.Rule = (_, to, envelope) => to != leader && envelope.Message.Kind == ServerMessageKind.StatsReply
             ? Verdict.Drop
             : Verdict.Keep;
-        string why = Broken("false-alarms", new FalseAlarmCheck(world).Check);
+        string why = FailureOf("false-alarms", new FalseAlarmCheck(world).Check);
         Assert.StartsWith($"leadership moved from server {leader} ", why, StringComparison.Ordinal);
     }
 
@@ -82,7 +82,7 @@ public sealed class PlantedDefectTests
             world.Timeline.Schedule(world.Now.Nanos, SimEventKind.Restart);
         }
 
-        Broken("time-passes", () => world.RunFor(Duration.Seconds(1)));
+        FailureOf("time-passes", () => world.RunFor(Duration.Seconds(1)));
     }
 
     // A session that disappears while it is in use is detected. Here the time by which sessions expire jumps
@@ -102,7 +102,7 @@ public sealed class PlantedDefectTests
             world.Node(server).State.Apply(new SessionCommand(leap, default) { Id = default, Time = default });
         }
 
-        string why = Broken("sessions-last", () =>
+        string why = FailureOf("sessions-last", () =>
         {
             for (ulong i = 3; i < 40; i++)
             {
@@ -126,7 +126,7 @@ public sealed class PlantedDefectTests
         int leader = world.AwaitLeader();
         int cut = world.Next(leader);
         world.Isolate(cut);
-        Assert.StartsWith($"no command succeeded through server {cut} within ", Unlively(world), StringComparison.Ordinal);
+        Assert.StartsWith($"no command succeeded through server {cut} within ", LivenessFailure(world), StringComparison.Ordinal);
     }
 
     // A request that is never answered is detected. Here it was never sent to a server.
@@ -136,7 +136,7 @@ public sealed class PlantedDefectTests
         SimWorld world = new(seed: 626);
         world.AwaitLeader();
         ((List<SimRequest>)world.Requests).Add(new SimRequest(0, 0, 1, new GetAutopilotHealthRequest(), world.Now));
-        Assert.Contains("a request has no reply", Unlively(world), StringComparison.Ordinal);
+        Assert.Contains("a request has no reply", LivenessFailure(world), StringComparison.Ordinal);
     }
 
     // A server that does not get its vote back is detected. Here autopilot never runs.
@@ -152,7 +152,7 @@ public sealed class PlantedDefectTests
         int wiped = world.Next(leader);
         world.Wipe(wiped);
         world.Restart(wiped);
-        Assert.Contains("not every server has exactly the expected servers as voters", Unlively(world));
+        Assert.Contains("not every server has exactly the expected servers as voters", LivenessFailure(world));
     }
 
     // A failed transfer of leadership is detected. Here the request to take over is lost.
@@ -166,7 +166,7 @@ public sealed class PlantedDefectTests
             envelope.Message.Kind == ServerMessageKind.Raft && envelope.Message.Raft.Kind == RaftMessageKind.TimeoutNow
                 ? Verdict.Drop
                 : Verdict.Keep;
-        Assert.StartsWith("leadership did not move in one election within ", Unlively(world), StringComparison.Ordinal);
+        Assert.StartsWith("leadership did not move in one election within ", LivenessFailure(world), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -199,9 +199,9 @@ public sealed class PlantedDefectTests
         InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false },
     };
 
-    private static string Unlively(SimWorld world) => Broken("liveness", new Liveness(world).Check);
+    private static string LivenessFailure(SimWorld world) => FailureOf("liveness", new Liveness(world).Check);
 
-    private static string Broken(string checker, Action action)
+    private static string FailureOf(string checker, Action action)
     {
         Violation violation = Assert.Throws<SimulationFailedException>(action).Result!.Violation!;
         Assert.Equal(checker, violation.Checker);

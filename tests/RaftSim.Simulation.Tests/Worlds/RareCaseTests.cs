@@ -154,7 +154,7 @@ public sealed class RareCaseTests
         Assert.False(check.IsOver);
     }
 
-    // A folder that still has its previous snapshot may lose the newer one.
+    // A directory that still has its previous snapshot may lose the newer one.
     [Fact]
     public void The_older_of_two_snapshots_suffices()
     {
@@ -165,10 +165,10 @@ public sealed class RareCaseTests
             world.RunUntil(() => Snapshots().Length == 2, Duration.Seconds(1));
         }
 
-        DataDirectoryCopy whole = DataDirectoryCopy.Of(world.At(0)), damaged = whole.Copy();
-        damaged.Files.Remove(Snapshots()[1]);
-        Assert.NotNull(damaged.Open(out _));
-        Assert.Null(new CorruptionCheck(world).Evaluate(whole, damaged));
+        DataDirectoryCopy whole = DataDirectoryCopy.Of(world.At(0)), corrupt = whole.Copy();
+        corrupt.Files.Remove(Snapshots()[1]);
+        Assert.NotNull(corrupt.Open(out _));
+        Assert.Null(new CorruptionCheck(world).Evaluate(whole, corrupt));
 
         FileId[] Snapshots() => [.. world.At(0).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
     }

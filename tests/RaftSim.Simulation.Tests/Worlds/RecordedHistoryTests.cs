@@ -79,36 +79,36 @@ public sealed class RecordedHistoryTests
     /// <summary>Records everything that the checker observes.</summary>
     private sealed class Recorder : IChecker
     {
-        private readonly List<object> _told = [];
+        private readonly List<object> _recorded = [];
 
         public string Name => "recorder";
 
-        public IEnumerable<int> Answers => Enumerable.Range(0, _told.Count).Where(i => _told[i] is ReplyObservation);
+        public IEnumerable<int> Answers => Enumerable.Range(0, _recorded.Count).Where(i => _recorded[i] is ReplyObservation);
 
-        public void Applied(in AppliedObservation observation) => _told.Add(observation);
+        public void Applied(in AppliedObservation observation) => _recorded.Add(observation);
 
-        public void Queried(in QueryObservation observation) => _told.Add(observation);
+        public void Queried(in QueryObservation observation) => _recorded.Add(observation);
 
-        public void Requested(int server, ServerRequest request) => _told.Add(request);
+        public void Requested(int server, ServerRequest request) => _recorded.Add(request);
 
-        public void Replied(in ReplyObservation observation) => _told.Add(observation);
+        public void Replied(in ReplyObservation observation) => _recorded.Add(observation);
 
-        public ServerReply Reply(int at) => ((ReplyObservation)_told[at]).Reply;
+        public ServerReply Reply(int at) => ((ReplyObservation)_recorded[at]).Reply;
 
-        public void Exchange(int at, ServerReply reply) => _told[at] = (ReplyObservation)_told[at] with { Reply = reply };
+        public void Exchange(int at, ServerReply reply) => _recorded[at] = (ReplyObservation)_recorded[at] with { Reply = reply };
 
         /// <summary>Returns the history from the callers' point of view: the time of each request, and its reply.</summary>
         public RecordedOperation<TallyOperation>[] History()
         {
             List<RecordedOperation<TallyOperation>> history = [];
-            for (int i = 0; i < _told.Count; i++)
+            for (int i = 0; i < _recorded.Count; i++)
             {
-                if (_told[i] is not ServerRequest request)
+                if (_recorded[i] is not ServerRequest request)
                 {
                     continue;
                 }
 
-                int at = _told.FindIndex(seen => seen is ReplyObservation reply && ReferenceEquals(reply.Request, request));
+                int at = _recorded.FindIndex(seen => seen is ReplyObservation reply && ReferenceEquals(reply.Request, request));
                 bool isCommand = request is ProposeRequest;
                 ReadOnlyMemory<byte> result = at < 0 ? default : Reply(at) switch
                 {
@@ -139,9 +139,9 @@ public sealed class RecordedHistoryTests
             Linearizability oracle = new(new CommitHistory(), new LastObservedIndex()) { KnowsResults = true };
             try
             {
-                foreach (object observation in _told)
+                foreach (object observation in _recorded)
                 {
-                    Tell(oracle, observation);
+                    Feed(oracle, observation);
                 }
             }
             catch (ViolationException violation)
@@ -152,7 +152,7 @@ public sealed class RecordedHistoryTests
             return null;
         }
 
-        private static void Tell(Linearizability oracle, object observation)
+        private static void Feed(Linearizability oracle, object observation)
         {
             switch (observation)
             {

@@ -6,7 +6,7 @@ using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests the recovery of a membership on copies of simulated folders, and its checker.</summary>
+/// <summary>Tests the recovery of a membership on copies of simulated directories, and its checker.</summary>
 public sealed class RecoveryRunTests
 {
     [Fact]

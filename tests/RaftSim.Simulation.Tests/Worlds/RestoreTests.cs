@@ -88,7 +88,7 @@ public sealed class RestoreTests
     [Fact]
     public void A_repeated_check_withdraws_the_earlier_verdict()
     {
-        SimWorld world = new(seed: 4, servers: 3, new SimOptions { StateMachine = () => new FickleMachine() });
+        SimWorld world = new(seed: 4, servers: 3, new SimOptions { StateMachine = () => new VerifyOnceMachine() });
         int leader = world.AwaitLeader();
         LogIndex restore = WriteSavedState(world, leader);
         world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
@@ -135,7 +135,7 @@ public sealed class RestoreTests
     }
 
     // Accepts a saved state only at its first check.
-    private sealed class FickleMachine : IStateMachine
+    private sealed class VerifyOnceMachine : IStateMachine
     {
         private readonly TallyMachine _inner = new();
 
@@ -145,10 +145,10 @@ public sealed class RestoreTests
 
         public ISnapshotSource? Capture() => _inner.Capture();
 
-        public ISnapshotSink BeginRestore() => new FickleSink(_inner.BeginRestore());
+        public ISnapshotSink BeginRestore() => new VerifyOnceSink(_inner.BeginRestore());
     }
 
-    private sealed class FickleSink(ISnapshotSink inner) : ISnapshotSink
+    private sealed class VerifyOnceSink(ISnapshotSink inner) : ISnapshotSink
     {
         private int _checks;
 

@@ -76,17 +76,17 @@ public sealed class RunRecordTests
 
         JsonElement run = Read(world);
         JsonElement messages = run.GetProperty("messages");
-        string[] fates = [.. Column(messages, "fate").Select(fate => ((string[])["arrives", "lost", "under way"])[fate])];
+        string[] outcomes = [.. Column(messages, "fate").Select(fate => ((string[])["arrives", "lost", "under way"])[fate])];
         string[] whys = [.. Column(messages, "why").Select(place => TextAt(run, place))];
-        Assert.Equal(world.Network.Sent, fates.Length);
-        Assert.Equal(world.Network.Delivered + world.Network.CopiesDelivered, Enumerable.Range(0, fates.Length)
-            .Count(i => fates[i] == "arrives" || whys[i] == "is lost: the receiver is down"));
+        Assert.Equal(world.Network.Sent, outcomes.Length);
+        Assert.Equal(world.Network.Delivered + world.Network.CopiesDelivered, Enumerable.Range(0, outcomes.Length)
+            .Count(i => outcomes[i] == "arrives" || whys[i] == "is lost: the receiver is down"));
         Assert.All(
             (string[])["is lost: the link is cut", "is lost: a rule drops it", "is lost: the receiver is down"],
             why => Assert.Contains(why, whys));
-        Assert.All(Enumerable.Range(0, fates.Length), i => Assert.Equal(fates[i] == "lost", whys[i].Length > 0));
+        Assert.All(Enumerable.Range(0, outcomes.Length), i => Assert.Equal(outcomes[i] == "lost", whys[i].Length > 0));
         Assert.All(
-            Enumerable.Range(0, fates.Length).Where(i => fates[i] == "arrives"),
+            Enumerable.Range(0, outcomes.Length).Where(i => outcomes[i] == "arrives"),
             i => Assert.InRange(messages.GetProperty("d")[i].GetInt64(), 100_000, 20_000_000));
     }
 
@@ -174,8 +174,8 @@ public sealed class RunRecordTests
         Assert.Equal(without, result.TraceHash);
 
         JsonElement run = Read(world);
-        JsonElement strikes = run.GetProperty("strikes");
-        string[] names = [.. Column(strikes, "name").Select(place => TextAt(run, place))];
+        JsonElement injections = run.GetProperty("strikes");
+        string[] names = [.. Column(injections, "name").Select(place => TextAt(run, place))];
         Assert.Equal(
             world.Decisions!.Entries.Count(entry => entry.Decision.Kind is DecisionKind.Strike or DecisionKind.Blow),
             names.Length);

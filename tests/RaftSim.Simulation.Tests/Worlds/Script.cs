@@ -83,7 +83,7 @@ internal static class Script
     /// <summary>
     /// Returns the suffrage of a server in the leader's configuration, or <see langword="null"/> if it is not a member.
     /// </summary>
-    public static Suffrage? Standing(this SimWorld world, int server) =>
+    public static Suffrage? SuffrageOf(this SimWorld world, int server) =>
         world.Leader is int leader
         && world.Status(leader).Configuration.TryFind(world.Status(server).Self, out ConfiguredServer member)
             ? member.Suffrage

@@ -51,7 +51,7 @@ public sealed class StopRuleTests
         SimWorld world = World(2, voters: 1, newcomers: 1);
         world.RunFor(Duration.Seconds(5));
 
-        Assert.Equal(Suffrage.NonVoter, world.Standing(1));
+        Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(1));
         Assert.Equal(
             new(false, "autopilot is about to promote s1.global; then 1 of 2 voters would be available, and the quorum is 2"),
             Check(world, 0, 1));

@@ -25,7 +25,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         int acknowledged = 0;
         int elections = 0;
         ulong seed = First;
-        for (; seed < First + (ulong)Count || (seed < First + SeedsMax && !HaveAllStruck(faults)); seed++)
+        for (; seed < First + (ulong)Count || (seed < First + SeedsMax && !WereAllInjected(faults)); seed++)
         {
             SimulationResult result = SimWorld.Swarm(seed).Run(Duration.Seconds(20)).RequireSuccess();
             acknowledged += result.Acknowledged;
@@ -46,7 +46,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         Assert.True(elections > 2 * Count, $"{elections} elections in {Count} seeds show little");
     }
 
-    private static bool HaveAllStruck(long[] faults) => FaultPlan.All.Kinds.All(kind => faults[(int)kind] > 0);
+    private static bool WereAllInjected(long[] faults) => FaultPlan.All.Kinds.All(kind => faults[(int)kind] > 0);
 
     [Theory]
     [MemberData(nameof(Kinds))]
@@ -109,7 +109,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         LinkOptions seen = LinkOptions.Calm;
         SimScenario scenario = new() { Seed = 2_012, IsSwarm = true, Faults = plan, Duration = Duration.Seconds(5) };
         SimWorld? world = null;
-        Watcher watcher = new(() => seen = world?.Network.Options ?? seen);
+        FirstRequestHook watcher = new(() => seen = world?.Network.Options ?? seen);
         world = scenario.World(adjust: options => options with { Checkers = [watcher] });
         string traits = world.Result.Traits;
         Assert.Equal(traits, world.Run(scenario.Duration).RequireSuccess().Traits);
@@ -146,7 +146,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         int? elections = null;
         SimWorld world = SwarmWorlds.MakeSwarm(3_000, 5, zones: 0, FaultPlan.None, SwarmTraits.None, options => options with
         {
-            CheckersOf = made => [new Closer(() => elections ??= made.Result.Elections)],
+            CheckersOf = made => [new EndHook(() => elections ??= made.Result.Elections)],
         });
         SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
         Assert.Equal(2, elections);
@@ -155,7 +155,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     }
 
     // Runs an action when the logs are compared, which is before the final requests.
-    private sealed class Closer(Action look) : IChecker
+    private sealed class EndHook(Action look) : IChecker
     {
         public string Name => "closer";
 
@@ -163,7 +163,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     }
 
     // Runs an action at the first request of the workload.
-    private sealed class Watcher(Action look) : IChecker
+    private sealed class FirstRequestHook(Action look) : IChecker
     {
         private bool _hasLooked;
 

@@ -46,9 +46,9 @@ internal sealed class FileSum : IDiskStateMachine
 
     public TimeSpan? WakeAt => _sum < 0 ? TimeSpan.FromMilliseconds(-_sum) : null;
 
-    public byte[]? Open(string folder)
+    public byte[]? Open(string directory)
     {
-        _path = Path.Combine(folder, FileName);
+        _path = Path.Combine(directory, FileName);
         if (!File.Exists(_path))
         {
             return null;

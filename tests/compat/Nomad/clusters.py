@@ -65,7 +65,7 @@ class Server:
 
 
 class Cluster:
-    """Three servers. With a folder of certificates they use TLS on all ports, and access control."""
+    """Three servers. With a directory of certificates they use TLS on all ports, and access control."""
     program = None
 
     def __init__(self, name, folder, nomad, certificates):

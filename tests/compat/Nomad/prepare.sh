@@ -1,5 +1,5 @@
 # What the scripts that run a real Nomad share. They source this file, and get the variables nomad (its program, installed if
-# NOMAD names none), program (raftsim.dll, built if it is missing) and work (a folder that is deleted at the exit).
+# NOMAD names none), program (raftsim.dll, built if it is missing) and work (a directory that is deleted at the exit).
 set -euo pipefail
 
 version=1.11.3

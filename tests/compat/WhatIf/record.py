@@ -177,7 +177,7 @@ def main():
     parser.add_argument("program", type=os.path.abspath, help="the path of nomad, or of raftsim.dll")
     parser.add_argument("scenarios", nargs="+", choices=SCENARIOS, metavar="scenario", help="a name in scenarios.py")
     parser.add_argument("--runs", type=int, default=1, help="how many runs to add to each recording")
-    parser.add_argument("--into", type=Path, default=RECORDINGS, help="the folder of recordings")
+    parser.add_argument("--into", type=Path, default=RECORDINGS, help="the directory of recordings")
     given = parser.parse_args()
     for name in given.scenarios:
         if SCENARIOS[name].timing and given.kind != "nomad":

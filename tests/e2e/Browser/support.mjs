@@ -34,7 +34,7 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-// Runs `raftsim ARGUMENTS` in the folder and returns its output and exit code.
+// Runs `raftsim ARGUMENTS` in the directory and returns its output and exit code.
 export async function raftsim(...args) {
   try {
     const { stdout } = await promisify(execFile)("dotnet", [program, ...args], { cwd: folder, maxBuffer: 1 << 26 });

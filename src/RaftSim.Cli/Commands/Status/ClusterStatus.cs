@@ -11,7 +11,7 @@ internal sealed class ClusterStatus
     public ClusterStatus(ClusterResponses responses)
     {
         Responses = responses;
-        Servers = new StatusServerMerger(responses).List();
+        Servers = new StatusServerClassifier(responses).List();
         Peers = [.. Servers.Where(static server => server.IsPeer)];
         HasHealthReport = responses.Health?.Servers.Count > 0;
         Verdict = (responses.Leader, Peers.Any(static server => server.IsFailing)) switch

@@ -38,14 +38,14 @@ internal static class StorageCommand
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal) => new(
-        "storage", "Inspects, verifies or recovers the data folder of a stopped server.")
+        "storage", "Inspects, verifies or recovers the data directory of a stopped server.")
     {
         Inspect(terminal), Verify(terminal), Recover(terminal),
     };
 
     private static Command Inspect(Terminal terminal)
     {
-        Command command = new("inspect", "Shows the contents of a data folder. Writes nothing.\n\nExample:\n  raftsim storage "
+        Command command = new("inspect", "Shows the contents of a data directory. Writes nothing.\n\nExample:\n  raftsim storage "
             + "inspect --data-dir raftsim-data/s1 --entries 1..10") { _dataDir, _entries, _json };
         command.SetAction(parsed => StorageInspection.Run(
             new StoredLog(terminal, parsed.GetValue(_dataDir)),
@@ -57,7 +57,7 @@ internal static class StorageCommand
 
     private static Command Verify(Terminal terminal)
     {
-        Command command = new("verify", "Runs a server's startup checks on a data folder, and also checks every entry. Writes "
+        Command command = new("verify", "Runs a server's startup checks on a data directory, and also checks every entry. Writes "
             + "nothing.\n\n"
             + "Example:\n"
             + "  raftsim storage verify --data-dir raftsim-data/s1") { _dataDir };

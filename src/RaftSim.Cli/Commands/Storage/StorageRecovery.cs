@@ -21,7 +21,7 @@ internal static class StorageRecovery
           1. Entries that were acknowledged by servers that are gone, and that are not in this log, are lost.
           2. Entries of this log that were never committed become committed, even if their clients received
              an error.
-          3. A server that is removed must never be started with its old data folder again: such servers may elect
+          3. A server that is removed must never be started with its old data directory again: such servers may elect
              a second leader (split brain), or overwrite what the others have written.
              Empty its directory first: then it joins as a new server.
           4. Recover only one server, the one with the longest log: the highest term of the last entry,
@@ -65,7 +65,7 @@ internal static class StorageRecovery
             terminal.Out.WriteLine($"note: {note}");
         }
 
-        if (!skipConfirmation && !IsConfirmed(reading.Id, terminal))
+        if (!skipConfirmation && !AskForConfirmation(reading.Id, terminal))
         {
             throw new UsageException($"the answer is not {reading.Id}: nothing was changed");
         }
@@ -112,7 +112,7 @@ internal static class StorageRecovery
 
     private static UsageException Invalid(string peers, string rule) => new($"--peers \"{peers}\": {rule}");
 
-    private static bool IsConfirmed(ServerId id, Terminal terminal)
+    private static bool AskForConfirmation(ServerId id, Terminal terminal)
     {
         terminal.Out.Write("Type the server's id to continue: ");
         terminal.Out.Flush();

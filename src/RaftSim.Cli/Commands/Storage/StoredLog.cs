@@ -115,7 +115,7 @@ internal sealed class StoredLog
         }
 
         return Directory.EnumerateFileSystemEntries(FullPath).Any()
-            ? "is not a server's data folder: it contains no log segment"
+            ? "is not a server's data directory: it contains no log segment"
             : "is empty: it contains no log";
     }
 

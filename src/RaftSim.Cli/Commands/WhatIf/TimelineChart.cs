@@ -51,7 +51,7 @@ internal sealed class TimelineChart(RunStory run, ScenarioCluster cluster)
     {
         (string style, string text) = state switch
         {
-            { Fault: not ServerFault.None } => ("off", FaultCounts.Kebab(state.Fault.ToString()).Replace('-', ' ')),
+            { Fault: not ServerFault.None } => ("off", FaultCounts.ToKebabCase(state.Fault.ToString()).Replace('-', ' ')),
             { Role: TimelineRole.Leader } => ("lead", "leader"),
             { Role: TimelineRole.Voter } => ("vote", "voter"),
             { Role: TimelineRole.NonVoter } => ("wait", "no vote"),

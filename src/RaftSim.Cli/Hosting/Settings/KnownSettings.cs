@@ -61,7 +61,7 @@ public static class KnownSettings
     public static Setting Name { get; } = new("name", Server, "NAME", "The server's name, one of those in --peers", null);
 
     /// <summary>The data directory of a server.</summary>
-    public static Setting DataDir { get; } = new("data-dir", Server, "DIR", "The server's data folder", null);
+    public static Setting DataDir { get; } = new("data-dir", Server, "DIR", "The server's data directory", null);
 
     /// <summary>The address where the API is served.</summary>
     public static Setting Http { get; } = new("http", Server, "IP:PORT", "The address of the HTTP API", "127.0.0.1:4646");

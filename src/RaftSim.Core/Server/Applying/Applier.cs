@@ -34,7 +34,7 @@ internal sealed class Applier
         _events = events;
         _clients = clients;
         _inDoubtWrites = inDoubtWrites;
-        State.Records.Limits = self.Options.StateLimits;
+        State.AclRecords.Limits = self.Options.StateLimits;
         Gate = new SkipGate(self, events, apply);
         Restores = new RestoreProgress(self, events, _replicated, apply);
     }
@@ -53,7 +53,7 @@ internal sealed class Applier
     public LogIndex Submitted { get; private set; }
 
     /// <summary><see cref="Submitted"/> plus the restore index offset, as the state machine and its clients see it.</summary>
-    public LogIndex SubmittedShifted => Submitted + State.IndexShift;
+    public LogIndex SubmittedClientIndex => Submitted + State.RestoreIndexOffset;
 
     /// <summary>The last entry that the state machine has applied, or that was not for it.</summary>
     public LogIndex Applied => _applied;
@@ -180,7 +180,7 @@ internal sealed class Applier
     {
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last);
-        Events.RecordReplacement(last, State.IndexShift);
+        Events.RecordReplacement(last, State.RestoreIndexOffset);
         Submitted = _applied = _lastDispatched = last;
     }
 
@@ -189,7 +189,7 @@ internal sealed class Applier
     {
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last.Index);
-        Events.RecordReplacement(last.Index, State.IndexShift);
+        Events.RecordReplacement(last.Index, State.RestoreIndexOffset);
         Submitted = _lastDispatched = last.Index;
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
         _isApplying = true;
@@ -310,7 +310,7 @@ internal sealed class Applier
             {
                 CommandEffect.RestoreRefused => Restores.AbortedReply,
                 CommandEffect.RecordsWritten =>
-                    new WriteRecordsReply(true, entry.Index) { IndexShift = State.IndexShift },
+                    new WriteRecordsReply(true, entry.Index) { RestoreIndexOffset = State.RestoreIndexOffset },
                 CommandEffect.RecordsKept => new WriteRecordsReply(false, entry.Index),
                 _ => new SetAutopilotConfigReply(effect == CommandEffect.SettingsWritten),
             });
@@ -324,7 +324,7 @@ internal sealed class Applier
         if (_self.Options.RefusesForeignCommands)
         {
             _foreignCommandError =
-                $"{problem}, at index {entry.Index}: start the program that has written them, or use another data folder";
+                $"{problem}, at index {entry.Index}: start the program that has written them, or use another data directory";
             return;
         }
 
@@ -338,12 +338,12 @@ internal sealed class Applier
         if (entry.Restore is { Verb: RestoreVerb.Commit } commit)
         {
             _forStateMachine[^1] = entry with { Restore = commit with { Checkpoint = DescribeCheckpoint() } };
-            Events.RecordReplacement(entry.Index, entry.IndexShift);
+            Events.RecordReplacement(entry.Index, entry.RestoreIndexOffset);
         }
 
         if (pending is not null)
         {
-            _pendingResults.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.IndexShift : 0));
+            _pendingResults.Enqueue((entry.Index, entry.Command, entry.Restore is null ? entry.RestoreIndexOffset : 0));
         }
 
         if (_forStateMachine.Count >= SubmitBatchMax)

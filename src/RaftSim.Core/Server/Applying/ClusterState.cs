@@ -43,7 +43,7 @@ public sealed class ClusterState
     /// backup into a cluster with a shorter log. The restore then raises the offset, so that client indexes continue above those
     /// of the backup. Nothing else raises it, and Raft itself uses only log indexes.
     /// </summary>
-    internal ulong IndexShift { get; private set; }
+    internal ulong RestoreIndexOffset { get; private set; }
 
     /// <summary>The highest <see cref="IStateMachine.CodeVersion"/> that a command or a restored state has required.</summary>
     internal int UsedVersion { get; private set; }
@@ -55,10 +55,10 @@ public sealed class ClusterState
     internal SupportedVersion CommonVersion { get; private set; }
 
     /// <summary>The named values of the cluster.</summary>
-    internal RecordTable Records { get; } = new();
+    internal AclRecordTable AclRecords { get; } = new();
 
     /// <summary>The index at which the ACL records last changed; 0 without records.</summary>
-    public LogIndex RecordsIndex => Records.Index;
+    public LogIndex RecordsIndex => AclRecords.Index;
 
     /// <summary>
     /// Advances the session time to that of a session's command, if that is later. Returns how the command uses the
@@ -114,8 +114,8 @@ public sealed class ClusterState
     internal void ContinueAfter(SnapshotManifest saved, LogIndex savedIndex, LogIndex index)
     {
         AdvanceClock(saved.Clock);
-        ulong firstIndex = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.IndexShift + 1, StoredMax);
-        IndexShift = Math.Max(IndexShift, firstIndex - Math.Min(firstIndex, index.Value));
+        ulong firstIndex = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.RestoreIndexOffset + 1, StoredMax);
+        RestoreIndexOffset = Math.Max(RestoreIndexOffset, firstIndex - Math.Min(firstIndex, index.Value));
     }
 
     /// <summary>Replaces the state with that of a snapshot.</summary>
@@ -126,10 +126,10 @@ public sealed class ClusterState
         ModifyIndex = manifest.ModifyIndex;
         SessionTime = manifest.SessionTime;
         Clock = manifest.Clock;
-        IndexShift = manifest.IndexShift;
+        RestoreIndexOffset = manifest.RestoreIndexOffset;
         UsedVersion = manifest.UsedVersion;
         CommonVersion = manifest.CommonVersion;
-        Records.Restore(manifest.Records, manifest.RecordsIndex);
+        AclRecords.Restore(manifest.Records, manifest.RecordsIndex);
     }
 
     /// <summary>
@@ -146,9 +146,9 @@ public sealed class ClusterState
             Write(settings, index);
         }
 
-        if (!Records.All.Any(IsFirstToken) || saved.Records.Any(IsFirstToken))
+        if (!AclRecords.All.Any(IsFirstToken) || saved.Records.Any(IsFirstToken))
         {
-            Records.Restore(
+            AclRecords.Restore(
                 [.. saved.Records.Select(record => record with { CreateIndex = index, ModifyIndex = index })], index);
         }
     }

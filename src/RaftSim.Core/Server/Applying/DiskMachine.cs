@@ -47,7 +47,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         if (checkpoint is not null)
         {
             bytes = Encode(checkpoint, checksums.Running, sessions.Capture());
-            _persistedIndex = checkpoint.ShiftedIndex;
+            _persistedIndex = checkpoint.LastClientIndex;
             machine.Persist(_persistedIndex, bytes);
         }
 

@@ -30,8 +30,8 @@ public readonly record struct AppliedEntry(
     /// </summary>
     public TimeSpan ClusterTime { get; init; }
 
-    /// <inheritdoc cref="ClusterState.IndexShift"/>
-    internal ulong IndexShift { get; init; }
+    /// <inheritdoc cref="ClusterState.RestoreIndexOffset"/>
+    internal ulong RestoreIndexOffset { get; init; }
 
     /// <summary>Whether the entry only advances the cluster time.</summary>
     internal bool IsTick { get; init; }

@@ -83,7 +83,7 @@ public sealed class ReplicatedState
                 return EffectOf(Cluster.Apply(set, index));
             case WriteRecordsCommand write:
                 entry = default;
-                return Cluster.Records.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept;
+                return Cluster.AclRecords.Apply(write, index) ? CommandEffect.RecordsWritten : CommandEffect.RecordsKept;
             case SkipCommand:
                 entry = default;
                 return CommandEffect.SkipAgreed;
@@ -180,20 +180,20 @@ public sealed class ReplicatedState
             Cluster.ModifyIndex,
             Cluster.SessionTime)
         {
-            Records = [.. Cluster.Records.All],
-            RecordsIndex = Cluster.Records.Index,
+            Records = [.. Cluster.AclRecords.All],
+            RecordsIndex = Cluster.AclRecords.Index,
             Clock = Cluster.Clock,
             UsedVersion = Cluster.UsedVersion,
             CommonVersion = Cluster.CommonVersion,
             Skips = skips ?? [],
-            IndexShift = Cluster.IndexShift,
+            RestoreIndexOffset = Cluster.RestoreIndexOffset,
         };
 
     private AppliedEntry EntryOf(ClusterCommand command, LogIndex index, Term term, ReadOnlyMemory<byte> payload) =>
         new(index, term, command.Time, command.Id, payload)
         {
             ClusterTime = Cluster.Clock.ToTimeSpan(),
-            IndexShift = Cluster.IndexShift,
+            RestoreIndexOffset = Cluster.RestoreIndexOffset,
             RequiresVersion = command.RequiredVersion != 0,
         };
 

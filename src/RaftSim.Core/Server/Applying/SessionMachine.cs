@@ -83,7 +83,7 @@ public sealed class SessionMachine(IStateMachine machine)
 
         AppliedEntry userEntry = entry with
         {
-            Index = entry.Index + entry.IndexShift, IndexShift = 0, IsTick = false, Collector = _events,
+            Index = entry.Index + entry.RestoreIndexOffset, RestoreIndexOffset = 0, IsTick = false, Collector = _events,
         };
         _events.Open();
         if (Skip.DueAt(entry, WakeAt) <= entry.ClusterTime)
@@ -111,7 +111,7 @@ public sealed class SessionMachine(IStateMachine machine)
         byte[] result = _result.WrittenSpan.ToArray();
         if (entry.Session is not null)
         {
-            _sessions.CacheResult(userEntry.Index, entry.Session.Target, result, entry.Session.EvictsGaps, outcome);
+            _sessions.CacheResult(userEntry.Index, entry.Session.Target, result, entry.Session.EvictsLowerNumbers, outcome);
         }
 
         return new ApplyResult(entry.Index, result, outcome) { Events = _events.Close(userEntry.Index) };
@@ -165,7 +165,7 @@ public sealed class SessionMachine(IStateMachine machine)
     {
         ((SessionSink)sink).Commit(Disk, op.Checkpoint);
         Checksums.Replace(op.Checkpoint?.Manifest.Checksum ?? RunningChecksum.NotStarted(op.Through));
-        Inner.Restored(op.Checkpoint?.ShiftedIndex ?? op.Through, op.Reason);
+        Inner.Restored(op.Checkpoint?.LastClientIndex ?? op.Through, op.Reason);
     }
 
     private SessionSink BeginRestore(SessionTable? sessions) => new(
@@ -201,7 +201,7 @@ public sealed class SessionMachine(IStateMachine machine)
                     _restoreError is null && _restoreSink is not null, _restoreError ?? "a restore must be in progress");
                 _restoreSink.Commit(Disk, entry.Restore!.Checkpoint);
                 TakeRestore()!.Dispose();
-                Inner.Restored(entry.Index + entry.IndexShift, RestoreReason.Operator);
+                Inner.Restored(entry.Index + entry.RestoreIndexOffset, RestoreReason.Operator);
                 break;
             case RestoreVerb.Write or RestoreVerb.Verify when _restoreError is not null:
                 return RejectRestore(entry.Index, _restoreError);

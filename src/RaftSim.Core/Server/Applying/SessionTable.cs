@@ -65,11 +65,11 @@ internal sealed class SessionTable
         switch (use.Verb)
         {
             case SessionVerb.Propose:
-                session = Advance(session, use.Target.OldestOpen);
+                session = RaiseLowWatermark(session, use.Target.OldestOpen);
                 Put(session with { UsedAt = use.SessionTime });
                 return CheckDuplicate(session, index, use.Target.Number);
             case SessionVerb.Keep:
-                Put(Advance(session, use.Target.OldestOpen) with { UsedAt = use.SessionTime });
+                Put(RaiseLowWatermark(session, use.Target.OldestOpen) with { UsedAt = use.SessionTime });
                 return new ApplyResult(index, default);
             case SessionVerb.Close:
                 Drop(session);
@@ -81,7 +81,7 @@ internal sealed class SessionTable
 
     /// <summary>
     /// Caches the result of a command that was not a duplicate, and evicts results while the session exceeds its size limit.
-    /// <see cref="SessionUse.EvictsGaps"/> selects the eviction rule.
+    /// <see cref="SessionUse.EvictsLowerNumbers"/> selects the eviction rule.
     /// </summary>
     public void CacheResult(
         LogIndex index, in SessionNumber command, ReadOnlyMemory<byte> result, bool evictsLowerNumbers = false,
@@ -96,7 +96,7 @@ internal sealed class SessionTable
         while (session.ResultBytes > Limits.SessionAnswerBytesMax && session.Results.Count > 1)
         {
             session = evictsLowerNumbers
-                ? Advance(session, session.Results.First().Key + 1)
+                ? RaiseLowWatermark(session, session.Results.First().Key + 1)
                 : EvictOldestResult(session);
         }
 
@@ -149,13 +149,13 @@ internal sealed class SessionTable
         };
         while (session.Evicted.Contains(session.LowWatermark))
         {
-            session = Advance(session, session.LowWatermark + 1);
+            session = RaiseLowWatermark(session, session.LowWatermark + 1);
         }
 
         return session;
     }
 
-    private static Session Advance(Session session, ulong lowWatermark)
+    private static Session RaiseLowWatermark(Session session, ulong lowWatermark)
     {
         if (lowWatermark <= session.LowWatermark)
         {

@@ -48,7 +48,7 @@ public sealed record SessionUse(SessionVerb Verb, SessionNumber Target, Duration
     /// sequence numbers are evicted too, even those that were not applied. The entry carries the rule, so that all servers decide
     /// identically.
     /// </summary>
-    internal bool EvictsGaps { get; init; }
+    internal bool EvictsLowerNumbers { get; init; }
 
     /// <summary>The session time. Its public name is older than the cluster time that state machines see.</summary>
     internal Duration SessionTime { get => ClusterTime; init => ClusterTime = value; }

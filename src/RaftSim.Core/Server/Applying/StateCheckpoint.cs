@@ -22,7 +22,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     public SnapshotHandle Handle => new(Last, Manifest.ConfigurationIndex, Manifest.Configuration, Length: 0);
 
     /// <summary>The last index plus the restore index offset, as the state machine sees it.</summary>
-    public LogIndex ShiftedIndex => Last.Index + Manifest.IndexShift;
+    public LogIndex LastClientIndex => Last.Index + Manifest.RestoreIndexOffset;
 
     /// <summary>The running checksum of the results that led to the state.</summary>
     public RunningChecksum Checksum => Manifest.Checksum ?? RunningChecksum.NotStarted(Last.Index);

@@ -31,7 +31,7 @@ internal sealed class InputQueue
     public MonoTime BatchDeadline { get; private set; } = MonoTime.Never;
 
     /// <summary>Whether a pending input triggers an iteration.</summary>
-    public bool IsRoundDue => Count > _deferredCount;
+    public bool IsIterationDue => Count > _deferredCount;
 
     /// <summary>
     /// Adds an input to the next iteration. A request, or the request to stop, is ordered after the batched requests.

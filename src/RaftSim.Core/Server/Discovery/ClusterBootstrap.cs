@@ -34,8 +34,8 @@ internal sealed class ClusterBootstrap(
     {
         _hasDelayElapsed = now - self.StartedAt >= self.Options.FormationDelay;
         if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
-            || First.TryForm(out _) is not { } configuration || !HasDistinctNames(configuration)
-            || !(self.Options.BootstrapsWithoutVoter || HasVoter(configuration)))
+            || First.TryForm(out _) is not { } configuration || !CheckDistinctNames(configuration)
+            || !(self.Options.BootstrapsWithoutVoter || CheckHasVoter(configuration)))
         {
             return false;
         }
@@ -71,7 +71,7 @@ internal sealed class ClusterBootstrap(
     }
 
     // Every initial peer votes at first, and autopilot can demote a read replica only in favour of another server.
-    private bool HasVoter(Configuration configuration)
+    private bool CheckHasVoter(Configuration configuration)
     {
         foreach (ConfiguredServer server in configuration.Servers)
         {
@@ -89,7 +89,7 @@ internal sealed class ClusterBootstrap(
         return false;
     }
 
-    private bool HasDistinctNames(Configuration configuration)
+    private bool CheckDistinctNames(Configuration configuration)
     {
         SortedDictionary<string, ServerAddress> owners = new(StringComparer.Ordinal);
         foreach (ConfiguredServer server in configuration.Servers)

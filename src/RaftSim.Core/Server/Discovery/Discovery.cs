@@ -97,7 +97,7 @@ internal sealed class Discovery
         }
 
         Joining.HandleAnnouncement(envelope, announcement, now);
-        if (RefusesEngine(envelope, announcement) || Misrouted.IsFromForeignCluster(envelope, announcement))
+        if (RefuseIfOtherEngine(envelope, announcement) || Misrouted.RefuseIfForeignCluster(envelope, announcement))
         {
             return AnnouncementOutcome.None;
         }
@@ -153,7 +153,7 @@ internal sealed class Discovery
     }
 
     // The announcement of a server of another engine is not recorded, so neither a bootstrap nor a leader can include it.
-    private bool RefusesEngine(in Envelope envelope, Announcement announcement)
+    private bool RefuseIfOtherEngine(in Envelope envelope, Announcement announcement)
     {
         if (_compatibility.FindEngineMismatch(envelope, announcement) is not { } text)
         {

@@ -40,6 +40,6 @@ internal sealed class DuplicateIdentityDetector(
     /// <summary>Reports that two processes share one identity, and that the duplicate is rejected.</summary>
     public void ReportDuplicate(ServerId id, ServerAddress original, ServerAddress duplicate) =>
         events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,
-            $"server {id} runs at two addresses, {original} and {duplicate}, with copies of one data folder: "
-            + $"the one at {duplicate} is rejected. Stop it, or start it with an empty folder", id);
+            $"server {id} runs at two addresses, {original} and {duplicate}, with copies of one data directory: "
+            + $"the one at {duplicate} is rejected. Stop it, or start it with an empty directory", id);
 }

@@ -10,7 +10,7 @@ internal sealed class MisroutedMessageHandler(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinState joinState, Announcer announcer,
     JoinCoordinator joining)
 {
-    private const string JoinAdvice = "start it with an empty folder and --join";
+    private const string JoinAdvice = "start it with an empty directory and --join";
 
     private MonoTime? _respondedAt;
 
@@ -63,7 +63,7 @@ internal sealed class MisroutedMessageHandler(
     /// accept any entry of this one. Its announcement does not count as contact with the previous server at its address, and
     /// causes no removal (decision 2). Its data directory must be wiped, or returned to the cluster it belongs to.
     /// </summary>
-    public bool IsFromForeignCluster(in Envelope envelope, Announcement announcement)
+    public bool RefuseIfForeignCluster(in Envelope envelope, Announcement announcement)
     {
         if (self.HasEmptyLog || announcement.IsEmpty || envelope.Cluster == self.Cluster)
         {

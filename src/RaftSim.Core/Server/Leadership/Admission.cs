@@ -39,7 +39,7 @@ internal sealed class Admission(
         }
 
         if (!CheckVersion(envelope, announcement, joiner)
-            || (!isKnown && !MayJoinByRequest(envelope, announcement, joiner, now)))
+            || (!isKnown && !CheckJoinByRequest(envelope, announcement, joiner, now)))
         {
             return false;
         }
@@ -62,7 +62,7 @@ internal sealed class Admission(
             return false;
         }
 
-        if (!self.HasNonVoters && !MayJoinAsFutureVoter(envelope, announcement, member, joiner, now))
+        if (!self.HasNonVoters && !CheckFutureVoter(envelope, announcement, member, joiner, now))
         {
             return false;
         }
@@ -110,7 +110,7 @@ internal sealed class Admission(
 
     // A leader without non-voter support treats every server in the configuration as a voter. So a read replica must not be
     // added, and any other server must first have been stable for the stabilization time.
-    private bool MayJoinAsFutureVoter(
+    private bool CheckFutureVoter(
         in Envelope envelope, Announcement announcement, Member? member, string joiner, MonoTime now)
     {
         if (ServerTraits.IsReadReplica(announcement.Meta))
@@ -126,7 +126,7 @@ internal sealed class Admission(
 
     // Refuses a server outside the initial peer list while any member runs an older release. That member would drop the
     // configuration field that distinguishes a server that joined by request from an initial peer.
-    private bool MayJoinByRequest(in Envelope envelope, Announcement announcement, string joiner, MonoTime now)
+    private bool CheckJoinByRequest(in Envelope envelope, Announcement announcement, string joiner, MonoTime now)
     {
         if (announcement.Name.Length is 0 or > NameLengthMax)
         {

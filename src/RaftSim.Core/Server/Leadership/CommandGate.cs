@@ -57,7 +57,7 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     /// Returns why the command of a request is refused. Otherwise returns <see langword="null"/>, and writes the version that the
     /// command requires into it.
     /// </summary>
-    public ErrorReply? RejectionReason(PendingRequest pending, ref ClusterCommand command)
+    public ErrorReply? ApproveOrRefuse(PendingRequest pending, ref ClusterCommand command)
     {
         ServerRequest request = pending.Request;
         if (Check(self, ref request) is { } refusal)

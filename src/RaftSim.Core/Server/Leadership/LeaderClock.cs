@@ -23,7 +23,7 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
     /// Starts the clock in a new term, and keeps it from falling behind the replicated cluster time. Returns the timestamp for a
     /// command; zero if the clock cannot start yet.
     /// </summary>
-    public Duration Read(MonoTime now)
+    public Duration Advance(MonoTime now)
     {
         if (self.Raft.Term != _term || _base == Duration.Zero)
         {

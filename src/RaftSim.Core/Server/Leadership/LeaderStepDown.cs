@@ -18,7 +18,7 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
     {
         // The consensus engine detects only stalled writes. Followers may be waiting for an idle leader to read old entries or a
         // snapshot.
-        bool isStalled = self.DiskStallAt(now) >= self.Options.ElectionTimeout * DiskStallTimeouts;
+        bool isStalled = self.PollDiskStall(now) >= self.Options.ElectionTimeout * DiskStallTimeouts;
         if (!(isStalled || self.HasDiverged) || now < _notBefore
             || state?.Servers.Where(IsEligible).MaxBy(static server => server.Stats.LastIndex) is not { Server.Id: var successor }
             || !self.Raft.TransferLeadership(successor, now).IsAccepted)

@@ -104,7 +104,7 @@ internal sealed class Leadership
         // Resume the session time and the cluster time from their replicated values, which include the last timestamps of
         // earlier leaders only now that all their entries are applied.
         Proposer.AdvanceSessionTime(now);
-        _clock.Read(now);
+        _clock.Advance(now);
         return true;
     }
 

@@ -113,7 +113,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
         else if (session.ExpiresAt is null && isConfirmed)
         {
             session.ExpiresAt = _confirmedUntil;
-            session.Holder.Begin((session.Entry!.Value + applier.State.IndexShift).Value, _confirmedUntil);
+            session.Holder.Begin((session.Entry!.Value + applier.State.RestoreIndexOffset).Value, _confirmedUntil);
         }
         else if (session.Entry is null && _epoch is not null)
         {

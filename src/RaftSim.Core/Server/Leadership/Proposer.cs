@@ -83,7 +83,7 @@ internal sealed class Proposer(
     private bool TryPropose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
         // Every client command enters the log here, so it is validated regardless of earlier checks.
-        if (gate.RejectionReason(pending, ref command) is { } refusal)
+        if (gate.ApproveOrRefuse(pending, ref command) is { } refusal)
         {
             clients.Complete(pending, refusal);
             return true;
@@ -100,7 +100,8 @@ internal sealed class Proposer(
 
     private void Append(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        command = command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Read(now) } : command;
+        command =
+            command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Advance(now) } : command;
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {
             clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));
@@ -143,7 +144,7 @@ internal sealed class Proposer(
 
         SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, _sessionTime)
         {
-            EvictsGaps = verb == SessionVerb.Propose && !compatibility.IsSupportedByAll(ClusterCommand.SessionGapsLevel),
+            EvictsLowerNumbers = verb == SessionVerb.Propose && !compatibility.IsSupportedByAll(ClusterCommand.SessionGapsLevel),
         };
     }
 

@@ -63,7 +63,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         {
             pending.BlockedReason = reason;
         }
-        else if (!request.OnlyFailed || HasFailed(pending, server, now))
+        else if (!request.OnlyFailed || TryConfirmFailure(pending, server, now))
         {
             RemoveOnRequest(pending, server.Id, now);
         }
@@ -106,7 +106,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         ReasonCode reason = ConflictKind(server, envelope);
         string text = reason == ReasonCode.NewAddress
             ? $"{server.Id} is removed at {server.Address}: it returns as {joiner}"
-            : $"{server.Id} is removed: {joiner} replaces it with another data folder";
+            : $"{server.Id} is removed: {joiner} replaces it with another data directory";
         changes.TryPropose(
             TemporaryRemoval(server.Id), envelope.From, now, new(EventAction.ReplaceServer, EventPhase.Issued, reason), text);
         return true;
@@ -199,7 +199,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
 
     // An operator may know of a failure before the failure timeout expires, so the server only has to be unresponsive since the
     // request. If the request waited for an election, the wait starts there, because servers respond only to their leader.
-    private bool HasFailed(PendingRequest pending, in ConfiguredServer server, MonoTime now)
+    private bool TryConfirmFailure(PendingRequest pending, in ConfiguredServer server, MonoTime now)
     {
         string name = members.DisplayName(server.Id);
         MonoTime requestedAt = pending.ReceivedAt;

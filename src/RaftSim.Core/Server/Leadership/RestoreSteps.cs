@@ -13,6 +13,8 @@ namespace RaftSim.Server;
 //    resume.
 // 3. Exactly-once semantics. Client sessions are left unchanged, so a retried command is not applied again.
 // 4. A server on an older version would halt at such a command. So no restore starts while the cluster has one.
+//
+// The next snapshot is taken right after the commit. Each server announces which commands it can apply (ClusterCommand.Level).
 
 /// <summary>Proposes the steps by which an operator replaces the replicated state with a saved one.</summary>
 internal sealed class RestoreSteps(
@@ -35,7 +37,7 @@ internal sealed class RestoreSteps(
     /// <summary>Proposes a step, leaves the request waiting, or refuses it.</summary>
     public void Propose(PendingRequest pending, RestoreSnapshotRequest request, MonoTime now)
     {
-        if (request.Step.Verb == RestoreVerb.Begin && compatibility.IsWaitingForVersions(pending))
+        if (request.Step.Verb == RestoreVerb.Begin && compatibility.RefuseOrHoldIfUnsupported(pending))
         {
             return;
         }

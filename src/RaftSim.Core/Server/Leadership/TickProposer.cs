@@ -48,7 +48,7 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
     {
         NextDeadline = MonoTime.Never;
         _termStart ??= applier.State.Clock;
-        if (applier.WakeAt is not { } wakeAt || applier.Applied < _proposedIndex || clock.Read(now) is not { Nanos: > 0 } time)
+        if (applier.WakeAt is not { } wakeAt || applier.Applied < _proposedIndex || clock.Advance(now) is not { Nanos: > 0 } time)
         {
             return false;
         }

@@ -24,8 +24,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="Storage.IDisk.FreeBytes"/>
     public Func<long?> FreeBytes { get; init; } = static () => null;
 
-    /// <inheritdoc cref="WatchedDisk.StallAt"/>
-    public Func<MonoTime, Duration> DiskStallAt { get; init; } = static _ => Duration.Zero;
+    /// <inheritdoc cref="WatchedDisk.PollStall"/>
+    public Func<MonoTime, Duration> PollDiskStall { get; init; } = static _ => Duration.Zero;
 
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);

@@ -25,5 +25,5 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
     /// <summary>
     /// Returns how long operations have been in flight with none completing, measured from the first call that observed this.
     /// </summary>
-    public Duration StallAt(MonoTime now) => _inFlight > 0 ? now - (_stalledSince ??= now) : Duration.Zero;
+    public Duration PollStall(MonoTime now) => _inFlight > 0 ? now - (_stalledSince ??= now) : Duration.Zero;
 }

@@ -10,7 +10,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 {
     // Records are written or restored only once all servers support them. A server that is older and has joined since lacks the
     // cluster's tokens, or has halted already.
-    private int UsedLevel => state.Records.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
+    private int UsedLevel => state.AclRecords.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
 
     // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
     // the state machine, and no server without one is admitted once a version was used.
@@ -73,7 +73,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// Refuses a request if a server runs an older version, and leaves it waiting while neither an announcement nor the
     /// replicated state shows that a server supports it. Returns false if neither is the case.
     /// </summary>
-    public bool IsWaitingForVersions(PendingRequest pending)
+    public bool RefuseOrHoldIfUnsupported(PendingRequest pending)
     {
         pending.BlockedReason = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)

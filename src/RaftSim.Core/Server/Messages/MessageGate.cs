@@ -10,7 +10,7 @@ internal sealed class MessageGate(
         DuplicateIdentityDetector duplicates)
 {
     /// <summary>Whether a message is for this server and from another one. All other messages are handled here.</summary>
-    public bool IsForThisServer(in Envelope received, MonoTime now)
+    public bool TryAcceptRecipient(in Envelope received, MonoTime now)
     {
         if (received.Message.Body is Announcement { MisroutedAddress: { IsNone: false } misrouted }
             && received.ToAddress.IsSameAs(self.Options.Address))
@@ -44,7 +44,7 @@ internal sealed class MessageGate(
     /// <summary>Returns whether a message comes from this cluster, and if so, records contact with the sender.</summary>
     public bool TryAccept(in Envelope envelope, MonoTime now)
     {
-        if (!IsOfThisCluster(envelope))
+        if (!TryMatchOrJoinCluster(envelope))
         {
             return false;
         }
@@ -75,7 +75,7 @@ internal sealed class MessageGate(
     private bool IsAddressedToSelf(in Envelope envelope) =>
         (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
 
-    private bool IsOfThisCluster(in Envelope envelope)
+    private bool TryMatchOrJoinCluster(in Envelope envelope)
     {
         if (envelope.Cluster == self.Cluster)
         {

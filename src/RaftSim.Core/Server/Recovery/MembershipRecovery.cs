@@ -180,7 +180,7 @@ public sealed record MembershipRecovery
 
         if (moved.IsNone && !listed.Any(self.Address.IsSameAs))
         {
-            return $"must include {self.Address}, the server that this folder belongs to";
+            return $"must include {self.Address}, the server that this directory belongs to";
         }
 
         bool isSame = isEffective && moved.IsNone && before.Servers.Length == listed.Count && before.VoterCount == listed.Count;

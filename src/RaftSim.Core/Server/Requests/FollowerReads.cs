@@ -54,7 +54,7 @@ internal sealed class FollowerReads(
     /// Returns the queries that share a reply from the leader; <see langword="null"/> if the reply is for another request. An
     /// error is used only if it is for the latest request, because that one also covers the queries of all earlier ones.
     /// </summary>
-    public List<PendingRequest>? QueriesFor(ForwardedReply message)
+    public List<PendingRequest>? MatchReply(ForwardedReply message)
     {
         if (message.Command == _latestRequest)
         {

@@ -24,7 +24,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
         ulong number = identities.NextNumber();
         clients.Pending.MarkInProgress(pending, PendingStage.Querying);
         _queries.Add(number, pending);
-        pending.Index = applier.SubmittedShifted;
+        pending.Index = applier.SubmittedClientIndex;
         applier.Gate.Query(number, query);
     }
 

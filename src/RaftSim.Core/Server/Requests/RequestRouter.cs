@@ -53,7 +53,7 @@ internal sealed class RequestRouter(
             ReceivedAt = now,
             Deadline = now + self.Options.RequestTimeout,
         };
-        if (!forwarded.Request.IsRepeatable && !MayAccept(forwarded))
+        if (!forwarded.Request.IsRepeatable && !TryAcceptOnce(forwarded))
         {
             return;
         }
@@ -82,7 +82,7 @@ internal sealed class RequestRouter(
     /// <summary>Handles the leader's reply to a forwarded request.</summary>
     public void HandleReply(ForwardedReply message, MonoTime now)
     {
-        if (followerReads.QueriesFor(message) is { } queries)
+        if (followerReads.MatchReply(message) is { } queries)
         {
             foreach (PendingRequest query in queries)
             {
@@ -302,7 +302,7 @@ internal sealed class RequestRouter(
     // A write is accepted, or refused as "not the leader" (and so retried elsewhere), at most once. A duplicate of a write that
     // was accepted before, perhaps before a restart of this server, must get no reply at all. No server leads the same term
     // twice, so a write that is not accepted in its term never will be.
-    private bool MayAccept(ForwardedRequest forwarded) =>
+    private bool TryAcceptOnce(ForwardedRequest forwarded) =>
         _accepted.LedTerm == forwarded.Term && _accepted.TryTake(forwarded.Command);
 
     // Retries commands that this server proposed for its local clients in earlier terms: it cannot finish them, but the next

@@ -14,11 +14,11 @@ internal sealed class RequestTable(
     public ErrorReply? RejectionReason(ServerRequest request, MonoTime now) => request switch
     {
         LeaveRequest when !self.IsStarted =>
-            new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data folder yet"),
+            new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data directory yet"),
 
         // The first record written is the bootstrap token. It must not be issued by a cluster that an operator mistakes for the
         // old one.
-        WriteRecordsRequest when applier.State.Records.Index == LogIndex.Zero => discovery.Misrouted.CheckClusterConflict(now),
+        WriteRecordsRequest when applier.State.AclRecords.Index == LogIndex.Zero => discovery.Misrouted.CheckClusterConflict(now),
         _ => ValidateSession(request),
     };
 
@@ -73,7 +73,7 @@ internal sealed class RequestTable(
                 proposer.Propose(pending, new SetAutopilotCommand(set.Config, CasOf(set)) { Id = id, Time = time }, now);
                 break;
             case WriteRecordsRequest write:
-                if (!compatibility.IsWaitingForVersions(pending))
+                if (!compatibility.RefuseOrHoldIfUnsupported(pending))
                 {
                     proposer.Propose(pending, new WriteRecordsCommand(write.Writes) { Id = id, Time = time }, now);
                 }
@@ -134,11 +134,11 @@ internal sealed class RequestTable(
                     ? new ErrorReply(ServerErrorKind.NotFound, "autopilot config not initialized yet")
                     : new AutopilotConfigReply(state.Autopilot, state.CreateIndex, state.ModifyIndex)
                     {
-                        IndexShift = state.IndexShift,
+                        RestoreIndexOffset = state.RestoreIndexOffset,
                     });
                 break;
             case GetRecordsRequest get:
-                clients.Complete(pending, state.Records.Read(get) with { IndexShift = state.IndexShift });
+                clients.Complete(pending, state.AclRecords.Read(get) with { RestoreIndexOffset = state.RestoreIndexOffset });
                 break;
             default:
                 throw new InvariantException($"{pending.Request.GetType().Name} cannot be served locally");
@@ -178,7 +178,7 @@ internal sealed class RequestTable(
 
     // Converts the check-and-set index to a log index. One below the restore index offset becomes 0, which matches no entry.
     private ulong? CasOf(SetAutopilotConfigRequest set) =>
-        set is { IsCasShifted: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.IndexShift) : set.Cas;
+        set is { IsCasClientIndex: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.RestoreIndexOffset) : set.Cas;
 
     private static ErrorReply? ValidateSession(ServerRequest request) => request switch
     {

@@ -9,10 +9,10 @@ public abstract record ServerReply
     private protected ServerReply() { }
 
     /// <summary>
-    /// In replies about settings and ACL records: the <see cref="ClusterState.IndexShift"/>. The HTTP API adds it
+    /// In replies about settings and ACL records: the <see cref="ClusterState.RestoreIndexOffset"/>. The HTTP API adds it
     /// to their indexes, so that those stay monotonic after a restore into a new cluster.
     /// </summary>
-    internal ulong IndexShift { get; init; }
+    internal ulong RestoreIndexOffset { get; init; }
 }
 
 /// <summary>A command was committed and applied.</summary>

@@ -173,8 +173,8 @@ public sealed record GetAutopilotConfigRequest(bool Stale) : ServerRequest
 /// <param name="Cas">Apply only if a configuration exists and this is its ModifyIndex; <see langword="null"/>: always.</param>
 public sealed record SetAutopilotConfigRequest(AutopilotConfig Config, ulong? Cas) : ServerRequest
 {
-    /// <summary>Whether <see cref="Cas"/> includes <see cref="ServerReply.IndexShift"/>.</summary>
-    internal bool IsCasShifted { get; init; }
+    /// <summary>Whether <see cref="Cas"/> includes <see cref="ServerReply.RestoreIndexOffset"/>.</summary>
+    internal bool IsCasClientIndex { get; init; }
 
     /// <inheritdoc/>
     public override bool IsWrite => true;

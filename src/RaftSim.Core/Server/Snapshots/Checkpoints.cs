@@ -7,6 +7,9 @@ namespace RaftSim.Server;
 //    log. Release 0.2.0 did not wait for the latter: its log restarts after the checkpoint, as after a fetched snapshot.
 // 3. Startup finds a half-finished operator restore. No checkpoint is taken between its first and last step.
 // 4. The state left by a failed call is persisted. Any such failure stops the apply stage and discards its queue.
+//
+// If the checkpoint is ahead of the log at startup, the server first writes a metadata-only snapshot. Until then it stores no
+// entry and no vote, so a full disk blocks it. It retries about once a second.
 
 /// <summary>Schedules checkpoints of an on-disk state machine and tracks the latest durable one.</summary>
 internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply)
@@ -99,7 +102,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
 
         shutdown.IsPersisting &= _inFlight.Count > 0;
         _checkpointBytes = result.Length > 0 ? result.Length : _checkpointBytes;
-        while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.ShiftedIndex <= result.DurableIndex)
+        while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.LastClientIndex <= result.DurableIndex)
         {
             Durable = _pending.Dequeue();
         }

@@ -27,8 +27,8 @@ public sealed record SnapshotManifest(
     /// <inheritdoc cref="ClusterState.Clock"/>
     internal Duration Clock { get; init; }
 
-    /// <inheritdoc cref="ClusterState.IndexShift"/>
-    internal ulong IndexShift { get; init; }
+    /// <inheritdoc cref="ClusterState.RestoreIndexOffset"/>
+    internal ulong RestoreIndexOffset { get; init; }
 
     /// <inheritdoc cref="ClusterState.UsedVersion"/>
     internal int UsedVersion { get; init; }

@@ -37,7 +37,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile))
             || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
         bool isLong = bytes / LogGrowthFactorMax >= Math.Max(options.SnapshotBytes, StoredBytes);
-        return isDue && !(isLong ? MayRetainLog(entries, bytes, now) : IsAnyCatchingUp(now));
+        return isDue && !(isLong ? MayRetainLog(entries, bytes, now) : PollCatchingUp(now));
     }
 
     /// <summary>
@@ -46,7 +46,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     /// </summary>
     public bool MayRetainLog(ulong entries, long bytes, MonoTime now)
     {
-        if (!IsAnyCatchingUp(now) || (self.HasCustomEngine && entries >= CustomEngineEntriesMax))
+        if (!PollCatchingUp(now) || (self.HasCustomEngine && entries >= CustomEngineEntriesMax))
         {
             return false;
         }
@@ -72,7 +72,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 
     // A server needs the snapshot while it fetches it, and the log after it until it has loaded the snapshot and received that
     // log. Another snapshot would drop both, and the server would have to start again.
-    private bool IsAnyCatchingUp(MonoTime now)
+    private bool PollCatchingUp(MonoTime now)
     {
         if (IsServing(now))
         {

@@ -22,7 +22,7 @@ internal sealed class EventBuffer
     private int _first;
     private long _events;
     private long _bytes;
-    private ulong _shift;
+    private ulong _restoreIndexOffset;
 
     /// <summary>The index after which no event is missing, including the restore index offset.</summary>
     public LogIndex Start { get; private set; }
@@ -54,7 +54,7 @@ internal sealed class EventBuffer
     /// describe that change.
     /// </summary>
     /// <param name="index">The index in the log.</param>
-    /// <param name="indexOffset">The <see cref="ClusterState.IndexShift"/> from there on.</param>
+    /// <param name="indexOffset">The <see cref="ClusterState.RestoreIndexOffset"/> from there on.</param>
     public void RecordReplacement(LogIndex index, ulong indexOffset) => _replacements.Enqueue((index, indexOffset));
 
     /// <summary>Records how far the state machine has applied the log. Must be called before the buffer is read.</summary>
@@ -62,11 +62,11 @@ internal sealed class EventBuffer
     {
         while (_replacements.TryPeek(out (LogIndex Index, ulong IndexOffset) next) && next.Index <= applied)
         {
-            _shift = _replacements.Dequeue().IndexOffset;
-            DropThrough(next.Index + _shift);
+            _restoreIndexOffset = _replacements.Dequeue().IndexOffset;
+            DropThrough(next.Index + _restoreIndexOffset);
         }
 
-        Applied = applied + _shift;
+        Applied = applied + _restoreIndexOffset;
     }
 
     /// <summary>Returns the next events after an index.</summary>

@@ -14,7 +14,7 @@ internal abstract record WaitRequest : ServerRequest
 }
 
 /// <summary>Waits until the server has applied an index. The reply has no events.</summary>
-/// <param name="Index">The index, including <see cref="ClusterState.IndexShift"/>.</param>
+/// <param name="Index">The index, including <see cref="ClusterState.RestoreIndexOffset"/>.</param>
 internal sealed record WaitForIndexRequest(LogIndex Index) : WaitRequest;
 
 /// <summary>Waits for events.</summary>

@@ -41,7 +41,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     {
         EventBuffer buffer = applier.Events;
         buffer.AdvanceTo(applier.Applied);
-        bool isIsolated = IsIsolated(now);
+        bool isIsolated = PollIsolationTimer(now);
         if (_minAwaited > buffer.Applied && _minWatched >= buffer.Latest && now < NextDeadline && !isIsolated)
         {
             return;
@@ -76,7 +76,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     };
 
     // Returns true once per RpcHoldTimeout without a leader, so that a client's retry blocks again, as a query does.
-    private bool IsIsolated(MonoTime now)
+    private bool PollIsolationTimer(MonoTime now)
     {
         bool isLeaderless = self.IsStarted && self.Raft.Leader.IsNone;
         bool hasExpired = isLeaderless && now >= _isolationDeadline;

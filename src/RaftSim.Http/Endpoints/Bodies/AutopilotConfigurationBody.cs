@@ -25,8 +25,8 @@ internal static class AutopilotConfigurationBody
             json.Bool("EnableRedundancyZones", config.EnableRedundancyZones);
             json.Bool("DisableUpgradeMigration", config.DisableUpgradeMigration);
             json.Bool("EnableCustomUpgrades", config.EnableCustomUpgrades);
-            json.Number("CreateIndex", reply.CreateIndex.Value + reply.IndexShift);
-            json.Number("ModifyIndex", reply.ModifyIndex.Value + reply.IndexShift);
+            json.Number("CreateIndex", reply.CreateIndex.Value + reply.RestoreIndexOffset);
+            json.Number("ModifyIndex", reply.ModifyIndex.Value + reply.RestoreIndexOffset);
             json.EndObject();
         })));
 }

@@ -123,7 +123,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     }
 
     /// <summary>Returns whether bytes are the state of a <see cref="TallyMachine"/> after an applied index.</summary>
-    public bool IsStateAt(LogIndex index, ReadOnlySpan<byte> state)
+    public bool CatchUpAndCompareState(LogIndex index, ReadOnlySpan<byte> state)
     {
         // The state contains the result of the last command twice.
         const int resultBytes = 2 * sizeof(ulong);

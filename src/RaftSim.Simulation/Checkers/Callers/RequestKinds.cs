@@ -17,7 +17,7 @@ internal static class RequestKinds
     private const string Status = "status-answers";
     private const string Removals = "removal-answers";
     private const string Transfers = "transfer-answers";
-    private const string Records = "record-history";
+    private const string AclRecords = "record-history";
 
     public static ImmutableArray<RequestKind> All { get; } =
     [
@@ -58,9 +58,9 @@ internal static class RequestKinds
             .Only<SaveSnapshotRequest>(one => one.Stale),
         Read<SaveSnapshotRequest, SavedPartReply>("save", "saved-states").Or(Refused, NotFound),
         Write<RestoreSnapshotRequest, CommandReply>("restore", "restore-answers").Or(Refused),
-        Local<GetRecordsRequest, RecordsReply>("stale records", Records).Or(Refused).Only<GetRecordsRequest>(one => one.Stale),
-        Read<GetRecordsRequest, RecordsReply>("records", Records).Or(Refused),
-        Write<WriteRecordsRequest, WriteRecordsReply>("write records", Records).Or(Refused),
+        Local<GetRecordsRequest, RecordsReply>("stale records", AclRecords).Or(Refused).Only<GetRecordsRequest>(one => one.Stale),
+        Read<GetRecordsRequest, RecordsReply>("records", AclRecords).Or(Refused),
+        Write<WriteRecordsRequest, WriteRecordsReply>("write records", AclRecords).Or(Refused),
     ];
 
     /// <summary>Returns the row of a request; <see langword="null"/> if it has none.</summary>

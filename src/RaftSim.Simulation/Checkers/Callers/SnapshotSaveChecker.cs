@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Checkers;
 /// its four latest snapshot exports for 30 s after their last use, and no others.
 /// </summary>
 internal sealed class SnapshotSaveChecker(
-    SimWorld world, CommitHistory history, SettingsHistory settings, RecordHistory records,
+    SimWorld world, CommitHistory history, SettingsHistory settings, AclRecordHistory records,
         Linearizability linearizability) : IChecker
 {
     private const int ExportsMax = 4;
@@ -226,7 +226,7 @@ internal sealed class SnapshotSaveChecker(
         }
 
         SnapshotManifest manifest = SnapshotMap.Decode(blocks[0]);
-        RecordModel.Version version = records.Model.AsOf(index);
+        AclRecordModel.Version version = records.Model.AsOf(index);
         LogIndex configured = index;
         while (configured > LogIndex.Zero && history.EntryAt(configured).Kind != EntryKind.Configuration)
         {
@@ -240,8 +240,9 @@ internal sealed class SnapshotSaveChecker(
             _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
             _ when blocks[1..^1].Exists(block => SessionMap.Decode(block) is var session
                 && (session.Id > index || session.UsedAt > manifest.ClusterTime)) => "a session from a later time",
-            _ when !world.HasUserMachine && !linearizability.IsStateAt(index, state.Span) => "another state of the state machine",
-            _ => RecordModel.Difference(manifest.Records, version.Records.Values),
+            _ when !world.HasUserMachine && !linearizability.CatchUpAndCompareState(index, state.Span) =>
+                "another state of the state machine",
+            _ => AclRecordModel.Difference(manifest.Records, version.Records.Values),
         };
     }
 

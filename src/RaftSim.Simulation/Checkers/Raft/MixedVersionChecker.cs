@@ -14,7 +14,7 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
     // The entries that need the upgraded state machine.
     private readonly List<LogPosition> _versioned = [];
     private bool _hasClock;
-    private bool _hasRecords;
+    private bool _hasAclRecords;
 
     /// <inheritdoc/>
     public string Name => "old-releases";
@@ -77,13 +77,13 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
 
         bool startsClock = !_hasClock && command.Clock > Duration.Zero;
         _hasClock |= startsClock;
-        bool startsRecords = !_hasRecords && command is RestoreCommand { Step.Verb: RestoreVerb.Begin } or WriteRecordsCommand;
-        _hasRecords |= startsRecords;
+        bool startsRecords = !_hasAclRecords && command is RestoreCommand { Step.Verb: RestoreVerb.Begin } or WriteRecordsCommand;
+        _hasAclRecords |= startsRecords;
         return command switch
         {
             _ when startsClock => OldRelease.NewestLevel,
             RestoreCommand { Step.Bytes: > Limits.RestoreBytesMax } => OldRelease.NewestLevel,
-            SessionCommand { Use: { Verb: SessionVerb.Propose, EvictsGaps: false } } => 2,
+            SessionCommand { Use: { Verb: SessionVerb.Propose, EvictsLowerNumbers: false } } => 2,
             _ => startsRecords ? 1 : 0,
         };
     }

@@ -60,7 +60,7 @@ internal sealed class SingleVotePerTerm(Func<int, bool> isClone) : IChecker
         ref readonly RaftStatus now = ref observation.Now;
         if (now.Role == RaftRole.Leader && isClone(observation.Server))
         {
-            throw new ViolationException(Name, $"server {observation.Server}, a copy of {now.Self}, leads term {now.Term}");
+            throw new ViolationException(Name, $"server {observation.Server}, a clone of {now.Self}, leads term {now.Term}");
         }
 
         if (_clones.Count == 0)
@@ -100,7 +100,7 @@ internal sealed class SingleVotePerTerm(Func<int, bool> isClone) : IChecker
 
         if (votes < ReferenceRules.Majority(leader.Configuration) && clonedId.Length > 0)
         {
-            throw new ViolationException(Name, $"server {server} leads term {leader.Term} by the vote of a copy of {clonedId}, "
+            throw new ViolationException(Name, $"server {server} leads term {leader.Term} by the vote of a clone of {clonedId}, "
                 + "which may vote for another server itself");
         }
     }
@@ -112,7 +112,7 @@ internal sealed class SingleVotePerTerm(Func<int, bool> isClone) : IChecker
             if (member.Suffrage == Suffrage.Voter && _clones.Contains(member.Address))
             {
                 throw new ViolationException(Name, $"the configuration of index {now.ConfigurationIndex} of server {server} has "
-                    + $"a copy of {member.Id} at {member.Address} as a voter");
+                    + $"a clone of {member.Id} at {member.Address} as a voter");
             }
         }
     }

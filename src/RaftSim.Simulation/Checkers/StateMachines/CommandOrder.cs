@@ -15,12 +15,12 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     private static readonly Duration _rounding = Duration.Microseconds(2);
 
     private readonly PagedList<(TimeSpan Time, ulong Offset)> _commands = new();
-    private readonly List<(LogIndex From, ulong Offset)> _shifts = [(LogIndex.Zero, 0)];
+    private readonly List<(LogIndex From, ulong Offset)> _restoreIndexOffsets = [(LogIndex.Zero, 0)];
     private (LogIndex Index, TimeSpan Time) _last;
 
     // The smallest difference so far between a command's cluster time and the real time of its request. Cluster time never runs
     // faster than real time, so no later command may be further ahead when it is applied.
-    private (Duration Ahead, LogIndex Index)? _bound;
+    private (Duration Ahead, LogIndex Index)? _leadBound;
 
     /// <inheritdoc/>
     public string Name => "command-order";
@@ -31,24 +31,24 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     /// <summary>Converts a client-visible index to a log index.</summary>
     public LogIndex ToLogIndex(LogIndex clientIndex)
     {
-        int at = _shifts.Count - 1;
-        while (_shifts[at].From + _shifts[at].Offset > clientIndex)
+        int at = _restoreIndexOffsets.Count - 1;
+        while (_restoreIndexOffsets[at].From + _restoreIndexOffsets[at].Offset > clientIndex)
         {
             at--;
         }
 
-        return new(clientIndex.Value - _shifts[at].Offset);
+        return new(clientIndex.Value - _restoreIndexOffsets[at].Offset);
     }
 
     /// <summary>Handles the last step of a restore, when a server applies it.</summary>
     public void Restored(in AppliedEntry commit)
     {
-        if (commit.IndexShift > _shifts[^1].Offset)
+        if (commit.RestoreIndexOffset > _restoreIndexOffsets[^1].Offset)
         {
-            _shifts.Add((commit.Index, commit.IndexShift));
+            _restoreIndexOffsets.Add((commit.Index, commit.RestoreIndexOffset));
         }
 
-        LogIndex clientIndex = commit.Index + commit.IndexShift;
+        LogIndex clientIndex = commit.Index + commit.RestoreIndexOffset;
         if (commit.ClusterTime > TimeSpan.Zero && clientIndex <= commit.Restore!.SavedIndex)
         {
             throw new ViolationException(Name, $"indexes continue at {clientIndex} after the restore of a state that had "
@@ -63,20 +63,24 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         int slot = checked((int)entry.Index.Value - 1);
         if (entry.Index <= _last.Index)
         {
-            Require(_commands[slot] == (entry.ClusterTime, entry.IndexShift), observation, "another server saw it differently");
+            Require(
+                _commands[slot] == (entry.ClusterTime, entry.RestoreIndexOffset), observation,
+                "another server saw it differently");
             return;
         }
 
         Require(entry.ClusterTime >= _last.Time, observation, "the time has gone back");
-        Require(entry.IndexShift == _shifts[^1].Offset, observation, "its index does not follow from the last restore");
-        if (_bound is var (ahead, index) && Duration.FromTimeSpan(entry.ClusterTime) - now() > ahead + _rounding
+        Require(
+            entry.RestoreIndexOffset == _restoreIndexOffsets[^1].Offset, observation,
+            "its index does not follow from the last restore");
+        if (_leadBound is var (ahead, index) && Duration.FromTimeSpan(entry.ClusterTime) - now() > ahead + _rounding
             && areClocksInBounds())
         {
             Require(false, observation, $"more time has passed for the cluster than in reality since index {index}");
         }
 
-        HasJudged |= _bound is not null;
-        _commands.Put(slot, (entry.ClusterTime, entry.IndexShift));
+        HasJudged |= _leadBound is not null;
+        _commands.Put(slot, (entry.ClusterTime, entry.RestoreIndexOffset));
         _last = (entry.Index, entry.ClusterTime);
     }
 
@@ -87,7 +91,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
         {
             Duration ahead = Duration.FromTimeSpan(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
-            _bound = _bound?.Ahead <= ahead ? _bound : (ahead, reply.Index);
+            _leadBound = _leadBound?.Ahead <= ahead ? _leadBound : (ahead, reply.Index);
         }
     }
 
@@ -96,8 +100,8 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         if (!holds)
         {
             throw new ViolationException(Name, $"server {seen.Server} applied index {seen.Entry.Index} as "
-                + $"{seen.Entry.Index + seen.Entry.IndexShift} at the time {Duration.FromTimeSpan(seen.Entry.ClusterTime)}, "
-                + $"but {message}");
+                + $"{seen.Entry.Index + seen.Entry.RestoreIndexOffset} at the time "
+                + $"{Duration.FromTimeSpan(seen.Entry.ClusterTime)}, but {message}");
         }
     }
 }

@@ -29,7 +29,7 @@ internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
     /// <summary>Handles an entry that a server has passed to its state machine, and the resulting events.</summary>
     public void Published(int server, in AppliedEntry entry, EventBatch? batch)
     {
-        LogIndex index = entry.Index + entry.IndexShift;
+        LogIndex index = entry.Index + entry.RestoreIndexOffset;
         if (entry.Restore is { Verb: not RestoreVerb.Commit })
         {
             return;

@@ -23,8 +23,8 @@ internal sealed class OfflineDataDirectory
         _history = history;
         _random = random;
         Disk = new SimDisk(random, new SimDiskOptions(), (token, _) => _token = token);
-        Disk.CopyFrom(server.Disk, random);
-        State = (server.StateDirectory?.Copy(random) as TallyStateDirectory)?.Last;
+        Disk.CloneFrom(server.Disk, random);
+        State = (server.StateDirectory?.Clone(random) as TallyStateDirectory)?.Last;
         Read();
     }
 

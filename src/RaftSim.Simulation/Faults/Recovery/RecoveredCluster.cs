@@ -63,7 +63,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         {
             SimServer server = _world.At(survivor.Server.Number);
             Configure(server, allArePeers ? all : _running, join: []);
-            server.Disk.CopyFrom(survivor.Disk, random);
+            server.Disk.CloneFrom(survivor.Disk, random);
             if (survivor.State is { } state)
             {
                 TallyStateDirectory files = new(() => _world.Now);

@@ -77,7 +77,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         [
             .. servers.Select(world.At)
                 .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
-                .Select(server => new OfflineDataDirectory(server, history, _random)).Where(IsUsable),
+                .Select(server => new OfflineDataDirectory(server, history, _random)).Where(CheckUsable),
         ];
         while (copies.Count > 1 && copies.Exists(copy => IsMajority(copy.Configuration, copies)))
         {
@@ -97,7 +97,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     }
 
     // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
-    private bool IsUsable(OfflineDataDirectory copy)
+    private bool CheckUsable(OfflineDataDirectory copy)
     {
         if (copy.Reading.Damage is { } corruption)
         {
@@ -123,7 +123,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     private bool TryRecover(List<OfflineDataDirectory> survivors, out ServerAddress address)
     {
         OfflineDataDirectory copy = survivors[0];
-        world.Log($"an operator tries a recovery on a copy of the folder of s{copy.Server.Number}");
+        world.Log($"an operator tries a recovery on a copy of the directory of s{copy.Server.Number}");
         ConfiguredServer[] before = copy.Configuration.Servers.ToArray();
         ServerAddress[] others = [.. survivors.Skip(1).Select(static other => other.Server.Options.Address)];
         address = copy.Server.Options.Address;

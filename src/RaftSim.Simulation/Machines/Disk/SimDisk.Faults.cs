@@ -102,7 +102,7 @@ public sealed partial class SimDisk
     }
 
     // Returns the effective offset of a write. A misdirected write goes to half its offset.
-    private int WriteOffsetOf(in DiskOp op)
+    private int MisdirectIfArmed(in DiskOp op)
     {
         if (op.Offset == 0 || !TryConsumeFault(SimDiskFault.Misdirected))
         {

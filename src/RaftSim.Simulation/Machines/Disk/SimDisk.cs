@@ -255,7 +255,7 @@ public sealed partial class SimDisk : IDisk
                 length = file.Read(op.Offset, op.Buffer.Span);
                 break;
             case DiskOpKind.Write:
-                file.Write(WriteOffsetOf(op), op.Data.Span);
+                file.Write(MisdirectIfArmed(op), op.Data.Span);
                 TearIfArmed(op);
                 break;
             case DiskOpKind.Sync:
@@ -400,7 +400,7 @@ public sealed partial class SimDisk : IDisk
     /// Turns this empty disk into a crash-consistent copy of another: all synced data, plus whatever unsynced data a crash at
     /// this moment could leave.
     /// </summary>
-    internal void CopyFrom(SimDisk original, Prng prng)
+    internal void CloneFrom(SimDisk original, Prng prng)
     {
         List<(SimDiskFile Original, SimDiskFile Copy)> files = [];
         foreach ((FileId name, SimDiskFile file) in original._entries)
@@ -431,7 +431,7 @@ public sealed partial class SimDisk : IDisk
                 }
             }
 
-            files.Add((file, file.Copy()));
+            files.Add((file, file.Clone()));
             return files[^1].Copy;
         }
     }

@@ -26,7 +26,7 @@ internal sealed class SimDiskFile
     internal int Length => _visibleLength;
 
     /// <summary>Returns an independent copy, with the visible and the durable bytes.</summary>
-    internal SimDiskFile Copy()
+    internal SimDiskFile Clone()
     {
         SimDiskFile copy = new()
         {

@@ -6,8 +6,8 @@ internal interface IStateDirectory
     /// <summary>The path that the state machine is given.</summary>
     string Path { get; }
 
-    /// <summary>Whether <see cref="Copy"/> is possible now. Windows does not let a locked file be read.</summary>
-    bool CanBeCopied => true;
+    /// <summary>Whether <see cref="Clone"/> is possible now. Windows does not let a locked file be read.</summary>
+    bool CanBeCloned => true;
 
     /// <summary>Starts tracking changes, for <see cref="TryInterrupt"/>.</summary>
     void Watch();
@@ -25,5 +25,5 @@ internal interface IStateDirectory
     void Wipe();
 
     /// <summary>Returns a crash-consistent copy of this directory.</summary>
-    IStateDirectory Copy(Prng random);
+    IStateDirectory Clone(Prng random);
 }

@@ -11,7 +11,7 @@ internal sealed class RealStateDirectory(TempDirectories temp) : IStateDirectory
 
     public string Path { get; } = temp.NewDirectory();
 
-    public bool CanBeCopied => !OperatingSystem.IsWindows() || DirectoryImage.Of(Path) is not null;
+    public bool CanBeCloned => !OperatingSystem.IsWindows() || DirectoryImage.Of(Path) is not null;
 
     public void Watch() => _watcher = new DirectoryWatcher(Path);
 
@@ -39,7 +39,7 @@ internal sealed class RealStateDirectory(TempDirectories temp) : IStateDirectory
         Directory.CreateDirectory(Path);
     }
 
-    public IStateDirectory Copy(Prng random)
+    public IStateDirectory Clone(Prng random)
     {
         RealStateDirectory copy = new(temp);
         (DirectoryImage.Of(Path) ?? throw new InvalidOperationException("a locked state cannot be copied: stop its server first"))

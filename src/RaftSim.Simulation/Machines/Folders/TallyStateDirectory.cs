@@ -49,7 +49,7 @@ internal sealed class TallyStateDirectory(Func<Duration> now) : IStateDirectory
 
     public void EndProcess(Action close, Prng random)
     {
-        TallyStateDirectory surviving = (TallyStateDirectory)Copy(random);
+        TallyStateDirectory surviving = (TallyStateDirectory)Clone(random);
         close();
         Wipe();
         _written.AddRange(surviving._written);
@@ -61,7 +61,7 @@ internal sealed class TallyStateDirectory(Func<Duration> now) : IStateDirectory
         _countAtWatch = null;
     }
 
-    public IStateDirectory Copy(Prng random)
+    public IStateDirectory Clone(Prng random)
     {
         TallyStateDirectory copy = new(now);
         int durable = DurableCount;

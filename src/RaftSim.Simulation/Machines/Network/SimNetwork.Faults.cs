@@ -146,9 +146,9 @@ public sealed partial class SimNetwork
         return _encoded.WrittenSpan.ToArray();
     }
 
-    private bool IsLost(Link link, in Envelope envelope, Draw draw)
+    private bool TryDrop(Link link, in Envelope envelope, Draw draw)
     {
-        if (IsCut(link, envelope))
+        if (TryDropAtCut(link, envelope))
         {
             return true;
         }
@@ -174,7 +174,7 @@ public sealed partial class SimNetwork
         return isDropped;
     }
 
-    private bool IsDroppedByRule(Link link, in Envelope envelope, out Duration extraDelay)
+    private bool TryDropByRule(Link link, in Envelope envelope, out Duration extraDelay)
     {
         Verdict verdict = Rule?.Invoke(link.From, link.To, envelope) ?? Verdict.Keep;
         extraDelay = verdict.Late;
@@ -187,7 +187,7 @@ public sealed partial class SimNetwork
     }
 
     // Drops a message that a partition or a cut link blocks, and returns whether it did. Called both on send and on arrival.
-    private bool IsCut(Link link, in Envelope envelope)
+    private bool TryDropAtCut(Link link, in Envelope envelope)
     {
         bool isPartitioned = _side[link.From] != _side[link.To];
         if (isPartitioned && link.IsCut && IsUp(link.To))
@@ -200,7 +200,7 @@ public sealed partial class SimNetwork
             : link.IsCut && RecordLoss(link, envelope, "the link is cut", ref link.CutEffect);
     }
 
-    private bool IsBroken(Link link, in Message message)
+    private bool TryDropDisconnected(Link link, in Message message)
     {
         if (message.Connection == link.Connection)
         {
@@ -250,7 +250,7 @@ public sealed partial class SimNetwork
         }
         else if (message.DuplicateKind is { } duplicate)
         {
-            _counts.Fired(duplicate);
+            _counts.Increment(duplicate);
             OnOutcome?.Invoke(
                 message.From, message.To, message.Envelope,
                 duplicate == FaultKind.LateCopy ? "is duplicated with a long delay" : "is duplicated");

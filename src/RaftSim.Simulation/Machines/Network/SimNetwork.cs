@@ -173,7 +173,7 @@ public sealed partial class SimNetwork
     {
         Link link = LinkOf(message.From, message.To);
         link.InFlight--;
-        if (IsCut(link, message.Envelope) || IsBroken(link, message))
+        if (TryDropAtCut(link, message.Envelope) || TryDropDisconnected(link, message))
         {
             envelope = default;
             return false;
@@ -225,10 +225,10 @@ public sealed partial class SimNetwork
         OnSent?.Invoke(from, envelope);
         Draw draw = link.Draw.At(++link.Count);
         LinkOptions options = Options;
-        if (isVacated || IsLost(link, envelope, draw) || IsDroppedByRule(link, envelope, out Duration extraDelay))
+        if (isVacated || TryDrop(link, envelope, draw) || TryDropByRule(link, envelope, out Duration extraDelay))
         {
             // Real transports sometimes notice immediately that a peer cannot be reached, and report it.
-            return !draw.PerMille(MessageKey.IsNoticed, 100);
+            return !draw.PerMille(MessageKey.IsLossReported, 100);
         }
 
         if (!TryEncode(envelope, out byte[]? bytes))
@@ -255,13 +255,13 @@ public sealed partial class SimNetwork
         long arrival = now + delay.Nanos;
         ref long last = ref link.LastArrival[(int)envelope.Lane];
         RecordSlowdown(link, arrival > last);
-        if (!ShouldInject(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
+        if (!TryInject(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
         {
             arrival = last = Math.Max(arrival, last);
         }
         else if (arrival < last)
         {
-            _counts.Fired(FaultKind.Reorder);
+            _counts.Increment(FaultKind.Reorder);
         }
 
         Message message = new(from, to, envelope, bytes, link.Connection);
@@ -303,14 +303,14 @@ public sealed partial class SimNetwork
     private void ScheduleDuplicates(Link link, in Message message, long arrival, Draw draw)
     {
         bool isDuplicated = draw.PerMille(MessageKey.IsDuplicated, Options.DuplicatePerMille);
-        if (ShouldInject(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
+        if (TryInject(isDuplicated, FaultKind.Duplicate, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.DuplicateDelay, Options.SlowMean);
             ScheduleDelivery(link, message with { DuplicateKind = FaultKind.Duplicate }, arrival + later.Nanos);
         }
 
         bool hasLateCopy = draw.PerMille(MessageKey.HasLateCopy, Options.LateCopyPerMille);
-        if (ShouldInject(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
+        if (TryInject(hasLateCopy, FaultKind.LateCopy, link, message.Envelope))
         {
             Duration later = draw.Around(MessageKey.LateCopyDelay, Options.LateMean);
             ScheduleDelivery(link, message with { DuplicateKind = FaultKind.LateCopy }, arrival + later.Nanos);
@@ -320,17 +320,17 @@ public sealed partial class SimNetwork
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool InjectAndCount(bool isDrawn, FaultKind kind, Link link, in Envelope envelope)
     {
-        bool fires = ShouldInject(isDrawn, kind, link, envelope);
+        bool fires = TryInject(isDrawn, kind, link, envelope);
         if (fires && IsUp(link.To))
         {
-            _counts.Fired(kind);
+            _counts.Increment(kind);
         }
 
         return fires;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool ShouldInject(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
+    private bool TryInject(bool isDrawn, FaultKind kind, Link link, in Envelope envelope) =>
         isDrawn && FaultFilter?.Invoke(kind, link.From, link.To, link.Count, envelope) != false;
 
     // All links that were ever used.
@@ -455,7 +455,7 @@ public sealed partial class SimNetwork
     private static class MessageKey
     {
         public const ushort IsDropped = 1;
-        public const ushort IsNoticed = 2;
+        public const ushort IsLossReported = 2;
         public const ushort Delay = 3;
         public const ushort IsSlow = 4;
         public const ushort SlowDelay = 5;

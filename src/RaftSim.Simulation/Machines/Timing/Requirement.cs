@@ -90,13 +90,13 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
     /// <summary>Returns the text that <see cref="TryParse"/> reads.</summary>
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
-        $"{FaultCounts.Kebab(Measure.ToString())} {(Percent == 100 ? "max" : $"p{Percent}")} <= {Limit}");
+        $"{FaultCounts.ToKebabCase(Measure.ToString())} {(Percent == 100 ? "max" : $"p{Percent}")} <= {Limit}");
 
     private static bool TryReadMeasure(string name, out RunMeasure measure)
     {
         foreach (RunMeasure one in Enum.GetValues<RunMeasure>())
         {
-            if (string.Equals(FaultCounts.Kebab(one.ToString()), name, StringComparison.Ordinal))
+            if (string.Equals(FaultCounts.ToKebabCase(one.ToString()), name, StringComparison.Ordinal))
             {
                 measure = one;
                 return true;

@@ -41,7 +41,7 @@ internal sealed class ServiceHistory(
         AppliedEntry entry = observation.Entry;
         SimCommand command = new()
         {
-            Entry = entry with { Index = entry.Index + entry.IndexShift, IndexShift = 0 },
+            Entry = entry with { Index = entry.Index + entry.RestoreIndexOffset, RestoreIndexOffset = 0 },
             Answer = observation.Result,
             AskedAt = world.Requests[(int)requests[entry.Command]].AskedAt.ToTimeSpan(),
             AppliedAt = world.Now.ToTimeSpan(),

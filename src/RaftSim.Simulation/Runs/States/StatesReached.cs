@@ -13,7 +13,7 @@ public readonly record struct StatesReached(UInt128 Bits, UInt128 More = default
     private const ulong WorldsMin = 2_000;
 
     private static readonly SimState[] _all = Enum.GetValues<SimState>();
-    private static readonly string[] _names = [.. _all.Select(state => FaultCounts.Kebab(state.ToString()))];
+    private static readonly string[] _names = [.. _all.Select(state => FaultCounts.ToKebabCase(state.ToString()))];
 
     /// <summary>All states, in the order of the catalogue.</summary>
     public static ReadOnlySpan<SimState> All => _all;

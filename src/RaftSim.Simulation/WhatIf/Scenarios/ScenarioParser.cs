@@ -44,7 +44,7 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
 
     /// <summary>Returns the names of traits in the scenario language.</summary>
     public static IEnumerable<string> NamesOf(SwarmTraits traits) =>
-        _traits.Where(trait => (traits & trait) != SwarmTraits.None).Select(trait => FaultCounts.Kebab(trait.ToString()));
+        _traits.Where(trait => (traits & trait) != SwarmTraits.None).Select(trait => FaultCounts.ToKebabCase(trait.ToString()));
 
     /// <summary>Parses the whole text. Returns false if it has an error.</summary>
     public bool TryRead(string text)
@@ -203,7 +203,8 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         foreach (string name in names)
         {
             SwarmTraits named = Array.Find(
-                _traits, trait => string.Equals(FaultCounts.Kebab(trait.ToString()), name, StringComparison.OrdinalIgnoreCase));
+                _traits,
+                trait => string.Equals(FaultCounts.ToKebabCase(trait.ToString()), name, StringComparison.OrdinalIgnoreCase));
             if (named == SwarmTraits.None)
             {
                 string[] all = [.. NamesOf(SwarmTraits.All)];

@@ -142,13 +142,13 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
     {
         foreach (SimDiskCrash crash in Enum.GetValues<SimDiskCrash>())
         {
-            if (string.Equals(FaultCounts.Kebab(crash.ToString()), loss, StringComparison.OrdinalIgnoreCase))
+            if (string.Equals(FaultCounts.ToKebabCase(crash.ToString()), loss, StringComparison.OrdinalIgnoreCase))
             {
                 return ForEach(words.AsSpan(1..^1), (backend, server) => backend.Crash(server, crash));
             }
         }
 
-        string[] names = [.. Enum.GetNames<SimDiskCrash>().Select(FaultCounts.Kebab)];
+        string[] names = [.. Enum.GetNames<SimDiskCrash>().Select(FaultCounts.ToKebabCase)];
         return new(
             $"'{loss}' is not a loss mode for unsynced data: use one of {string.Join(", ", names)}", loss, names);
     }

@@ -83,7 +83,7 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
         + Invariant($"failure tolerance {After.Tolerance} (was {Weakest.Before.Tolerance})");
 
     /// <summary>Returns the machine-readable label of a grade.</summary>
-    public static string LabelOf(GradeLevel level) => FaultCounts.Kebab(level.ToString());
+    public static string LabelOf(GradeLevel level) => FaultCounts.ToKebabCase(level.ToString());
 
     private static string Voters(int count, string kind = "") => Invariant($"{count} {kind}{(count == 1 ? "voter" : "voters")}");
 }

@@ -13,12 +13,12 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
 
     private static readonly Duration _cancelDelay = Duration.Milliseconds(2);
 
-    private readonly ReadRounds<SimServer, Round> _rounds = new(static server => new Round(server));
+    private readonly ReadRounds<SimServer, SimReadRound> _rounds = new(static server => new SimReadRound(server));
 
     /// <summary>Adds a client that reads from a server.</summary>
     public void Read(Draw draw, int server)
     {
-        Round round = _rounds.Join(world.At(server), out bool isFirst);
+        SimReadRound round = _rounds.Join(world.At(server), out bool isFirst);
         if (isFirst)
         {
             Send(round, draw);
@@ -30,7 +30,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
         }
     }
 
-    private void Send(Round round, Draw draw)
+    private void Send(SimReadRound round, Draw draw)
     {
         round.Draw = draw;
         world.Clients.After(ReadLimits.PreviousRoundTimeout, () => ScheduleNextRound(round));
@@ -42,7 +42,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
         });
     }
 
-    private void Leave(Round round)
+    private void Leave(SimReadRound round)
     {
         if (round.HasReply)
         {
@@ -57,7 +57,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
     }
 
     // Schedules the next round once this one has completed or timed out.
-    private void ScheduleNextRound(Round round)
+    private void ScheduleNextRound(SimReadRound round)
     {
         if (round.IsNextScheduled)
         {
@@ -74,7 +74,7 @@ internal sealed class SharedReaders(SimWorld world, ServerRequest query)
         });
     }
 
-    private sealed class Round(SimServer server) : ReadRound<SimServer>(server)
+    private sealed class SimReadRound(SimServer server) : ReadRound<SimServer>(server)
     {
         public Draw Draw { get; set; }
 

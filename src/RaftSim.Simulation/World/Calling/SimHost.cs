@@ -68,7 +68,7 @@ internal sealed class SimHost
     public void Post(in ServerInput input)
     {
         _inputs.Post(input);
-        RunRound();
+        RunIteration();
     }
 
     /// <summary>Delivers the server's reply to the client, if it is still waiting.</summary>
@@ -127,7 +127,7 @@ internal sealed class SimHost
             {
                 _areQueriesScheduled = false;
                 _inputs.EndDeferral();
-                RunRoundIfDue();
+                RunIterationIfDue();
             });
         }
     }
@@ -152,7 +152,7 @@ internal sealed class SimHost
         if (_calls.IsBatchDue(_inputs.BatchedCount))
         {
             _inputs.ReleaseBatch();
-            RunRoundIfDue();
+            RunIterationIfDue();
         }
     }
 
@@ -167,7 +167,7 @@ internal sealed class SimHost
             After(limit - Now, Wake);
         }
 
-        RunRoundIfDue();
+        RunIterationIfDue();
     }
 
     private void OnThreadPool(Action work)
@@ -185,15 +185,15 @@ internal sealed class SimHost
         }
     });
 
-    private void RunRoundIfDue()
+    private void RunIterationIfDue()
     {
-        if (_inputs.IsRoundDue)
+        if (_inputs.IsIterationDue)
         {
-            RunRound();
+            RunIteration();
         }
     }
 
-    private void RunRound()
+    private void RunIteration()
     {
         _world.Loop.Submit(_server, _inputs.Take());
         _inputs.ClearTaken();

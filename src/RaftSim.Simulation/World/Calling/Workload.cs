@@ -39,7 +39,7 @@ public sealed record Workload
     /// <summary>
     /// Whether the load alternates between waves at the rate of <see cref="Gap"/> and phases with few requests.
     /// </summary>
-    internal bool HasWaves { get; init; }
+    internal bool HasLoadPeaks { get; init; }
 
     /// <summary>The mean interval between requests; 0 for no requests. Default 50 ms.</summary>
     public Duration Gap { get; init; } = Duration.Milliseconds(50);
@@ -95,7 +95,7 @@ public sealed record Workload
             SessionsPerMille = SessionsPerMille == defaults.SessionsPerMille ? other.SessionsPerMille : SessionsPerMille,
             SessionClients = SessionClients == defaults.SessionClients ? other.SessionClients : SessionClients,
             HasBursts = other.HasBursts,
-            HasWaves = Gap == defaults.Gap && other.HasWaves,
+            HasLoadPeaks = Gap == defaults.Gap && other.HasLoadPeaks,
         };
     }
 }
@@ -107,8 +107,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private static readonly Duration _lowLoadGap = Duration.Milliseconds(160);
 
     // Periodic load peaks find nearly as many defects as a steady high load, which would take most of a run's time.
-    private const ulong WavePeriod = 65;
-    private const ulong WaveRequests = 40;
+    private const ulong RequestsPerLoadCycle = 65;
+    private const ulong RequestsPerLoadPeak = 40;
 
     // Sub-streams of a request's draw. Session clients and shared reads both use ClientPart.
     private const int ClientPart = 0;
@@ -131,7 +131,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private bool _isStopped;
 
     private Duration Gap =>
-        (_isLowLoad || (workload.HasWaves && _count % WavePeriod >= WaveRequests)) && workload.Gap < _lowLoadGap
+        (_isLowLoad || (workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak))
+            && workload.Gap < _lowLoadGap
         ? _lowLoadGap
         : workload.Gap;
 

@@ -70,7 +70,7 @@ internal sealed class MachineReplica(IStateMachine machine)
         int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)
         {
             CultureInfo.CurrentCulture = replica == this ? savingCulture : loadingCulture;
-            SnapshotOp op = new(1, kind, last.Index + last.IndexShift, buffer);
+            SnapshotOp op = new(1, kind, last.Index + last.RestoreIndexOffset, buffer);
             SnapshotOpResult? result = error.Length == 0 ? replica._runner.CarryOut(op) : null;
             CultureInfo.CurrentCulture = loadingCulture;
             error = result?.Error ?? error;
@@ -79,5 +79,5 @@ internal sealed class MachineReplica(IStateMachine machine)
     }
 
     // No server will open this state, so the checkpoint is empty.
-    private void Persist() => (Machine as IDiskStateMachine)?.Persist(LastEntry.Index + LastEntry.IndexShift, []);
+    private void Persist() => (Machine as IDiskStateMachine)?.Persist(LastEntry.Index + LastEntry.RestoreIndexOffset, []);
 }

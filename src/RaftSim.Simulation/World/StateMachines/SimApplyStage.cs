@@ -282,7 +282,7 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
     private void BeginBatch()
     {
         _batchSize = _jobs.Count;
-        Schedule(server.ApplyTime(world.Options.ApplyMean), slot: 0);
+        Schedule(server.InjectApplySlowdown(world.Options.ApplyMean), slot: 0);
     }
 
     private void Schedule(Duration mean, int slot) => world.Timeline.Schedule(

@@ -60,7 +60,7 @@ internal sealed class StateDirectories(SimWorld world)
         }
 
         world.Log(server, "will not finish the writes of its state machine");
-        world.Faults.Fired(FaultKind.CrashAtIo);
+        world.Faults.Increment(FaultKind.CrashAtIo);
         server.CrashAtIoEffect.Fire();
         world.Crash(server.Number);
         world.Processes.RestartLater(server);
@@ -82,8 +82,8 @@ internal sealed class StateDirectories(SimWorld world)
         world.Checkers.StatesOnDisk?.Wiped(server.Number);
     }
 
-    public void CopyStateDirectory(SimServer original, SimServer clone) =>
-        clone.StateDirectory = original.StateDirectory?.Copy(DirectoryDraw(clone).At(DirectoryKey.Copy).Stream());
+    public void CloneStateDirectory(SimServer original, SimServer clone) =>
+        clone.StateDirectory = original.StateDirectory?.Clone(DirectoryDraw(clone).At(DirectoryKey.Clone).Stream());
 
     private Draw DirectoryDraw(SimServer server) =>
         Draw.Of(world.Seed, RandomStream.StateDirectory).At(server.Number).At(server.Incarnation);
@@ -93,6 +93,6 @@ internal sealed class StateDirectories(SimWorld world)
     {
         public const ushort Interruption = 1;
         public const ushort End = 2;
-        public const ushort Copy = 3;
+        public const ushort Clone = 3;
     }
 }

@@ -218,7 +218,7 @@ internal sealed record ClusterShape
             NewZones = hasJoining && zones > 0 ? growth : 0,
             IsReversed = draw.PerMille(ShapeKey.IsReversed, 300),
             StableChecks = draw.Below(ShapeKey.StableChecks, 8) switch { 0 => 0, 1 => 1, 2 => 2, _ => 5 },
-            TrailingLogs = draw.PerMille(ShapeKey.IsStrict, 500) ? 1 + draw.Below(ShapeKey.TrailingLogs, 3UL) : 0,
+            TrailingLogs = draw.PerMille(ShapeKey.LimitsTrailingLogs, 500) ? 1 + draw.Below(ShapeKey.TrailingLogs, 3UL) : 0,
             Tags = hasJoining && draw.PerMille(ShapeKey.HasBadTag, 300)
                 ? (BadTags[draw.Below(ShapeKey.Tags, BadTags.Length)], "2")
                 : TagPairs[draw.Below(ShapeKey.Tags, TagPairs.Length)],
@@ -261,7 +261,7 @@ internal sealed record ClusterShape
         public const ushort StableChecks = 13;
         public const ushort Tags = 14;
         public const ushort Builds = 15;
-        public const ushort IsStrict = 16;
+        public const ushort LimitsTrailingLogs = 16;
         public const ushort TrailingLogs = 17;
         public const ushort HasBadTag = 18;
     }

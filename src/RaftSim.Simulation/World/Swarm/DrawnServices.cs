@@ -45,9 +45,9 @@ internal static class DrawnServices
             yield return new AlarmCheck(world);
         }
 
-        if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.FloodCheck, 80))
+        if (features.HasFlag(TallyFeatures.Events) && draw.PerMille(ServiceKey.HasEventBufferCheck, 80))
         {
-            yield return new EventBufferCheck(world, isByBytes: draw.PerMille(ServiceKey.FloodsBytes, 300));
+            yield return new EventBufferCheck(world, isByBytes: draw.PerMille(ServiceKey.OverflowsByBytes, 300));
         }
 
         if (features.HasFlag(TallyFeatures.FatalCommand))
@@ -71,8 +71,8 @@ internal static class DrawnServices
         public const ushort FatalCommand = 6;
         public const ushort Job = 7;
         public const ushort AlarmCheck = 8;
-        public const ushort FloodCheck = 9;
-        public const ushort FloodsBytes = 10;
+        public const ushort HasEventBufferCheck = 9;
+        public const ushort OverflowsByBytes = 10;
         public const ushort DivergenceCheck = 11;
         public const ushort WholeItems = 20;
     }

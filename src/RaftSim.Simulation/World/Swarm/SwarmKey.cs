@@ -35,17 +35,17 @@ internal static class SwarmKey
     public const ushort UncommittedEntries = 36;
     public const ushort HasMinQuorum = 37;
     public const ushort MinQuorum = 38;
-    public const ushort IsTiny = 39;
+    public const ushort HasOneOrTwoServers = 39;
     public const ushort CopiesOnWrite = 40;
     public const ushort HasQuietPeriod = 41;
     public const ushort HasStateOnDisk = 50;
     public const ushort SyncsStateLater = 51;
     public const ushort StateSyncDelay = 52;
-    public const ushort PagesLog = 60;
+    public const ushort LimitsLogMemory = 60;
     public const ushort LogMemoryBytes = 61;
     public const ushort HasLargeSegments = 91;
     public const ushort LimitsTrailingBytes = 92;
     public const ushort TrailingBytes = 93;
-    public const ushort HasWaves = 94;
+    public const ushort HasLoadPeaks = 94;
     public const ushort HasFewHeartbeats = 95;
 }

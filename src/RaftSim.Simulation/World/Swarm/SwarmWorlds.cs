@@ -21,7 +21,7 @@ internal static class SwarmWorlds
     {
         // Many kinds of faults need at least three servers, so faults that are requested by name always get that many.
         Draw draw = DrawOf(seed);
-        return plan.IsSwarm && draw.PerMille(SwarmKey.IsTiny, 150)
+        return plan.IsSwarm && draw.PerMille(SwarmKey.HasOneOrTwoServers, 150)
             ? 1 + draw.Below(SwarmKey.Servers, 2)
             : 3 + draw.Below(SwarmKey.Servers, 3);
     }
@@ -101,7 +101,7 @@ internal static class SwarmWorlds
             : 0,
         SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
         HasBursts = !disabled.HasFlag(SwarmTraits.Pace),
-        HasWaves = plan.IsSwarm && draw.PerMille(SwarmKey.HasWaves, 920),
+        HasLoadPeaks = plan.IsSwarm && draw.PerMille(SwarmKey.HasLoadPeaks, 920),
     };
 
     // Removes all jitter: everything takes its mean time, to the nanosecond, because upper bounds are exclusive.
@@ -168,7 +168,7 @@ internal static class SwarmWorlds
             SegmentBytes = draw.PerMille(SwarmKey.HasLargeSegments, 60)
                 ? 3L << 19
                 : 4L << (10 + draw.Below(SwarmKey.SegmentBytes, 5)),
-            LogMemoryBytes = draw.PerMille(SwarmKey.PagesLog, 400)
+            LogMemoryBytes = draw.PerMille(SwarmKey.LimitsLogMemory, 400)
                 ? 4L << (10 + draw.Below(SwarmKey.LogMemoryBytes, 4))
                 : options.LogMemoryBytes,
             InitialAutopilot = options.InitialAutopilot with
@@ -217,7 +217,7 @@ internal static class SwarmWorlds
         StateLimits defaults = new();
         StateLimits limits = new(
             isCustom ? defaults.SavedPartBytes : 48 + draw.Below(LimitKey.PartBytes, 8 << draw.Below(LimitKey.PartScale, 8)),
-            draw.PerMille(LimitKey.LimitsRecords, 600) ? 150 + draw.Below(LimitKey.RecordBytes, 500) : defaults.RecordBytes,
+            draw.PerMille(LimitKey.LimitsAclRecords, 600) ? 150 + draw.Below(LimitKey.AclRecordBytes, 500) : defaults.RecordBytes,
             draw.PerMille(LimitKey.LimitsChanges, 600) ? 64 << draw.Below(LimitKey.ChangesChars, 4) : defaults.ChangeLogChars);
         return options with { Configure = (number, server) => options.Configure(number, server) with { StateLimits = limits } };
     }
@@ -238,8 +238,8 @@ internal static class SwarmWorlds
     {
         public const ushort PartScale = 1;
         public const ushort PartBytes = 2;
-        public const ushort LimitsRecords = 3;
-        public const ushort RecordBytes = 4;
+        public const ushort LimitsAclRecords = 3;
+        public const ushort AclRecordBytes = 4;
         public const ushort LimitsChanges = 5;
         public const ushort ChangesChars = 6;
     }

@@ -57,7 +57,7 @@ internal sealed class DecisionFilter(SimWorld world)
         return before;
     }
 
-    public bool Affects(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
+    public bool TryRecordMessageFault(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
     {
         if (_selected is null && Decisions is null)
         {

@@ -69,7 +69,8 @@ internal sealed class WorldDescription(SimWorld world)
                 : "disk loss only within safe limits",
             string.Create(
                 culture,
-                    $"a request every {world.Runner.Workload.Gap.Rounded()}{(world.Runner.Workload.HasWaves ? " in waves" : "")} "
+                    $"a request every {world.Runner.Workload.Gap.Rounded()}"
+                + $"{(world.Runner.Workload.HasLoadPeaks ? " in waves" : "")} "
                 + $"(per 1000 requests: {world.Runner.Workload.ReadsPerMille} reads, "
                 + $"{world.Runner.Workload.SessionsPerMille} in sessions), session clients: "
                 + $"{world.Runner.Workload.SessionClients}"));
@@ -84,7 +85,7 @@ internal sealed class WorldDescription(SimWorld world)
 
     private string DescribeServices() =>
         (TallyServices.Of(world.Versions.Validator) is { Features: not TallyFeatures.None and var used }
-            ? $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.Kebab))}"
+            ? $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.ToKebabCase))}"
             : "")
         + (world.Checkers.Jobs is null ? "" : ", a job on the leader");
 

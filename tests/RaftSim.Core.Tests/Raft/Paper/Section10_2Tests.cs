@@ -16,7 +16,7 @@ public sealed class Section10_2Tests
         Assert.Equal(2, leader.TakeSent().Length);
         Assert.Equal(2UL, leader.Status.DurableIndex.Value);
 
-        leader.Step(Lone.AppendReply(2, 2, 3));
+        leader.Step(SingleServer.AppendReply(2, 2, 3));
         Assert.Equal(2UL, leader.Status.Commit.Value);
         leader.CompleteWrites();
         Assert.Equal(3UL, leader.Status.Commit.Value);
@@ -30,8 +30,8 @@ public sealed class Section10_2Tests
         TestServer leader = Replicating();
         leader.Propose(1);
 
-        leader.Step(Lone.AppendReply(2, 2, 3));
-        leader.Step(Lone.AppendReply(3, 2, 3));
+        leader.Step(SingleServer.AppendReply(2, 2, 3));
+        leader.Step(SingleServer.AppendReply(3, 2, 3));
 
         Assert.Equal((3UL, 2UL), (leader.Status.Commit.Value, leader.Status.DurableIndex.Value));
         Assert.Equal(3UL, leader.Committed[^1].Index.Value);
@@ -51,7 +51,7 @@ public sealed class Section10_2Tests
         RaftMessage[] sent = [.. leader.TakeSent().Where(m => m.To == TestCluster.Id(2))];
         Assert.Equal([2UL, 3UL, 4UL], sent.Select(m => m.Index.Value));
 
-        leader.Step(Lone.AppendReply(2, 2, 4));
+        leader.Step(SingleServer.AppendReply(2, 2, 4));
         Assert.Equal([5UL], leader.TakeSent().Where(m => m.To == TestCluster.Id(2)).Select(m => m.Index.Value));
     }
 
@@ -95,7 +95,7 @@ public sealed class Section10_2Tests
         Assert.Equal(ProposeResult.Busy, leader.Propose(1).Result);
         Assert.Equal(5UL, leader.Status.LastIndex.Value);
 
-        leader.Step(Lone.AppendReply(2, 2, 5));
+        leader.Step(SingleServer.AppendReply(2, 2, 5));
         leader.Flush();
         Assert.True(leader.Propose(1).IsAccepted);
     }
@@ -111,7 +111,7 @@ public sealed class Section10_2Tests
         Assert.Equal(1_023, accepted);
         Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
 
-        leader.Step(Lone.AppendReply(2, 2, 3));
+        leader.Step(SingleServer.AppendReply(2, 2, 3));
         leader.Flush();
         Assert.True(leader.Node.Propose(large, leader.Now).IsAccepted);
         Assert.Equal(ProposeResult.Busy, leader.Node.Propose(large, leader.Now).Result);
@@ -125,12 +125,12 @@ public sealed class Section10_2Tests
         Assert.True(server.Node.Propose(large, server.Now).IsAccepted);
         Assert.Equal(ProposeResult.Busy, server.Propose(1).Result);
 
-        server.Step(Lone.Append(2, 3, 2, 2, 2, 3));
+        server.Step(SingleServer.Append(2, 3, 2, 2, 2, 3));
         server.Flush();
         server.TickToDeadline();
-        server.Step(Lone.PreVoteReply(2, 4));
+        server.Step(SingleServer.PreVoteReply(2, 4));
         server.Flush();
-        server.Step(Lone.VoteReply(2, 4));
+        server.Step(SingleServer.VoteReply(2, 4));
         server.Flush();
         Assert.Equal(4UL, server.Status.LastIndex.Value);
         Assert.True(server.Propose(1).IsAccepted);
@@ -145,7 +145,7 @@ public sealed class Section10_2Tests
         Assert.True(leader.Node.Propose(new Proposal[3], leader.Now).IsAccepted);
         leader.Pump();
         leader.Flush();
-        leader.Node.Step(Lone.AppendReply(2, 2, 5), leader.Now);
+        leader.Node.Step(SingleServer.AppendReply(2, 2, 5), leader.Now);
         Assert.True(leader.Node.TryTakeReady(out Ready ready));
         Assert.Equal(3, ready.Committed.ToArray().Sum(static slice => slice.Length));
         Assert.Equal(ProposeResult.Busy, leader.Node.Propose(new Proposal[1], leader.Now).Result);
@@ -166,24 +166,24 @@ public sealed class Section10_2Tests
         Assert.Equal(ProgressState.Probe, leader.Node.GetProgress()[0].State);
         Assert.DoesNotContain(leader.TakeSent(), m => m.To == TestCluster.Id(2));
 
-        leader.Step(Lone.HeartbeatReply(2, 2));
+        leader.Step(SingleServer.HeartbeatReply(2, 2));
         RaftMessage probe = Assert.Single(leader.TakeSent());
         Assert.Equal((RaftMessageKind.Append, 2UL, 0), (probe.Kind, probe.Index.Value, probe.Entries.Length));
 
-        leader.Step(Lone.AppendReply(2, 2, 2));
+        leader.Step(SingleServer.AppendReply(2, 2, 2));
         Assert.Equal(2, Assert.Single(leader.TakeSent()).Entries.Length);
     }
 
     private static TestServer Replicating(Func<RaftOptions, RaftOptions>? configure = null)
     {
-        TestServer server = Lone.Follower(configure: configure);
+        TestServer server = SingleServer.Follower(configure: configure);
         server.TickToDeadline();
-        server.Step(Lone.PreVoteReply(2, 2));
+        server.Step(SingleServer.PreVoteReply(2, 2));
         server.Flush();
-        server.Step(Lone.VoteReply(2, 2));
+        server.Step(SingleServer.VoteReply(2, 2));
         server.Flush();
-        server.Step(Lone.AppendReply(2, 2, 2));
-        server.Step(Lone.AppendReply(3, 2, 2));
+        server.Step(SingleServer.AppendReply(2, 2, 2));
+        server.Step(SingleServer.AppendReply(3, 2, 2));
         server.TakeSent();
         Assert.Equal(2UL, server.Status.Commit.Value);
         return server;

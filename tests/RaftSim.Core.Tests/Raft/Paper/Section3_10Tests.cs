@@ -103,10 +103,10 @@ public sealed class Section3_10Tests
     [Fact]
     public void A_late_heartbeat_does_not_stop_the_campaign_of_the_target()
     {
-        TestServer server = Lone.Follower(terms: [2], term: 2);
-        server.Step(Lone.Heartbeat(2, 2));
+        TestServer server = SingleServer.Follower(terms: [2], term: 2);
+        server.Step(SingleServer.Heartbeat(2, 2));
         server.Step(TimeoutNow(2, 2));
-        server.Step(Lone.Heartbeat(2, 2));
+        server.Step(SingleServer.Heartbeat(2, 2));
         server.Flush();
 
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
@@ -119,12 +119,12 @@ public sealed class Section3_10Tests
     [Fact]
     public void A_target_that_loses_follows_the_winner()
     {
-        TestServer server = Lone.Follower(terms: [2], term: 2);
-        server.Step(Lone.Heartbeat(2, 2));
+        TestServer server = SingleServer.Follower(terms: [2], term: 2);
+        server.Step(SingleServer.Heartbeat(2, 2));
         server.Step(TimeoutNow(2, 2));
         Assert.True(server.Status.Leader.IsNone);
 
-        server.Step(Lone.Heartbeat(3, 3));
+        server.Step(SingleServer.Heartbeat(3, 3));
         Assert.Equal((RaftRole.Follower, TestCluster.Id(3)), (server.Status.Role, server.Status.Leader));
     }
 
@@ -133,16 +133,16 @@ public sealed class Section3_10Tests
     [Fact]
     public void While_the_leader_is_alive_only_an_election_that_it_requested_gets_votes()
     {
-        TestServer server = Lone.Follower(terms: [2], term: 2);
-        server.Step(Lone.Heartbeat(2, 2));
+        TestServer server = SingleServer.Follower(terms: [2], term: 2);
+        server.Step(SingleServer.Heartbeat(2, 2));
         server.Flush();
         server.TakeSent();
 
-        server.Step(Lone.Vote(3, 3, 2, 2));
+        server.Step(SingleServer.Vote(3, 3, 2, 2));
         server.Flush();
         Assert.Equal(2UL, server.Status.Term.Value);
 
-        server.Step(Lone.Vote(3, 3, 2, 2) with { IsTransfer = true });
+        server.Step(SingleServer.Vote(3, 3, 2, 2) with { IsTransfer = true });
         server.Flush();
         RaftMessage reply = Assert.Single(server.TakeSent());
         Assert.Equal((RaftMessageKind.VoteReply, false, 3UL), (reply.Kind, reply.Reject, reply.Term.Value));
@@ -153,8 +153,8 @@ public sealed class Section3_10Tests
     [Fact]
     public void Only_the_leader_of_the_term_can_hand_over()
     {
-        TestServer server = Lone.Follower(terms: [2], term: 2);
-        server.Step(Lone.Heartbeat(2, 2));
+        TestServer server = SingleServer.Follower(terms: [2], term: 2);
+        server.Step(SingleServer.Heartbeat(2, 2));
 
         server.Step(TimeoutNow(3, 2));
         server.Step(TimeoutNow(2, 1));
@@ -227,6 +227,6 @@ public sealed class Section3_10Tests
 
     private static RaftMessage TimeoutNow(int from, ulong term) => new()
     {
-        Kind = RaftMessageKind.TimeoutNow, From = TestCluster.Id(from), To = Lone.Self, Term = new Term(term),
+        Kind = RaftMessageKind.TimeoutNow, From = TestCluster.Id(from), To = SingleServer.Self, Term = new Term(term),
     };
 }

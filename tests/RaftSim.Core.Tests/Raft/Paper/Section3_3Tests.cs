@@ -14,7 +14,7 @@ public sealed class Section3_3Tests
     {
         TestServer server = In(role);
 
-        server.Step(Lone.Append(2, 7, 1, 1));
+        server.Step(SingleServer.Append(2, 7, 1, 1));
 
         Assert.Equal((RaftRole.Follower, 7UL), (server.Status.Role, server.Status.Term.Value));
         Assert.Equal((TestCluster.Id(2), default), (server.Status.Leader, server.Status.Vote));
@@ -28,10 +28,10 @@ public sealed class Section3_3Tests
         TestServer server = In(role, term: 5);
         RaftStatus before = server.Status;
 
-        server.Step(Lone.Append(2, 4, 1, 1, 0, 4));
-        server.Step(Lone.Heartbeat(2, 4));
-        server.Step(Lone.Vote(3, 4, 9, 4));
-        server.Step(Lone.PreVote(3, 4, 9, 4));
+        server.Step(SingleServer.Append(2, 4, 1, 1, 0, 4));
+        server.Step(SingleServer.Heartbeat(2, 4));
+        server.Step(SingleServer.Vote(3, 4, 9, 4));
+        server.Step(SingleServer.PreVote(3, 4, 9, 4));
 
         RaftMessage[] replies = server.TakeSent();
         Assert.Equal(
@@ -51,9 +51,9 @@ public sealed class Section3_3Tests
     [InlineData(RaftMessageKind.HeartbeatReply)]
     public void A_reply_with_a_newer_term_deposes_a_leader(RaftMessageKind kind)
     {
-        TestServer server = Lone.Leader();
+        TestServer server = SingleServer.Leader();
 
-        server.Step(Lone.HeartbeatReply(3, 9) with { Kind = kind, Reject = true });
+        server.Step(SingleServer.HeartbeatReply(3, 9) with { Kind = kind, Reject = true });
 
         Assert.Equal((RaftRole.Follower, 9UL), (server.Status.Role, server.Status.Term.Value));
         Assert.True(server.Status.Leader.IsNone);
@@ -64,10 +64,10 @@ public sealed class Section3_3Tests
     [Fact]
     public void A_new_term_is_sent_only_when_it_is_durable()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
 
-        server.Step(Lone.Heartbeat(2, 7));
-        server.Step(Lone.Append(2, 7, 1, 1));
+        server.Step(SingleServer.Heartbeat(2, 7));
+        server.Step(SingleServer.Append(2, 7, 1, 1));
 
         Assert.Empty(server.TakeSent());
         server.CompleteWrites();
@@ -81,10 +81,10 @@ public sealed class Section3_3Tests
     [Fact]
     public void An_absurd_term_is_ignored()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
 
-        server.Step(Lone.Append(2, ulong.MaxValue, 1, 1));
-        server.Step(Lone.Vote(2, ulong.MaxValue - 1, 1, 1));
+        server.Step(SingleServer.Append(2, ulong.MaxValue, 1, 1));
+        server.Step(SingleServer.Vote(2, ulong.MaxValue - 1, 1, 1));
 
         Assert.Equal(1UL, server.Status.Term.Value);
         Assert.Empty(server.TakeSent());
@@ -94,10 +94,10 @@ public sealed class Section3_3Tests
     {
         TestServer server = role switch
         {
-            RaftRole.Follower => Lone.Follower(term: term),
-            RaftRole.PreCandidate => Lone.PreCandidate(term: term),
-            RaftRole.Candidate => Lone.Candidate(term: term - 1),
-            _ => Lone.Leader(term: term - 1),
+            RaftRole.Follower => SingleServer.Follower(term: term),
+            RaftRole.PreCandidate => SingleServer.PreCandidate(term: term),
+            RaftRole.Candidate => SingleServer.Candidate(term: term - 1),
+            _ => SingleServer.Leader(term: term - 1),
         };
         Assert.Equal((role, term), (server.Status.Role, server.Status.Term.Value));
         return server;

@@ -9,7 +9,7 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_server_starts_as_a_follower()
     {
-        RaftStatus status = Lone.Follower(term: 4, vote: 2).Status;
+        RaftStatus status = SingleServer.Follower(term: 4, vote: 2).Status;
 
         Assert.Equal((RaftRole.Follower, 4UL, TestCluster.Id(2)), (status.Role, status.Term.Value, status.Vote));
         Assert.True(status.Leader.IsNone);
@@ -20,11 +20,11 @@ public sealed class Section3_4Tests
     [Fact]
     public void Election_timeouts_are_random_between_once_and_twice_the_shortest()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         var timeouts = new List<long>();
         for (int i = 0; i < 500; i++)
         {
-            server.Step(Lone.Heartbeat(2, 1));
+            server.Step(SingleServer.Heartbeat(2, 1));
             timeouts.Add((server.Node.NextDeadline - server.Now).Nanos);
         }
 
@@ -38,10 +38,10 @@ public sealed class Section3_4Tests
     [Fact]
     public void Heartbeats_keep_a_follower_from_campaigning()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         for (int i = 0; i < 50; i++)
         {
-            server.Step(Lone.Heartbeat(2, 1));
+            server.Step(SingleServer.Heartbeat(2, 1));
             server.Sleep(TestCluster.HeartbeatInterval);
         }
 
@@ -52,7 +52,7 @@ public sealed class Section3_4Tests
     [Fact]
     public void Early_ticks_are_harmless()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         MonoTime deadline = server.Node.NextDeadline;
 
         server.Tick(new MonoTime(deadline.Nanos - 1));
@@ -66,12 +66,12 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_candidate_asks_all_other_voters_in_a_new_term()
     {
-        TestServer server = Lone.PreCandidate(voters: 3, terms: [1, 3], term: 3);
-        server.Step(Lone.PreVoteReply(2, 4));
+        TestServer server = SingleServer.PreCandidate(voters: 3, terms: [1, 3], term: 3);
+        server.Step(SingleServer.PreVoteReply(2, 4));
         server.Flush();
 
         RaftStatus status = server.Status;
-        Assert.Equal((RaftRole.Candidate, 4UL, Lone.Self), (status.Role, status.Term.Value, status.Vote));
+        Assert.Equal((RaftRole.Candidate, 4UL, SingleServer.Self), (status.Role, status.Term.Value, status.Vote));
         RaftMessage[] requests = server.TakeSent();
         Assert.Equal([TestCluster.Id(2), TestCluster.Id(3)], requests.Select(r => r.To));
         Assert.All(requests, r => Assert.Equal(
@@ -82,14 +82,14 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_candidate_asks_only_when_its_own_vote_is_durable()
     {
-        TestServer server = Lone.PreCandidate();
-        server.Step(Lone.PreVoteReply(2, 2));
+        TestServer server = SingleServer.PreCandidate();
+        server.Step(SingleServer.PreVoteReply(2, 2));
 
         Assert.Empty(server.TakeSent());
         Assert.Equal(1, server.WritesUnderWay);
         server.CompleteWrites();
         Assert.Equal(2, server.TakeSent().Length);
-        Assert.Equal(new HardState(new Term(2), Lone.Self), server.DiskHardState);
+        Assert.Equal(new HardState(new Term(2), SingleServer.Self), server.DiskHardState);
     }
 
     // A candidate becomes leader with the votes of a majority, including its own, and not with fewer. §3.4.
@@ -100,31 +100,31 @@ public sealed class Section3_4Tests
     [InlineData(7, 3)]
     public void A_majority_of_votes_makes_a_leader(int voters, int othersNeeded)
     {
-        TestServer server = Lone.Candidate(voters);
+        TestServer server = SingleServer.Candidate(voters);
         for (int i = 1; i < othersNeeded; i++)
         {
-            server.Step(Lone.VoteReply(i + 1, 2));
+            server.Step(SingleServer.VoteReply(i + 1, 2));
             Assert.Equal(RaftRole.Candidate, server.Status.Role);
         }
 
-        server.Step(Lone.VoteReply(othersNeeded + 1, 2));
+        server.Step(SingleServer.VoteReply(othersNeeded + 1, 2));
 
-        Assert.Equal((RaftRole.Leader, Lone.Self), (server.Status.Role, server.Status.Leader));
+        Assert.Equal((RaftRole.Leader, SingleServer.Self), (server.Status.Role, server.Status.Leader));
     }
 
     // Repeated replies and replies of servers that are not voters do not count. §3.4.
     [Fact]
     public void Each_voter_counts_once()
     {
-        TestServer server = Lone.Candidate(voters: 5);
+        TestServer server = SingleServer.Candidate(voters: 5);
 
-        server.Step(Lone.VoteReply(2, 2));
-        server.Step(Lone.VoteReply(2, 2));
-        server.Step(Lone.VoteReply(9, 2));
-        server.Step(Lone.VoteReply(3, 2, reject: true));
+        server.Step(SingleServer.VoteReply(2, 2));
+        server.Step(SingleServer.VoteReply(2, 2));
+        server.Step(SingleServer.VoteReply(9, 2));
+        server.Step(SingleServer.VoteReply(3, 2, reject: true));
 
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
-        server.Step(Lone.VoteReply(4, 2));
+        server.Step(SingleServer.VoteReply(4, 2));
         Assert.Equal(RaftRole.Leader, server.Status.Role);
     }
 
@@ -132,14 +132,14 @@ public sealed class Section3_4Tests
     [Fact]
     public void Votes_of_an_old_term_are_not_counted()
     {
-        TestServer server = Lone.Candidate();
+        TestServer server = SingleServer.Candidate();
         server.TickToDeadline();
-        server.Step(Lone.PreVoteReply(2, 3));
+        server.Step(SingleServer.PreVoteReply(2, 3));
         server.Flush();
         Assert.Equal(3UL, server.Status.Term.Value);
 
-        server.Step(Lone.VoteReply(2, 2));
-        server.Step(Lone.VoteReply(3, 2));
+        server.Step(SingleServer.VoteReply(2, 2));
+        server.Step(SingleServer.VoteReply(3, 2));
 
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
     }
@@ -148,7 +148,7 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_single_voter_elects_itself_when_its_vote_is_durable()
     {
-        TestServer server = Lone.Follower(voters: 1);
+        TestServer server = SingleServer.Follower(voters: 1);
         server.TickToDeadline();
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
 
@@ -163,11 +163,11 @@ public sealed class Section3_4Tests
     [Fact]
     public void Follower_grants_one_vote_per_term()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
 
-        server.Step(Lone.Vote(2, 2, 1, 1));
-        server.Step(Lone.Vote(3, 2, 1, 1));
-        server.Step(Lone.Vote(2, 2, 1, 1));
+        server.Step(SingleServer.Vote(2, 2, 1, 1));
+        server.Step(SingleServer.Vote(3, 2, 1, 1));
+        server.Step(SingleServer.Vote(2, 2, 1, 1));
         server.Flush();
 
         Assert.Equal(
@@ -181,13 +181,13 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_vote_waits_for_the_disk_and_survives_a_crash()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Vote(2, 2, 1, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Vote(2, 2, 1, 1));
         Assert.Empty(server.TakeSent());
 
         server.Crash(surviving: 1);
-        server.Step(Lone.Vote(3, 2, 1, 1));
-        server.Step(Lone.Vote(2, 2, 1, 1));
+        server.Step(SingleServer.Vote(3, 2, 1, 1));
+        server.Step(SingleServer.Vote(2, 2, 1, 1));
         server.Flush();
 
         Assert.Equal([(TestCluster.Id(3), true), (TestCluster.Id(2), false)], server.TakeSent().Select(m => (m.To, m.Reject)));
@@ -197,14 +197,14 @@ public sealed class Section3_4Tests
     [Fact]
     public void Granting_a_vote_resets_the_election_timer_and_refusing_does_not()
     {
-        TestServer server = Lone.Follower(terms: [1, 1]);
+        TestServer server = SingleServer.Follower(terms: [1, 1]);
         MonoTime deadline = server.Node.NextDeadline;
         server.Tick(new MonoTime(deadline.Nanos - 1));
 
-        server.Step(Lone.Vote(2, 2, 1, 1));
+        server.Step(SingleServer.Vote(2, 2, 1, 1));
         Assert.Equal(deadline, server.Node.NextDeadline);
 
-        server.Step(Lone.Vote(3, 2, 3, 1));
+        server.Step(SingleServer.Vote(3, 2, 3, 1));
         Assert.True(server.Node.NextDeadline >= server.Now + TestCluster.ElectionTimeout);
     }
 
@@ -212,29 +212,29 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_candidate_follows_the_leader_of_its_term()
     {
-        TestServer server = Lone.Candidate();
+        TestServer server = SingleServer.Candidate();
 
-        server.Step(Lone.Append(3, 2, 1, 1, 0, 2));
+        server.Step(SingleServer.Append(3, 2, 1, 1, 0, 2));
 
         Assert.Equal(
             (RaftRole.Follower, 2UL, TestCluster.Id(3)),
             (server.Status.Role, server.Status.Term.Value, server.Status.Leader));
-        Assert.Equal(Lone.Self, server.Status.Vote);
+        Assert.Equal(SingleServer.Self, server.Status.Vote);
     }
 
     // A candidate without a majority tries again after another timeout. §3.4, split votes.
     [Fact]
     public void A_split_vote_is_followed_by_another_election()
     {
-        TestServer server = Lone.Candidate();
-        server.Step(Lone.VoteReply(2, 2, reject: true));
-        server.Step(Lone.VoteReply(3, 2, reject: true));
+        TestServer server = SingleServer.Candidate();
+        server.Step(SingleServer.VoteReply(2, 2, reject: true));
+        server.Step(SingleServer.VoteReply(3, 2, reject: true));
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
 
         server.TickToDeadline();
 
         Assert.All(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 3UL), (m.Kind, m.Term.Value)));
-        server.Step(Lone.PreVoteReply(3, 3));
+        server.Step(SingleServer.PreVoteReply(3, 3));
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
     }
 
@@ -242,13 +242,13 @@ public sealed class Section3_4Tests
     [Fact]
     public void A_second_leader_of_the_same_term_is_ignored()
     {
-        TestServer follower = Lone.Follower();
-        follower.Step(Lone.Heartbeat(2, 1));
-        follower.Step(Lone.Append(3, 1, 1, 1, 0, 1));
+        TestServer follower = SingleServer.Follower();
+        follower.Step(SingleServer.Heartbeat(2, 1));
+        follower.Step(SingleServer.Append(3, 1, 1, 1, 0, 1));
         Assert.Equal((TestCluster.Id(2), 1UL), (follower.Status.Leader, follower.Status.LastIndex.Value));
 
-        TestServer leader = Lone.Leader();
-        leader.Step(Lone.Append(3, 2, 1, 1, 0, 2));
+        TestServer leader = SingleServer.Leader();
+        leader.Step(SingleServer.Append(3, 2, 1, 1, 0, 2));
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
     }
 
@@ -261,7 +261,7 @@ public sealed class Section3_4Tests
         Assert.Equal(MonoTime.Never, server.Node.NextDeadline);
         Assert.Empty(server.TakeSent());
 
-        server.Step(Lone.Append(2, 3, 0, 0, 0, 1, 3));
+        server.Step(SingleServer.Append(2, 3, 0, 0, 0, 1, 3));
         server.Flush();
 
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);

@@ -18,7 +18,7 @@ public sealed class Section3_5Tests
         RaftMessage[] appends = server.TakeSent();
         Assert.Equal([TestCluster.Id(2), TestCluster.Id(3)], appends.Select(m => m.To));
         Assert.All(appends, m => Assert.Equal(
-            (RaftMessageKind.Append, 2UL, 2UL, 2UL), (m.Kind, m.Index.Value, m.LogTerm.Value, Lone.TermsOf(m).Single())));
+            (RaftMessageKind.Append, 2UL, 2UL, 2UL), (m.Kind, m.Index.Value, m.LogTerm.Value, SingleServer.TermsOf(m).Single())));
     }
 
     // An entry is committed once a majority stores it, and the next message carries the new commit index. §3.5.
@@ -31,7 +31,7 @@ public sealed class Section3_5Tests
         server.TakeSent();
         Assert.Equal(2UL, server.Status.Commit.Value);
 
-        server.Step(Lone.AppendReply(2, 2, 3));
+        server.Step(SingleServer.AppendReply(2, 2, 3));
 
         Assert.Equal(3UL, server.Status.Commit.Value);
         Assert.Equal(42, server.Committed[^1].Payload.Span[0]);
@@ -42,12 +42,12 @@ public sealed class Section3_5Tests
     [Fact]
     public void A_follower_applies_committed_entries_in_order()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
 
-        server.Step(Lone.Append(2, 1, 1, 1, 2, 1, 1, 1));
+        server.Step(SingleServer.Append(2, 1, 1, 1, 2, 1, 1, 1));
         Assert.Equal([1UL, 2UL], server.Committed.Select(e => e.Index.Value));
 
-        server.Step(Lone.Append(2, 1, 4, 1, 4));
+        server.Step(SingleServer.Append(2, 1, 4, 1, 4));
         Assert.Equal([1UL, 2UL, 3UL, 4UL], server.Committed.Select(e => e.Index.Value));
         Assert.Equal(4UL, server.Status.Applied.Value);
     }
@@ -59,9 +59,9 @@ public sealed class Section3_5Tests
     [InlineData(3, 1, 2, 1)] // A newer entry is there, so the hint is the last entry of term 1.
     public void Entries_that_do_not_fit_are_refused_with_a_hint(ulong index, ulong logTerm, ulong hint, ulong hintTerm)
     {
-        TestServer server = Lone.Follower(terms: [1, 2], term: 3);
+        TestServer server = SingleServer.Follower(terms: [1, 2], term: 3);
 
-        server.Step(Lone.Append(2, 3, index, logTerm, 0, 3));
+        server.Step(SingleServer.Append(2, 3, index, logTerm, 0, 3));
 
         RaftMessage reply = Assert.Single(server.TakeSent());
         Assert.True(reply.Reject);
@@ -76,9 +76,9 @@ public sealed class Section3_5Tests
     [InlineData(3, 1, new ulong[] { 2, 4 }, new ulong[] { 1, 1, 1, 2, 4 })]
     public void Conflicting_entries_are_replaced(ulong index, ulong logTerm, ulong[] terms, ulong[] expected)
     {
-        TestServer server = Lone.Follower(terms: [1, 1, 2, 2], term: 4);
+        TestServer server = SingleServer.Follower(terms: [1, 1, 2, 2], term: 4);
 
-        server.Step(Lone.Append(2, 4, index, logTerm, 0, terms));
+        server.Step(SingleServer.Append(2, 4, index, logTerm, 0, terms));
         server.Flush();
 
         Assert.Equal(expected, server.LogTerms);
@@ -90,12 +90,12 @@ public sealed class Section3_5Tests
     [Fact]
     public void An_overtaken_append_does_not_truncate()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(2, 1, 1, 1, 0, 1, 1, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1, 1, 1));
         server.Flush();
         server.TakeSent();
 
-        server.Step(Lone.Append(2, 1, 1, 1, 0, 1));
+        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
 
         Assert.Equal([1UL, 1UL, 1UL, 1UL], server.LogTerms);
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);
@@ -106,9 +106,9 @@ public sealed class Section3_5Tests
     [Fact]
     public void A_follower_acknowledges_and_commits_only_what_matched()
     {
-        TestServer server = Lone.Follower(terms: [1, 2, 2, 2], term: 3);
+        TestServer server = SingleServer.Follower(terms: [1, 2, 2, 2], term: 3);
 
-        server.Step(Lone.Append(2, 3, 2, 1, 5));
+        server.Step(SingleServer.Append(2, 3, 2, 1, 5));
         server.Flush();
 
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);
@@ -119,11 +119,11 @@ public sealed class Section3_5Tests
     [Fact]
     public void A_heartbeat_commits_no_further_than_the_log()
     {
-        TestServer server = Lone.Follower(terms: [1]);
-        server.Step(Lone.Heartbeat(2, 1, commit: 9));
+        TestServer server = SingleServer.Follower(terms: [1]);
+        server.Step(SingleServer.Heartbeat(2, 1, commit: 9));
         Assert.Equal(0UL, server.Status.Commit.Value);
 
-        server.Step(Lone.Heartbeat(2, 1, commit: 2));
+        server.Step(SingleServer.Heartbeat(2, 1, commit: 2));
         Assert.Equal(2UL, server.Status.Commit.Value);
     }
 
@@ -144,10 +144,10 @@ public sealed class Section3_5Tests
     [Fact]
     public void A_repeated_append_is_acknowledged_only_when_the_first_one_is_durable()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(2, 1, 1, 1, 0, 1));
-        server.Step(Lone.Append(2, 1, 1, 1, 0, 1));
-        server.Step(Lone.Append(2, 1, 2, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
+        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
+        server.Step(SingleServer.Append(2, 1, 2, 1));
         Assert.Equal(1, server.WritesUnderWay);
         Assert.Empty(server.TakeSent());
 
@@ -161,10 +161,10 @@ public sealed class Section3_5Tests
     [Fact]
     public void A_heartbeat_does_not_wait_for_entries()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(2, 1, 1, 1, 0, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
 
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
 
         Assert.Equal(RaftMessageKind.HeartbeatReply, Assert.Single(server.TakeSent()).Kind);
     }
@@ -185,9 +185,9 @@ public sealed class Section3_5Tests
         LogEntry first = TestCluster.Bootstrap([TestCluster.Configured(1), TestCluster.Configured(2), TestCluster.Configured(3)]);
         HardState hardState = new(new Term(7), default);
         TestServer leader = cluster.Start(
-            1, [first, .. leaderTerms.Skip(1).Select((t, i) => Lone.Entry((ulong)i + 2, t))], hardState);
+            1, [first, .. leaderTerms.Skip(1).Select((t, i) => SingleServer.Entry((ulong)i + 2, t))], hardState);
         TestServer follower = cluster.Start(
-            2, [first, .. followerTerms.Skip(1).Select((t, i) => Lone.Entry((ulong)i + 2, t))], hardState);
+            2, [first, .. followerTerms.Skip(1).Select((t, i) => SingleServer.Entry((ulong)i + 2, t))], hardState);
 
         // The third server has only the first entry, so it votes for any candidate.
         cluster.Start(3, [first], new HardState(new Term(7), default));
@@ -226,17 +226,17 @@ public sealed class Section3_5Tests
     [Fact]
     public void Entries_that_no_leader_would_send_are_dropped()
     {
-        TestServer server = Lone.Follower();
-        RaftMessage good = Lone.Append(2, 3, 1, 1, 0, 2, 3);
+        TestServer server = SingleServer.Follower();
+        RaftMessage good = SingleServer.Append(2, 3, 1, 1, 0, 2, 3);
         RaftMessage[] bad =
         [
-            good with { Entries = new[] { Lone.Entry(2, 2), Lone.Entry(4, 3) } },
-            good with { Entries = new[] { Lone.Entry(3, 2) } },
-            good with { Entries = new[] { Lone.Entry(2, 3), Lone.Entry(3, 2) } },
-            good with { Entries = new[] { Lone.Entry(2, 4) } },
-            good with { Entries = new[] { Lone.Entry(2, 0) } },
+            good with { Entries = new[] { SingleServer.Entry(2, 2), SingleServer.Entry(4, 3) } },
+            good with { Entries = new[] { SingleServer.Entry(3, 2) } },
+            good with { Entries = new[] { SingleServer.Entry(2, 3), SingleServer.Entry(3, 2) } },
+            good with { Entries = new[] { SingleServer.Entry(2, 4) } },
+            good with { Entries = new[] { SingleServer.Entry(2, 0) } },
             good with { Kind = RaftMessageKind.None },
-            good with { From = Lone.Self },
+            good with { From = SingleServer.Self },
             good with { From = default },
             good with { To = TestCluster.Id(2) },
         ];
@@ -257,13 +257,13 @@ public sealed class Section3_5Tests
         TestServer server = ReplicatingLeader(2, 3);
         ProgressStatus[] before = [.. server.Node.GetProgress()];
 
-        server.Step(Lone.AppendReply(2, 2, 99));
-        server.Step(Lone.Rejection(2, 2, 99, 98, 2));
-        server.Step(Lone.Rejection(2, 2, 1, 1, 1));
-        server.Step(Lone.AppendReply(2, 2, 1));
-        server.Step(Lone.AppendReply(9, 2, 2));
-        server.Step(Lone.PreVoteReply(2, 3));
-        server.Step(Lone.VoteReply(2, 2));
+        server.Step(SingleServer.AppendReply(2, 2, 99));
+        server.Step(SingleServer.Rejection(2, 2, 99, 98, 2));
+        server.Step(SingleServer.Rejection(2, 2, 1, 1, 1));
+        server.Step(SingleServer.AppendReply(2, 2, 1));
+        server.Step(SingleServer.AppendReply(9, 2, 2));
+        server.Step(SingleServer.PreVoteReply(2, 3));
+        server.Step(SingleServer.VoteReply(2, 2));
 
         Assert.Equal(
             before.Select(p => (p.State, p.Match, p.Next)),
@@ -275,20 +275,20 @@ public sealed class Section3_5Tests
     [Fact]
     public void Only_the_leader_accepts_proposals()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         Assert.Equal(new ProposeOutcome(ProposeResult.NotLeader, default, new Term(1), default), server.Propose(1));
 
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
         Assert.Equal(TestCluster.Id(2), server.Propose(1).Server);
         Assert.Throws<ArgumentException>(() => server.Node.Propose([], server.Now));
     }
 
     private static TestServer ReplicatingLeader(params int[] answering)
     {
-        TestServer server = Lone.Leader();
+        TestServer server = SingleServer.Leader();
         foreach (int i in answering)
         {
-            server.Step(Lone.AppendReply(i, 2, 2));
+            server.Step(SingleServer.AppendReply(i, 2, 2));
         }
 
         server.TakeSent();

@@ -16,11 +16,11 @@ public sealed class Section3_6Tests
     [InlineData(0, 0, false)]
     public void A_voter_refuses_a_candidate_with_an_older_log(ulong index, ulong logTerm, bool isGranted)
     {
-        TestServer voter = Lone.Follower(terms: [1, 2], term: 3);
-        voter.Step(Lone.PreVote(2, 4, index, logTerm));
+        TestServer voter = SingleServer.Follower(terms: [1, 2], term: 3);
+        voter.Step(SingleServer.PreVote(2, 4, index, logTerm));
         Assert.Equal(!isGranted, Assert.Single(voter.TakeSent()).Reject);
 
-        voter.Step(Lone.Vote(2, 4, index, logTerm));
+        voter.Step(SingleServer.Vote(2, 4, index, logTerm));
         voter.Flush();
         Assert.Equal(!isGranted, Assert.Single(voter.TakeSent()).Reject);
         Assert.Equal(isGranted ? TestCluster.Id(2) : default, voter.Status.Vote);
@@ -31,14 +31,14 @@ public sealed class Section3_6Tests
     [Fact]
     public void Entries_of_earlier_terms_commit_only_with_one_of_the_current_term()
     {
-        TestServer leader = Lone.Leader(terms: [2, 2], term: 4);
+        TestServer leader = SingleServer.Leader(terms: [2, 2], term: 4);
 
-        leader.Step(Lone.AppendReply(2, 5, 3));
-        leader.Step(Lone.AppendReply(3, 5, 3));
+        leader.Step(SingleServer.AppendReply(2, 5, 3));
+        leader.Step(SingleServer.AppendReply(3, 5, 3));
         Assert.Equal(0UL, leader.Status.Commit.Value);
         Assert.False(leader.Status.HasCommittedThisTerm);
 
-        leader.Step(Lone.AppendReply(2, 5, 4));
+        leader.Step(SingleServer.AppendReply(2, 5, 4));
         Assert.Equal(4UL, leader.Status.Commit.Value);
         Assert.True(leader.Status.HasCommittedThisTerm);
         Assert.Equal([1UL, 2UL, 3UL, 4UL], leader.Committed.Select(e => e.Index.Value));

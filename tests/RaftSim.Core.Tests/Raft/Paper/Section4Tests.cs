@@ -40,10 +40,10 @@ public sealed class Section4Tests
     [Fact]
     public void No_change_before_a_commit_of_the_current_term()
     {
-        TestServer leader = Lone.Leader();
+        TestServer leader = SingleServer.Leader();
         Assert.Equal(ProposeResult.NoCommitThisTerm, Add(leader, 4).Result);
 
-        leader.Step(Lone.AppendReply(2, 2, 2));
+        leader.Step(SingleServer.AppendReply(2, 2, 2));
         Assert.True(Add(leader, 4).IsAccepted);
     }
 
@@ -84,14 +84,14 @@ public sealed class Section4Tests
     [Fact]
     public void A_truncated_configuration_is_rolled_back()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         Configuration five = new(Enumerable.Range(1, 5).Select(i => TestCluster.Configured(i)).ToArray());
         LogEntry entry = new(new LogIndex(3), new Term(2), EntryKind.Configuration, TestCodec.Instance.Encode(five));
-        server.Step(Lone.Append(2, 2, 1, 1, 0, 2) with { Entries = new[] { Lone.Entry(2, 2), entry } });
+        server.Step(SingleServer.Append(2, 2, 1, 1, 0, 2) with { Entries = new[] { SingleServer.Entry(2, 2), entry } });
         Assert.Equal((5, 3UL), (server.Status.Configuration.VoterCount, server.Status.ConfigurationIndex.Value));
         server.Node.TakeChanges();
 
-        server.Step(Lone.Append(3, 3, 2, 2, 0, 3));
+        server.Step(SingleServer.Append(3, 3, 2, 2, 0, 3));
 
         Assert.Equal((3, 1UL), (server.Status.Configuration.VoterCount, server.Status.ConfigurationIndex.Value));
         Assert.True(server.Node.TakeChanges().HasFlag(RaftChanges.Configuration | RaftChanges.Truncated));
@@ -255,7 +255,7 @@ public sealed class Section4Tests
         ];
         foreach (RaftMessageKind kind in kinds)
         {
-            leader.Step(Lone.Vote(4, 99, 99, 98) with { Kind = kind, Reject = true });
+            leader.Step(SingleServer.Vote(4, 99, 99, 98) with { Kind = kind, Reject = true });
         }
 
         Assert.Equal((RaftRole.Leader, term), (leader.Status.Role, leader.Status.Term));
@@ -265,14 +265,14 @@ public sealed class Section4Tests
     [Fact]
     public void A_vote_is_granted_by_and_to_servers_outside_of_the_own_configuration()
     {
-        TestServer voter = Lone.Follower(voters: 1);
-        voter.Step(Lone.Vote(9, 2, 5, 2));
+        TestServer voter = SingleServer.Follower(voters: 1);
+        voter.Step(SingleServer.Vote(9, 2, 5, 2));
         voter.Flush();
         Assert.False(Assert.Single(voter.TakeSent()).Reject);
 
         var cluster = new TestCluster(voters: 2, nonVoters: 1);
         TestServer nonVoter = cluster[3];
-        nonVoter.Step(Lone.Vote(2, 2, 5, 2) with { To = nonVoter.Id });
+        nonVoter.Step(SingleServer.Vote(2, 2, 5, 2) with { To = nonVoter.Id });
         nonVoter.Flush();
         Assert.False(Assert.Single(nonVoter.TakeSent()).Reject);
     }
@@ -282,8 +282,8 @@ public sealed class Section4Tests
     [Fact]
     public void A_leader_outside_of_the_own_configuration_is_followed()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(9, 2, 1, 1, 0, 2));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(9, 2, 1, 1, 0, 2));
         server.Flush();
 
         Assert.Equal(TestCluster.Id(9), server.Status.Leader);
@@ -306,11 +306,11 @@ public sealed class Section4Tests
         Assert.Equal(added.First, leader.Status.Configuration.Servers[2].AddedAt);
         leader.TakeSent();
 
-        leader.Step(Lone.AppendReply(3, leader.Status.Term.Value, match));
+        leader.Step(SingleServer.AppendReply(3, leader.Status.Term.Value, match));
         ProgressStatus progress = leader.Node.GetProgress().Single(p => p.Server == TestCluster.Id(3));
         Assert.Equal((LogIndex.Zero, (MonoTime?)null), (progress.Match, progress.LastContact));
 
-        leader.Step(Lone.AppendReply(3, leader.Status.Term.Value, match) with { AddedAt = added.First });
+        leader.Step(SingleServer.AppendReply(3, leader.Status.Term.Value, match) with { AddedAt = added.First });
         Assert.Equal(match, leader.Node.GetProgress().Single(p => p.Server == TestCluster.Id(3)).Match.Value);
     }
 

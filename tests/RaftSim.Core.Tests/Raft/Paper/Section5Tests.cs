@@ -10,10 +10,10 @@ public sealed class Section5Tests
     [Fact]
     public void A_snapshot_holds_the_membership_of_its_own_index()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         Configuration five = new(Enumerable.Range(1, 5).Select(i => TestCluster.Configured(i)).ToArray());
         LogEntry change = new(new LogIndex(3), new Term(2), EntryKind.Configuration, TestCodec.Instance.Encode(five));
-        server.Step(Lone.Append(2, 2, 1, 1, 2, 2) with { Entries = new[] { Lone.Entry(2, 2), change } });
+        server.Step(SingleServer.Append(2, 2, 1, 1, 2, 2) with { Entries = new[] { SingleServer.Entry(2, 2), change } });
         server.Flush();
         Assert.Equal((5, 2UL), (server.Status.Configuration.VoterCount, server.Status.Applied.Value));
 
@@ -31,15 +31,15 @@ public sealed class Section5Tests
     [Fact]
     public void No_entry_is_applied_before_the_term_of_the_leader_is_durable()
     {
-        TestServer server = Lone.Follower(configure: o => o with { TrailingEntries = 10 });
-        server.Step(Lone.Append(2, 2, 1, 1, 0, 2));
+        TestServer server = SingleServer.Follower(configure: o => o with { TrailingEntries = 10 });
+        server.Step(SingleServer.Append(2, 2, 1, 1, 0, 2));
         server.Flush();
-        server.Step(Lone.Append(4, 4, 2, 2, 2));
+        server.Step(SingleServer.Append(4, 4, 2, 2, 2));
         Assert.Equal((2UL, 0UL), (server.Status.Commit.Value, server.Status.HandedOut.Value));
         server.TakeSnapshot();
         server.Crash();
 
-        server.Step(Lone.Append(3, 3, 1, 1, 0, 3));
+        server.Step(SingleServer.Append(3, 3, 1, 1, 0, 3));
 
         Assert.Equal((3UL, 2UL), (server.Status.Term.Value, server.Status.LastIndex.Value));
         Assert.Equal([3UL], server.LogTerms.Skip(1));
@@ -49,8 +49,8 @@ public sealed class Section5Tests
     [Fact]
     public void A_snapshot_is_fetched_once_the_term_of_its_leader_is_durable()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Heartbeat(2, 3) with
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Heartbeat(2, 3) with
         {
             Kind = RaftMessageKind.Snapshot, Index = new LogIndex(9), LogTerm = new Term(2),
         });
@@ -120,8 +120,8 @@ public sealed class Section5Tests
     [Fact]
     public void A_late_offer_drops_nothing()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(2, 2, 1, 1, 3, 2, 2, 2, 2));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(2, 2, 1, 1, 3, 2, 2, 2, 2));
         server.Flush();
         server.TakeSent();
 
@@ -141,10 +141,10 @@ public sealed class Section5Tests
     [InlineData(9, 3, 9)]
     public void An_installed_snapshot_replaces_what_contradicts_it(ulong index, ulong term, ulong lastIndex)
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Append(2, 2, 1, 1, 2, 2, 2, 2, 2));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Append(2, 2, 1, 1, 2, 2, 2, 2, 2));
         server.Flush();
-        server.Step(Lone.Heartbeat(3, 3));
+        server.Step(SingleServer.Heartbeat(3, 3));
         server.Flush();
 
         server.Install(Snapshot(index, term), []);
@@ -177,16 +177,16 @@ public sealed class Section5Tests
     [Fact]
     public void An_append_that_begins_before_the_log_is_trimmed_to_its_new_entries()
     {
-        TestServer server = Lone.Follower(configure: o => o with { TrailingEntries = 0 });
-        server.Step(Lone.Append(2, 2, 1, 1, 4, 2, 2, 2));
+        TestServer server = SingleServer.Follower(configure: o => o with { TrailingEntries = 0 });
+        server.Step(SingleServer.Append(2, 2, 1, 1, 4, 2, 2, 2));
         server.Flush();
         server.TakeSnapshot();
         Assert.Equal(4UL, server.Status.LogStart.Index.Value);
         server.TakeSent();
 
-        server.Step(Lone.Append(2, 2, 1, 1, 4, 2));
+        server.Step(SingleServer.Append(2, 2, 1, 1, 4, 2));
         Assert.Equal((RaftMessageKind.AppendReply, 2UL), Gist(Assert.Single(server.TakeSent())));
-        server.Step(Lone.Append(2, 2, 2, 2, 5, 2, 2, 2));
+        server.Step(SingleServer.Append(2, 2, 2, 2, 5, 2, 2, 2));
         server.Flush();
         Assert.Equal((RaftMessageKind.AppendReply, 5UL), Gist(Assert.Single(server.TakeSent())));
         Assert.Equal((5UL, 5UL), (server.Status.LastIndex.Value, server.Status.Commit.Value));
@@ -241,7 +241,7 @@ public sealed class Section5Tests
 
     private static RaftMessage Offer(int from, ulong term, ulong index, ulong logTerm) => new()
     {
-        Kind = RaftMessageKind.Snapshot, From = TestCluster.Id(from), To = Lone.Self, Term = new Term(term),
+        Kind = RaftMessageKind.Snapshot, From = TestCluster.Id(from), To = SingleServer.Self, Term = new Term(term),
         Index = new LogIndex(index), LogTerm = new Term(logTerm), AddedAt = new LogIndex(1),
     };
 

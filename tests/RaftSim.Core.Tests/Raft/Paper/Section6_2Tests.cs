@@ -82,14 +82,14 @@ public sealed class Section6_2Tests
     [Fact]
     public void A_leader_with_a_hung_disk_steps_down()
     {
-        TestServer leader = Lone.Leader();
+        TestServer leader = SingleServer.Leader();
         leader.Propose(1);
         MonoTime start = leader.Now;
         for (int i = 0; leader.Now < start + TestCluster.ElectionTimeout; i++)
         {
             Assert.Equal(RaftRole.Leader, leader.Status.Role);
-            leader.Step(Lone.AppendReply(2, 2, 3));
-            leader.Step(Lone.AppendReply(3, 2, 3));
+            leader.Step(SingleServer.AppendReply(2, 2, 3));
+            leader.Step(SingleServer.AppendReply(3, 2, 3));
             Assert.Equal(3UL, leader.Status.Commit.Value);
             leader.Sleep(TestCluster.HeartbeatInterval);
         }
@@ -103,13 +103,13 @@ public sealed class Section6_2Tests
     [Fact]
     public void A_leader_with_a_hung_disk_yields_to_a_voter_that_has_written_more()
     {
-        TestServer leader = Lone.Leader();
+        TestServer leader = SingleServer.Leader();
         leader.Propose(1);
         for (Duration waited = Duration.Zero; waited < TestCluster.ElectionTimeout; waited += TestCluster.HeartbeatInterval)
         {
             Assert.Equal(RaftRole.Leader, leader.Status.Role);
-            leader.Step(Lone.AppendReply(2, 2, 3));
-            leader.Step(Lone.HeartbeatReply(3, 2));
+            leader.Step(SingleServer.AppendReply(2, 2, 3));
+            leader.Step(SingleServer.HeartbeatReply(3, 2));
             Assert.Equal(2UL, leader.Status.Commit.Value);
             leader.Sleep(TestCluster.HeartbeatInterval);
         }
@@ -120,16 +120,16 @@ public sealed class Section6_2Tests
     [Fact]
     public void A_leader_does_not_yield_to_a_non_voter()
     {
-        TestServer leader = Lone.Leader();
-        leader.Step(Lone.AppendReply(2, 2, 2));
+        TestServer leader = SingleServer.Leader();
+        leader.Step(SingleServer.AppendReply(2, 2, 2));
         ProposeOutcome added = leader.Change(
             ConfigurationChangeKind.AddNonVoter, TestCluster.Id(4), TestCluster.Address(4), TestCluster.DiskOf(4));
         Assert.True(added.IsAccepted);
         leader.Propose(1);
         for (Duration waited = Duration.Zero; waited < TestCluster.ElectionTimeout * 3; waited += TestCluster.HeartbeatInterval)
         {
-            leader.Step(Lone.AppendReply(4, 2, 4) with { AddedAt = added.First });
-            leader.Step(Lone.HeartbeatReply(2, 2));
+            leader.Step(SingleServer.AppendReply(4, 2, 4) with { AddedAt = added.First });
+            leader.Step(SingleServer.HeartbeatReply(2, 2));
             leader.Sleep(TestCluster.HeartbeatInterval);
         }
 
@@ -141,17 +141,17 @@ public sealed class Section6_2Tests
     [Fact]
     public void A_leader_stays_if_its_disk_is_no_slower_than_the_others()
     {
-        TestServer leader = Lone.Leader();
+        TestServer leader = SingleServer.Leader();
         leader.Propose(1);
         for (int i = 0; i < 30; i++)
         {
-            leader.Step(Lone.HeartbeatReply(2, 2));
+            leader.Step(SingleServer.HeartbeatReply(2, 2));
             leader.Sleep(TestCluster.HeartbeatInterval);
         }
 
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
-        leader.Step(Lone.AppendReply(2, 2, 3));
-        leader.Step(Lone.AppendReply(3, 2, 3));
+        leader.Step(SingleServer.AppendReply(2, 2, 3));
+        leader.Step(SingleServer.AppendReply(3, 2, 3));
         leader.Flush();
         Assert.Equal(3UL, leader.Status.Commit.Value);
         leader.Sleep(TestCluster.ElectionTimeout - Duration.Milliseconds(1));

@@ -16,9 +16,9 @@ public sealed class Section6_4Tests
         Assert.Equal(4, sent.Count(m => m.Kind == RaftMessageKind.Heartbeat));
         ulong round = sent[0].Round;
 
-        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(2, 2) with { Round = round });
         Assert.Empty(leader.Reads);
-        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(3, 2) with { Round = round });
 
         Assert.Equal(new ReadReady(7, leader.Status.Commit), Assert.Single(leader.Reads));
     }
@@ -34,14 +34,14 @@ public sealed class Section6_4Tests
 
         // The second read waits for the end of the first round, and then gets a round of its own.
         Assert.DoesNotContain(leader.TakeSent(), m => m.Kind == RaftMessageKind.Heartbeat);
-        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = first });
+        leader.Step(SingleServer.HeartbeatReply(2, 2) with { Round = first });
         Assert.Equal([1UL], leader.Reads.Select(read => read.Context));
         RaftMessage next = leader.TakeSent().First(m => m.Kind == RaftMessageKind.Heartbeat);
         Assert.True(next.Round > first);
 
-        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = first });
+        leader.Step(SingleServer.HeartbeatReply(3, 2) with { Round = first });
         Assert.Single(leader.Reads);
-        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = next.Round });
+        leader.Step(SingleServer.HeartbeatReply(3, 2) with { Round = next.Round });
         Assert.Equal([1UL, 2UL], leader.Reads.Select(read => read.Context));
     }
 
@@ -64,10 +64,10 @@ public sealed class Section6_4Tests
     [Fact]
     public void A_new_leader_refuses_reads_before_it_has_committed()
     {
-        TestServer leader = Lone.Leader(terms: [2, 2], term: 2);
+        TestServer leader = SingleServer.Leader(terms: [2, 2], term: 2);
         Assert.Equal(ProposeResult.NoCommitThisTerm, Read(leader, 1));
 
-        leader.Step(Lone.AppendReply(2, 3, 4));
+        leader.Step(SingleServer.AppendReply(2, 3, 4));
         Assert.Equal(ProposeResult.Accepted, Read(leader, 1));
     }
 
@@ -82,10 +82,10 @@ public sealed class Section6_4Tests
         ulong round = leader.TakeSent()[0].Round;
         leader.Propose(1);
         leader.Flush();
-        leader.Step(Lone.AppendReply(2, 2, commit.Value + 1));
+        leader.Step(SingleServer.AppendReply(2, 2, commit.Value + 1));
         Assert.True(leader.Status.Commit > commit);
 
-        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(2, 2) with { Round = round });
 
         Assert.Equal(commit, Assert.Single(leader.Reads).Index);
     }
@@ -97,10 +97,10 @@ public sealed class Section6_4Tests
         TestServer leader = ReadyLeader();
         Read(leader, 1);
         ulong round = leader.TakeSent()[0].Round;
-        leader.Step(Lone.Heartbeat(2, 3));
+        leader.Step(SingleServer.Heartbeat(2, 3));
 
-        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = round });
-        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(2, 2) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(3, 2) with { Round = round });
 
         Assert.Empty(leader.Reads);
         Assert.Equal(ProposeResult.NotLeader, Read(leader, 2));
@@ -147,9 +147,9 @@ public sealed class Section6_4Tests
         RaftMessage[] sent = Heartbeats(leader);
         Assert.Equal([TestCluster.Id(3), TestCluster.Id(5)], sent.Select(m => m.To));
 
-        leader.Step(Lone.HeartbeatReply(3, 2) with { Round = sent[0].Round });
+        leader.Step(SingleServer.HeartbeatReply(3, 2) with { Round = sent[0].Round });
         Assert.Single(leader.Reads);
-        leader.Step(Lone.HeartbeatReply(5, 2) with { Round = sent[0].Round });
+        leader.Step(SingleServer.HeartbeatReply(5, 2) with { Round = sent[0].Round });
         Assert.Equal(2, leader.Reads.Count);
     }
 
@@ -165,8 +165,8 @@ public sealed class Section6_4Tests
         leader.TickToDeadline();
         RaftMessage[] sent = Heartbeats(leader);
         Assert.Equal(4, sent.Length);
-        leader.Step(Lone.HeartbeatReply(2, 2) with { Round = sent[0].Round });
-        leader.Step(Lone.HeartbeatReply(4, 2) with { Round = sent[0].Round });
+        leader.Step(SingleServer.HeartbeatReply(2, 2) with { Round = sent[0].Round });
+        leader.Step(SingleServer.HeartbeatReply(4, 2) with { Round = sent[0].Round });
         Assert.Equal(2, leader.Reads.Count);
     }
 
@@ -178,7 +178,7 @@ public sealed class Section6_4Tests
     [InlineData(3, 2, false, false)]
     public void A_request_of_a_voter_confirms_its_own_reads(int voters, int sender, bool hasCommitted, bool isConfirmed)
     {
-        TestServer leader = hasCommitted ? ReadyLeader(voters) : Lone.Leader(voters);
+        TestServer leader = hasCommitted ? ReadyLeader(voters) : SingleServer.Leader(voters);
         Read(leader, 1);
 
         leader.Node.RequestReadFor(TestCluster.Id(sender), 2, leader.Now);
@@ -194,7 +194,7 @@ public sealed class Section6_4Tests
         ulong round = leader.TakeSent()[0].Round;
         foreach (int server in (int[])[5, 3, 2, 4])
         {
-            leader.Step(Lone.HeartbeatReply(server, 2) with { Round = round });
+            leader.Step(SingleServer.HeartbeatReply(server, 2) with { Round = round });
         }
 
         leader.TakeSent();
@@ -206,10 +206,10 @@ public sealed class Section6_4Tests
 
     private static TestServer ReadyLeader(int voters = 3)
     {
-        TestServer leader = Lone.Leader(voters);
+        TestServer leader = SingleServer.Leader(voters);
         for (int i = 2; i <= (voters / 2) + 1; i++)
         {
-            leader.Step(Lone.AppendReply(i, 2, 2));
+            leader.Step(SingleServer.AppendReply(i, 2, 2));
         }
 
         Assert.True(leader.Status.HasCommittedThisTerm);

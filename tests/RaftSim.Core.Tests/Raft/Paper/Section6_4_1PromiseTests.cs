@@ -46,7 +46,7 @@ public sealed class Section6_4_1PromiseTests
     [Fact]
     public void Without_leases_a_server_that_starts_votes_at_once()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         server.Crash();
 
         Assert.False(Assert.Single(AskedBy(server, 3, term: 2)).Reject);
@@ -77,7 +77,7 @@ public sealed class Section6_4_1PromiseTests
     [Fact]
     public void A_vote_given_before_the_start_stays_given()
     {
-        TestServer server = Lone.Follower(term: 4, vote: 3, configure: WithLeases);
+        TestServer server = SingleServer.Follower(term: 4, vote: 3, configure: WithLeases);
 
         Assert.False(Assert.Single(AskedBy(server, 3, term: 4)).Reject);
     }
@@ -89,12 +89,12 @@ public sealed class Section6_4_1PromiseTests
     {
         TestServer server = Follower();
         server.PassTo(server.Now + Duration.Seconds(5));
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
         MonoTime heard = server.Now;
         server.TakeSent();
 
         // This answers a request from long ago.
-        server.Step(Lone.PreVoteReply(3, 5, reject: true));
+        server.Step(SingleServer.PreVoteReply(3, 5, reject: true));
         Assert.Equal((true, 5UL), (server.Status.Leader.IsNone, server.Status.Term.Value));
 
         server.PassTo(heard + _almost);
@@ -115,10 +115,10 @@ public sealed class Section6_4_1PromiseTests
     {
         TestServer server = Follower();
         server.PassTo(server.Now + Duration.Seconds(5));
-        server.Step(Lone.Append(2, 1, 1, 1) with { Kind = kind });
+        server.Step(SingleServer.Append(2, 1, 1, 1) with { Kind = kind });
         server.Flush();
         server.TakeSent();
-        server.Step(Lone.PreVoteReply(3, 5, reject: true));
+        server.Step(SingleServer.PreVoteReply(3, 5, reject: true));
 
         server.PassTo(server.Now + _almost);
         Assert.Empty(AskedBy(server, 3, term: 6));
@@ -135,11 +135,11 @@ public sealed class Section6_4_1PromiseTests
         cluster.Elect(1);
         cluster.Run(TestCluster.HeartbeatInterval);
         TestServer nonVoter = cluster[3];
-        nonVoter.Step(Lone.PreVoteReply(2, 9, reject: true) with { To = nonVoter.Id });
+        nonVoter.Step(SingleServer.PreVoteReply(2, 9, reject: true) with { To = nonVoter.Id });
         nonVoter.Flush();
         nonVoter.TakeSent();
 
-        nonVoter.Step(Lone.Vote(2, 10, 9, 9) with { To = nonVoter.Id });
+        nonVoter.Step(SingleServer.Vote(2, 10, 9, 9) with { To = nonVoter.Id });
 
         Assert.Empty(nonVoter.TakeSent());
         Assert.Equal(9UL, nonVoter.Status.Term.Value);
@@ -151,10 +151,10 @@ public sealed class Section6_4_1PromiseTests
     public void A_vote_for_a_transfer_is_given_in_spite_of_the_promise()
     {
         TestServer server = Follower();
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
         server.TakeSent();
 
-        server.Step(Lone.Vote(3, 2, 1, 1) with { IsTransfer = true });
+        server.Step(SingleServer.Vote(3, 2, 1, 1) with { IsTransfer = true });
         server.Flush();
 
         Assert.False(Assert.Single(server.TakeSent()).Reject);
@@ -165,8 +165,8 @@ public sealed class Section6_4_1PromiseTests
     public void The_target_of_a_transfer_campaigns_in_spite_of_its_promise()
     {
         TestServer server = Follower();
-        server.Step(Lone.Heartbeat(2, 1));
-        server.Step(Lone.Heartbeat(2, 1) with { Kind = RaftMessageKind.TimeoutNow });
+        server.Step(SingleServer.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1) with { Kind = RaftMessageKind.TimeoutNow });
 
         Assert.Equal(RaftRole.Candidate, server.Status.Role);
     }
@@ -177,7 +177,7 @@ public sealed class Section6_4_1PromiseTests
     public void A_leader_that_asks_for_votes_ends_the_promise_made_to_it()
     {
         TestServer server = Follower();
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
         server.TakeSent();
 
         Assert.False(Assert.Single(AskedBy(server, 2, term: 2, RaftMessageKind.PreVote)).Reject);
@@ -189,7 +189,7 @@ public sealed class Section6_4_1PromiseTests
     public void A_late_request_of_the_leader_does_not_end_the_promise()
     {
         TestServer server = Follower();
-        server.Step(Lone.Heartbeat(2, 1));
+        server.Step(SingleServer.Heartbeat(2, 1));
         AskedBy(server, 2, term: 1);
 
         Assert.Empty(AskedBy(server, 3, term: 2));
@@ -229,14 +229,14 @@ public sealed class Section6_4_1PromiseTests
     private static RaftOptions WithLeases(RaftOptions options) => options with { ReadLease = true };
 
     private static TestServer Follower(int voters = 3, ulong term = 1) =>
-        Lone.Follower(voters, term: term, configure: WithLeases);
+        SingleServer.Follower(voters, term: term, configure: WithLeases);
 
     private static RaftMessage[] AskedBy(
         TestServer server, int from, ulong term, RaftMessageKind kind = RaftMessageKind.Vote)
     {
         server.Flush();
         server.TakeSent();
-        server.Step(Lone.Vote(from, term, 9, 9) with { Kind = kind });
+        server.Step(SingleServer.Vote(from, term, 9, 9) with { Kind = kind });
         server.Flush();
         return server.TakeSent();
     }

@@ -29,9 +29,9 @@ public sealed class Section6_4_1Tests
     public void A_round_that_a_majority_answered_gives_a_lease()
     {
         TestServer leader = ReadyLeader(voters: 5);
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         Answer(leader, 2, round);
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
         Answer(leader, 3, round);
 
         AssertHoldsLease(leader);
@@ -48,7 +48,7 @@ public sealed class Section6_4_1Tests
     public void The_lease_starts_when_the_round_is_sent(int driftPpm, long nanos)
     {
         TestServer leader = ReadyLeader(driftPpm: driftPpm);
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         MonoTime left = leader.Now;
         leader.PassTo(left + Duration.Milliseconds(300));
         Answer(leader, 2, round);
@@ -56,7 +56,7 @@ public sealed class Section6_4_1Tests
         leader.PassTo(left + new Duration(nanos - 1));
         AssertHoldsLease(leader);
         leader.PassTo(left + new Duration(nanos));
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
     }
 
     // Answers that took longer than the lease renew nothing. §6.4.1.
@@ -64,11 +64,11 @@ public sealed class Section6_4_1Tests
     public void Answers_that_come_too_late_give_no_lease()
     {
         TestServer leader = ReadyLeader();
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         leader.PassTo(leader.Now + Duration.Milliseconds(950));
         Answer(leader, 2, round);
 
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
     }
 
     // An answer to a later round also counts for the earlier round that is still open. The lease then begins with
@@ -77,15 +77,15 @@ public sealed class Section6_4_1Tests
     public void A_later_round_also_confirms_the_previous_one()
     {
         TestServer leader = ReadyLeader();
-        Beat(leader);
+        SendHeartbeats(leader);
         MonoTime left = leader.Now;
-        ulong second = Beat(leader);
+        ulong second = SendHeartbeats(leader);
         Answer(leader, 2, second);
 
         leader.PassTo(left + new Duration(904_760_903));
         AssertHoldsLease(leader);
         leader.PassTo(left + new Duration(904_760_904));
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
     }
 
     // Answers of a minority or of non-voters give no lease, and an earlier lease expires. §6.4.1.
@@ -101,7 +101,7 @@ public sealed class Section6_4_1Tests
         cluster.Run(Duration.Milliseconds(950));
 
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
     }
 
     // Every heartbeat renews the lease, so reads are always answered immediately. §6.4.1.
@@ -124,13 +124,13 @@ public sealed class Section6_4_1Tests
     [Fact]
     public void No_lease_serves_before_the_first_commit_of_the_term()
     {
-        TestServer leader = Lone.Leader(terms: [2, 2], term: 2, configure: WithLeases);
-        Answer(leader, 2, Beat(leader), term: 3);
+        TestServer leader = SingleServer.Leader(terms: [2, 2], term: 2, configure: WithLeases);
+        Answer(leader, 2, SendHeartbeats(leader), term: 3);
 
         Assert.Equal(ProposeResult.NoCommitThisTerm, Ask(leader, 1));
         Assert.Empty(leader.Reads);
 
-        leader.Step(Lone.AppendReply(2, 3, 4));
+        leader.Step(SingleServer.AppendReply(2, 3, 4));
         AssertHoldsLease(leader);
     }
 
@@ -150,17 +150,17 @@ public sealed class Section6_4_1Tests
     public void A_leader_that_has_sent_TimeoutNow_has_no_lease_in_this_term()
     {
         TestServer leader = ReadyLeader();
-        Answer(leader, 2, Beat(leader));
+        Answer(leader, 2, SendHeartbeats(leader));
         leader.Node.TransferLeadership(TestCluster.Id(2), leader.Now);
         leader.Pump();
         Assert.Contains(leader.TakeSent(), m => m.Kind == RaftMessageKind.TimeoutNow);
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
 
         KeepUp(leader, TestCluster.ElectionTimeout);
 
         Assert.True(leader.Status.TransferTarget.IsNone);
-        Answer(leader, 2, Beat(leader));
-        AssertAsks(leader);
+        Answer(leader, 2, SendHeartbeats(leader));
+        AssertNeedsReadRound(leader);
     }
 
     // The lease is suspended while the target of a transfer catches up. If the transfer is abandoned before the
@@ -171,13 +171,13 @@ public sealed class Section6_4_1Tests
         TestServer leader = ReadyLeader();
         leader.Node.TransferLeadership(TestCluster.Id(3), leader.Now);
         leader.Pump();
-        Answer(leader, 2, Beat(leader));
-        AssertAsks(leader);
+        Answer(leader, 2, SendHeartbeats(leader));
+        AssertNeedsReadRound(leader);
 
         KeepUp(leader, TestCluster.ElectionTimeout);
 
         Assert.True(leader.Status.TransferTarget.IsNone);
-        Answer(leader, 2, Beat(leader));
+        Answer(leader, 2, SendHeartbeats(leader));
         AssertHoldsLease(leader);
     }
 
@@ -186,15 +186,15 @@ public sealed class Section6_4_1Tests
     public void A_change_of_configuration_ends_the_lease()
     {
         TestServer leader = ReadyLeader();
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         Answer(leader, 2, round);
         AssertHoldsLease(leader);
 
         Assert.True(leader.Change(ConfigurationChangeKind.Demote, TestCluster.Id(3)).IsAccepted);
         Answer(leader, 3, round);
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
 
-        Answer(leader, 2, Beat(leader));
+        Answer(leader, 2, SendHeartbeats(leader));
         AssertHoldsLease(leader);
     }
 
@@ -203,11 +203,11 @@ public sealed class Section6_4_1Tests
     public void A_round_from_before_a_change_of_configuration_gives_no_lease()
     {
         TestServer leader = ReadyLeader();
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         Assert.True(leader.Change(ConfigurationChangeKind.Demote, TestCluster.Id(3)).IsAccepted);
         Answer(leader, 2, round);
 
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
     }
 
     // A leader that is no longer a voter counts only the others, and has no lease once it has stepped down.
@@ -217,16 +217,16 @@ public sealed class Section6_4_1Tests
     {
         TestServer leader = ReadyLeader(voters: 4);
         Assert.True(leader.Change(ConfigurationChangeKind.Remove, leader.Id).IsAccepted);
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         Answer(leader, 2, round);
-        AssertAsks(leader);
-        Answer(leader, 2, round = Beat(leader));
+        AssertNeedsReadRound(leader);
+        Answer(leader, 2, round = SendHeartbeats(leader));
         Answer(leader, 3, round);
         AssertHoldsLease(leader);
 
         leader.Flush();
-        leader.Step(Lone.AppendReply(2, 2, leader.Status.LastIndex.Value));
-        leader.Step(Lone.AppendReply(3, 2, leader.Status.LastIndex.Value));
+        leader.Step(SingleServer.AppendReply(2, 2, leader.Status.LastIndex.Value));
+        leader.Step(SingleServer.AppendReply(3, 2, leader.Status.LastIndex.Value));
         Assert.Equal(ProposeResult.NotLeader, Ask(leader, 1));
     }
 
@@ -235,24 +235,24 @@ public sealed class Section6_4_1Tests
     public void A_leader_that_steps_down_loses_its_lease()
     {
         TestServer leader = ReadyLeader();
-        ulong round = Beat(leader);
+        ulong round = SendHeartbeats(leader);
         Answer(leader, 2, round);
-        leader.Step(Lone.Heartbeat(2, 3));
+        leader.Step(SingleServer.Heartbeat(2, 3));
         Assert.Equal(ProposeResult.NotLeader, Ask(leader, 1));
 
         // The new leader asks it to take over, so hardly any time passes.
-        leader.Step(Lone.Append(2, 3, 2, 2, commit: 2, 3));
-        leader.Step(Lone.Heartbeat(2, 3) with { Kind = RaftMessageKind.TimeoutNow });
+        leader.Step(SingleServer.Append(2, 3, 2, 2, commit: 2, 3));
+        leader.Step(SingleServer.Heartbeat(2, 3) with { Kind = RaftMessageKind.TimeoutNow });
         leader.Flush();
-        leader.Step(Lone.VoteReply(2, 4));
+        leader.Step(SingleServer.VoteReply(2, 4));
         leader.Flush();
-        leader.Step(Lone.AppendReply(2, 4, 4));
+        leader.Step(SingleServer.AppendReply(2, 4, 4));
         Assert.True(leader.Status.HasCommittedThisTerm);
-        AssertAsks(leader);
+        AssertNeedsReadRound(leader);
 
         Answer(leader, 3, round, term: 4);
-        AssertAsks(leader);
-        Answer(leader, 3, Beat(leader), term: 4);
+        AssertNeedsReadRound(leader);
+        Answer(leader, 3, SendHeartbeats(leader), term: 4);
         AssertHoldsLease(leader);
     }
 
@@ -289,10 +289,10 @@ public sealed class Section6_4_1Tests
 
     private static TestServer ReadyLeader(int voters = 3, int driftPpm = DriftPpm)
     {
-        TestServer leader = Lone.Leader(voters, configure: o => WithLeases(o) with { ClockDriftPpmMax = driftPpm });
+        TestServer leader = SingleServer.Leader(voters, configure: o => WithLeases(o) with { ClockDriftPpmMax = driftPpm });
         for (int i = 2; i <= (voters / 2) + 1; i++)
         {
-            leader.Step(Lone.AppendReply(i, 2, 2));
+            leader.Step(SingleServer.AppendReply(i, 2, 2));
         }
 
         Assert.True(leader.Status.HasCommittedThisTerm);
@@ -301,7 +301,7 @@ public sealed class Section6_4_1Tests
     }
 
     // Sends the regular heartbeats and returns the number of their round.
-    private static ulong Beat(TestServer leader)
+    private static ulong SendHeartbeats(TestServer leader)
     {
         leader.TakeSent();
         leader.Sleep(TestCluster.HeartbeatInterval);
@@ -309,14 +309,14 @@ public sealed class Section6_4_1Tests
     }
 
     private static void Answer(TestServer leader, int from, ulong round, ulong term = 2) =>
-        leader.Step(Lone.HeartbeatReply(from, term) with { Round = round });
+        leader.Step(SingleServer.HeartbeatReply(from, term) with { Round = round });
 
     // Lets time pass while s2 answers, so that the leader stays.
     private static void KeepUp(TestServer leader, Duration span)
     {
         for (MonoTime end = leader.Now + span; leader.Now < end;)
         {
-            Answer(leader, 2, Beat(leader));
+            Answer(leader, 2, SendHeartbeats(leader));
         }
     }
 
@@ -336,7 +336,7 @@ public sealed class Section6_4_1Tests
         Assert.DoesNotContain(leader.TakeSent(), m => m.Kind == RaftMessageKind.Heartbeat);
     }
 
-    private static void AssertAsks(TestServer leader)
+    private static void AssertNeedsReadRound(TestServer leader)
     {
         int before = leader.Reads.Count;
         Assert.Equal(ProposeResult.Accepted, Ask(leader, 200));

@@ -9,7 +9,7 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_pre_candidate_keeps_its_term()
     {
-        TestServer server = Lone.Follower(term: 4);
+        TestServer server = SingleServer.Follower(term: 4);
         server.TickToDeadline();
 
         Assert.Equal((RaftRole.PreCandidate, 4UL), (server.Status.Role, server.Status.Term.Value));
@@ -26,17 +26,17 @@ public sealed class Section9_6Tests
     [InlineData(false, RaftRole.Candidate)]
     public void Answers_from_before_the_leader_returned_do_not_count(bool hasReturned, RaftRole expected)
     {
-        TestServer server = Lone.Follower(term: 4);
+        TestServer server = SingleServer.Follower(term: 4);
         server.TickToDeadline();
         RaftMessage request = server.TakeSent()[0];
         if (hasReturned)
         {
-            server.Step(Lone.Heartbeat(3, 4));
+            server.Step(SingleServer.Heartbeat(3, 4));
         }
 
         server.TickToDeadline();
         Assert.Equal(RaftRole.PreCandidate, server.Status.Role);
-        server.Step(Lone.PreVoteReply(2, 5) with { Round = request.Round });
+        server.Step(SingleServer.PreVoteReply(2, 5) with { Round = request.Round });
         Assert.Equal(expected, server.Status.Role);
     }
 
@@ -45,7 +45,7 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_server_that_campaigns_at_once_asks_for_pre_votes()
     {
-        TestServer server = Lone.Follower(term: 4);
+        TestServer server = SingleServer.Follower(term: 4);
         server.Node.Campaign(server.Now);
         server.Tick(server.Now);
 
@@ -101,8 +101,8 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_promise_outlives_the_leader()
     {
-        TestServer server = Lone.Follower(configure: options => options with { ReadLease = true });
-        server.Step(Lone.Heartbeat(2, 1));
+        TestServer server = SingleServer.Follower(configure: options => options with { ReadLease = true });
+        server.Step(SingleServer.Heartbeat(2, 1));
         MonoTime deadline = server.Node.NextDeadline;
         server.Node.ReportStopped(TestCluster.Id(2), server.Now);
         Assert.Equal((TestCluster.Id(2), deadline), (server.Status.Leader, server.Node.NextDeadline));
@@ -112,25 +112,25 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_server_that_follows_or_does_not_vote_does_not_campaign_at_once()
     {
-        TestServer follower = Lone.Follower();
-        follower.Step(Lone.Heartbeat(2, 1));
+        TestServer follower = SingleServer.Follower();
+        follower.Step(SingleServer.Heartbeat(2, 1));
         follower.TakeSent();
         follower.Node.Campaign(follower.Now);
         follower.Tick(follower.Now);
         Assert.Equal(RaftRole.Follower, follower.Status.Role);
         Assert.Empty(follower.TakeSent());
 
-        RaftNode stranger = new(
+        RaftNode outsider = new(
             new RaftOptions { Self = new("none"), Codec = TestCodec.Instance }, RecoveredState.Empty, new Prng(1), new(1_000));
-        stranger.Campaign(new(2_000));
-        Assert.Equal(RaftRole.Follower, stranger.Status.Role);
+        outsider.Campaign(new(2_000));
+        Assert.Equal(RaftRole.Follower, outsider.Status.Role);
     }
 
     // A server that has made the promise behind leases does not campaign, even when asked to. §6.4.1.
     [Fact]
     public void A_server_that_has_promised_not_to_vote_does_not_campaign_at_once()
     {
-        TestServer server = Lone.Follower(configure: options => options with { ReadLease = true });
+        TestServer server = SingleServer.Follower(configure: options => options with { ReadLease = true });
         server.Node.Campaign(server.Now);
         server.Tick(server.Now);
         Assert.Equal(RaftRole.Follower, server.Status.Role);
@@ -141,12 +141,12 @@ public sealed class Section9_6Tests
     [Fact]
     public void Granting_a_pre_vote_changes_no_state()
     {
-        TestServer server = Lone.Follower();
+        TestServer server = SingleServer.Follower();
         RaftStatus before = server.Status;
         MonoTime deadline = server.Node.NextDeadline;
 
-        server.Step(Lone.PreVote(2, 2, 1, 1));
-        server.Step(Lone.PreVote(3, 2, 1, 1));
+        server.Step(SingleServer.PreVote(2, 2, 1, 1));
+        server.Step(SingleServer.PreVote(3, 2, 1, 1));
 
         Assert.All(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Term.Value)));
         Assert.Equal(before, server.Status);
@@ -158,13 +158,13 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_majority_of_pre_votes_starts_the_election()
     {
-        TestServer server = Lone.PreCandidate(voters: 5);
-        server.Step(Lone.PreVoteReply(2, 2));
-        server.Step(Lone.PreVoteReply(2, 2));
-        server.Step(Lone.PreVoteReply(3, 1, reject: true));
+        TestServer server = SingleServer.PreCandidate(voters: 5);
+        server.Step(SingleServer.PreVoteReply(2, 2));
+        server.Step(SingleServer.PreVoteReply(2, 2));
+        server.Step(SingleServer.PreVoteReply(3, 1, reject: true));
         Assert.Equal(RaftRole.PreCandidate, server.Status.Role);
 
-        server.Step(Lone.PreVoteReply(4, 2));
+        server.Step(SingleServer.PreVoteReply(4, 2));
         Assert.Equal((RaftRole.Candidate, 2UL), (server.Status.Role, server.Status.Term.Value));
     }
 
@@ -195,18 +195,18 @@ public sealed class Section9_6Tests
     [InlineData(RaftMessageKind.Vote)]
     public void Requests_for_votes_are_ignored_while_a_leader_lives(RaftMessageKind kind)
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Heartbeat(2, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Heartbeat(2, 1));
         server.TakeSent();
 
         server.PassTo(server.Now + (TestCluster.ElectionTimeout - Duration.Milliseconds(1)));
-        server.Step(Lone.Vote(3, 2, 1, 1) with { Kind = kind });
+        server.Step(SingleServer.Vote(3, 2, 1, 1) with { Kind = kind });
         server.Flush();
         Assert.Empty(server.TakeSent());
         Assert.Equal(1UL, server.Status.Term.Value);
 
         server.PassTo(server.Now + Duration.Milliseconds(1));
-        server.Step(Lone.Vote(3, 2, 1, 1) with { Kind = kind });
+        server.Step(SingleServer.Vote(3, 2, 1, 1) with { Kind = kind });
         server.Flush();
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
@@ -216,10 +216,10 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_leader_ignores_requests_for_votes()
     {
-        TestServer leader = Lone.Leader();
+        TestServer leader = SingleServer.Leader();
 
-        leader.Step(Lone.PreVote(2, 3, 9, 2));
-        leader.Step(Lone.Vote(2, 3, 9, 2));
+        leader.Step(SingleServer.PreVote(2, 3, 9, 2));
+        leader.Step(SingleServer.Vote(2, 3, 9, 2));
 
         Assert.Equal((RaftRole.Leader, 2UL), (leader.Status.Role, leader.Status.Term.Value));
         Assert.Empty(leader.TakeSent());
@@ -230,15 +230,15 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_follower_grants_a_pre_vote_to_its_own_former_leader()
     {
-        TestServer server = Lone.Follower();
-        server.Step(Lone.Heartbeat(2, 1));
+        TestServer server = SingleServer.Follower();
+        server.Step(SingleServer.Heartbeat(2, 1));
         server.TakeSent();
 
-        server.Step(Lone.PreVote(2, 2, 1, 1));
+        server.Step(SingleServer.PreVote(2, 2, 1, 1));
         Assert.False(Assert.Single(server.TakeSent()).Reject);
         Assert.True(server.Status.Leader.IsNone);
 
-        server.Step(Lone.PreVote(3, 2, 1, 1));
+        server.Step(SingleServer.PreVote(3, 2, 1, 1));
         Assert.False(Assert.Single(server.TakeSent()).Reject);
     }
 
@@ -246,12 +246,12 @@ public sealed class Section9_6Tests
     [Fact]
     public void A_pre_candidate_learns_a_newer_term_from_a_refusal()
     {
-        TestServer voter = Lone.Follower(term: 7);
-        voter.Step(Lone.PreVote(2, 5, 9, 4));
+        TestServer voter = SingleServer.Follower(term: 7);
+        voter.Step(SingleServer.PreVote(2, 5, 9, 4));
         RaftMessage refusal = Assert.Single(voter.TakeSent());
         Assert.Equal((true, 7UL), (refusal.Reject, refusal.Term.Value));
 
-        TestServer candidate = Lone.PreCandidate(term: 4);
+        TestServer candidate = SingleServer.PreCandidate(term: 4);
         candidate.Step(refusal with { From = TestCluster.Id(2), To = candidate.Id });
         Assert.Equal((RaftRole.Follower, 7UL), (candidate.Status.Role, candidate.Status.Term.Value));
 
@@ -269,7 +269,7 @@ public sealed class Section9_6Tests
         cluster.Elect(1);
         cluster.Isolate(3);
         TestServer ahead = cluster[3];
-        ahead.Node.Step(Lone.Heartbeat(9, 50) with { To = ahead.Id }, ahead.Now);
+        ahead.Node.Step(SingleServer.Heartbeat(9, 50) with { To = ahead.Id }, ahead.Now);
         ahead.Pump();
         ahead.Flush();
         cluster.Run(TestCluster.ElectionTimeout * 3);

@@ -14,9 +14,9 @@ public sealed class CertificateTests : IDisposable
 {
     private static readonly string[] _command = ["operator", "autopilot", "get-config", "-json"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Client_and_server_know_each_other_by_certificates()
@@ -35,12 +35,12 @@ public sealed class CertificateTests : IDisposable
         await proxy.StartAsync();
         string[] command = [.. _command, "-address", proxy.Urls.Single(), "-client-cert=client.pem", "-client-key=client.key"];
 
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. command, "-ca-cert=server.pem"]);
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. command, "-ca-cert=server.pem"]);
         Assert.Equal("CN=client\n", output);
 
         Assert.Contains(
             " cannot be reached: TLS failed: its certificate is not signed by a CA in client.pem",
-            await InProcess.FailAsync(_folder.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
+            await InProcess.FailAsync(_directory.Path, null, [.. command, "-ca-cert=client.pem"]), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -50,8 +50,9 @@ public sealed class CertificateTests : IDisposable
     [InlineData("-client-key=empty.pem", "error: --client-key: needs -client-cert")]
     public async Task An_unusable_file_is_reported(string option, string line)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "empty.pem"), "");
-        Assert.StartsWith(line, await InProcess.FailAsync(_folder.Path, null, [.. _command, option]), StringComparison.Ordinal);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "empty.pem"), "");
+        Assert.StartsWith(
+            line, await InProcess.FailAsync(_directory.Path, null, [.. _command, option]), StringComparison.Ordinal);
     }
 
     // Creates a self-signed certificate, and writes it to NAME.pem and NAME.key.
@@ -63,8 +64,8 @@ public sealed class CertificateTests : IDisposable
         names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         X509Certificate2 certificate = request.CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue);
-        File.WriteAllText(Path.Combine(_folder.Path, name + ".pem"), certificate.ExportCertificatePem());
-        File.WriteAllText(Path.Combine(_folder.Path, name + ".key"), key.ExportPkcs8PrivateKeyPem());
+        File.WriteAllText(Path.Combine(_directory.Path, name + ".pem"), certificate.ExportCertificatePem());
+        File.WriteAllText(Path.Combine(_directory.Path, name + ".key"), key.ExportPkcs8PrivateKeyPem());
         return certificate;
     }
 }

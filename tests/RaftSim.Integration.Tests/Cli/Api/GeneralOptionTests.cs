@@ -137,8 +137,8 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [InlineData("-force-color -no-color", false)]
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
-        await using LocalCluster cluster = await Quick.StartAsync();
-        await using WebApplication api = OperatorWebHost.Create((await Quick.SettledAsync(cluster)).Leader, "127.0.0.1:0");
+        await using LocalCluster cluster = await TestBed.StartAsync();
+        await using WebApplication api = OperatorWebHost.Create((await TestBed.SettledAsync(cluster)).Leader, "127.0.0.1:0");
         await api.StartAsync();
         string address = api.Urls.Single().Replace("://", "://me:hush@", StringComparison.Ordinal);
 

@@ -7,9 +7,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests the options and variables with which Nomad's commands select a server and identify the caller.</summary>
 public sealed class NomadEnvironmentTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("operator autopilot get-config -json", "?region=mars", "secret", "Basic bWU6cHc=")]
@@ -32,7 +32,7 @@ public sealed class NomadEnvironmentTests : IDisposable
         };
 
         (string output, _) = await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { Environment = environment }, command.Split(' '));
+            0, _directory.Path, terminal => terminal with { Environment = environment }, command.Split(' '));
 
         Assert.Equal($"{query} {token} {login}\n", output);
     }
@@ -43,6 +43,6 @@ public sealed class NomadEnvironmentTests : IDisposable
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_TOKEN"] = "a\nb" };
         Assert.Equal(
             "error: NOMAD_TOKEN: must be printable ASCII characters",
-            await InProcess.FailAsync(_folder.Path, environment, "server", "members"));
+            await InProcess.FailAsync(_directory.Path, environment, "server", "members"));
     }
 }

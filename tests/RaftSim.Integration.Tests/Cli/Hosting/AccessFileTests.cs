@@ -16,9 +16,9 @@ public sealed class AccessFileTests : IDisposable
         }
         """;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("utf-8")]
@@ -26,16 +26,16 @@ public sealed class AccessFileTests : IDisposable
     [Extended]
     public async Task The_tokens_of_a_file_are_accepted(string encoding)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "acl.json"), Good, Encoding.GetEncoding(encoding));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "acl.json"), Good, Encoding.GetEncoding(encoding));
         await using InProcess run = InProcess.Start(
-            _folder.Path, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0", "--acl-file", "acl.json");
+            _directory.Path, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0", "--acl-file", "acl.json");
         await run.Out.WaitForAsync("Try: curl");
         string address = run.Out.Text[run.Out.Text.IndexOf("http://", StringComparison.Ordinal)..].Split(' ')[0];
         string[] get = ["operator", "autopilot", "get-config", "-address", address];
 
-        (_, string refused) = await InProcess.EndAsync(1, _folder.Path, null, get);
+        (_, string refused) = await InProcess.EndAsync(1, _directory.Path, null, get);
         (string config, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, [.. get, "-token", "0b6bd372-5a2c-4bd4-a8c1-6f0d9e1d0d3a"]);
+            0, _directory.Path, null, [.. get, "-token", "0b6bd372-5a2c-4bd4-a8c1-6f0d9e1d0d3a"]);
 
         Assert.Contains("Permission denied", refused, StringComparison.Ordinal);
         Assert.Contains("CleanupDeadServers", config, StringComparison.Ordinal);
@@ -54,11 +54,11 @@ public sealed class AccessFileTests : IDisposable
     {
         if (text is not null)
         {
-            await File.WriteAllTextAsync(Path.Combine(_folder.Path, "acl.json"), text);
+            await File.WriteAllTextAsync(Path.Combine(_directory.Path, "acl.json"), text);
         }
 
         string line = await InProcess.FailAsync(
-            _folder.Path,
+            _directory.Path,
             new Dictionary<string, string>(StringComparer.Ordinal),
             ["cluster", "--ephemeral", "--base-port", "0", "--acl-file", "acl.json"]);
 

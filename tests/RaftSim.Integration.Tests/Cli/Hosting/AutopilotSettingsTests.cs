@@ -9,14 +9,14 @@ public sealed class AutopilotSettingsTests : IDisposable
 {
     private const string Path = "/v1/operator/autopilot/configuration";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
     private readonly SortedDictionary<string, string> _environment = new(StringComparer.Ordinal);
 
     public void Dispose()
     {
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     // The published case merge-agent-config passes. The file contains its base values, and the environment overrides them.
@@ -142,7 +142,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         Configure(new() { ["MaxTrailingLogs"] = "many", ["MinQuorum"] = 0 });
 
         string line = await InProcess.FailAsync(
-            _folder.Path, null, "cluster", "--ephemeral", "--base-port", "0", "--min-quorum", "0", "--max-trailing-logs", "0");
+            _directory.Path, null, "cluster", "--ephemeral", "--base-port", "0", "--min-quorum", "0", "--max-trailing-logs", "0");
 
         Assert.Equal(
             $"error: appsettings.json: RaftSim:MaxTrailingLogs \"many\": must be a number from 0 to {ulong.MaxValue}", line);
@@ -183,7 +183,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         name.Select(letter => char.IsUpper(letter) ? $"_{letter}" : $"{char.ToUpper(letter, CultureInfo.InvariantCulture)}"));
 
     private void Configure(JsonObject settings) => File.WriteAllText(
-        System.IO.Path.Combine(_folder.Path, "appsettings.json"), new JsonObject { ["RaftSim"] = settings }.ToJsonString());
+        System.IO.Path.Combine(_directory.Path, "appsettings.json"), new JsonObject { ["RaftSim"] = settings }.ToJsonString());
 
     private Task<(JsonNode Settings, string Error)> SettingsAsync(params string[] options) => RunAsync(null, options);
 
@@ -191,17 +191,17 @@ public sealed class AutopilotSettingsTests : IDisposable
     // it has read the old ones.
     private async Task<(JsonNode Settings, string Error)> RunAsync(string? put, string[] options)
     {
-        bool isNew = !Directory.Exists(System.IO.Path.Combine(_folder.Path, "raftsim-data"));
+        bool isNew = !Directory.Exists(System.IO.Path.Combine(_directory.Path, "raftsim-data"));
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, _environment, ["cluster", "--servers", "1", "--base-port", "0", .. options]);
+            _directory.Path, _environment, ["cluster", "--servers", "1", "--base-port", "0", .. options]);
         await run.Out.WaitForAsync(isNew ? "autopilot configuration written" : "leads in term");
         string address = run.Out.Text[run.Out.Text.IndexOf("http://", StringComparison.Ordinal)..].Split(' ')[0];
-        string settings = await _client.GetStringAsync(address + Path).WaitAsync(Quick.SafetyNet);
+        string settings = await _client.GetStringAsync(address + Path).WaitAsync(TestBed.Timeout);
         if (put is not null)
         {
             using StringContent content = new(put);
-            HttpResponseMessage answer = await _client.PutAsync(address + Path, content).WaitAsync(Quick.SafetyNet);
-            answer.EnsureSuccessStatusCode();
+            HttpResponseMessage response = await _client.PutAsync(address + Path, content).WaitAsync(TestBed.Timeout);
+            response.EnsureSuccessStatusCode();
         }
 
         Assert.Equal(0, await run.InterruptAsync());

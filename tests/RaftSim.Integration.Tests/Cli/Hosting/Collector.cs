@@ -22,7 +22,7 @@ internal sealed class Collector : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(
             IPAddress.Loopback, 0, port => port.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
         _app = builder.Build();
-        _app.Run(isGrpc ? AnswerGrpcAsync : AnswerHttpAsync);
+        _app.Run(isGrpc ? RespondGrpcAsync : RespondHttpAsync);
     }
 
     /// <summary>The URL for exports.</summary>
@@ -44,7 +44,7 @@ internal sealed class Collector : IAsyncDisposable
     /// <summary>Waits for the next export that meets the condition.</summary>
     public async Task<ExportMetricsServiceRequest> WaitForAsync(Predicate<ExportMetricsServiceRequest> condition)
     {
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (true)
         {
             ExportMetricsServiceRequest export = await _exports.Reader.ReadAsync(timeout.Token);
@@ -61,7 +61,7 @@ internal sealed class Collector : IAsyncDisposable
         await _app.DisposeAsync();
     }
 
-    private async Task AnswerHttpAsync(HttpContext context)
+    private async Task RespondHttpAsync(HttpContext context)
     {
         Path = context.Request.Path;
         Team = context.Request.Headers["team"];
@@ -69,7 +69,7 @@ internal sealed class Collector : IAsyncDisposable
     }
 
     // A gRPC message consists of a flag, its length in four bytes, and its content.
-    private async Task AnswerGrpcAsync(HttpContext context)
+    private async Task RespondGrpcAsync(HttpContext context)
     {
         Assert.Equal("/opentelemetry.proto.collector.metrics.v1.MetricsService/Export", context.Request.Path);
         byte[] body = await ReadAsync(context);

@@ -12,12 +12,12 @@ public sealed class EnvironmentTests : IDisposable
     private static readonly string[] Server =
         ["server", "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task A_folder_is_locked_even_when_dotnet_file_locking_is_disabled()
+    public async Task A_directory_is_locked_even_when_dotnet_file_locking_is_disabled()
     {
         await using ChildServer first = Start("DOTNET_SYSTEM_IO_DISABLEFILELOCKING", "1", Server);
         await first.Out.WaitForAsync("s1");
@@ -46,5 +46,5 @@ public sealed class EnvironmentTests : IDisposable
     }
 
     private ChildServer Start(string variable, string value, params string[] args) => ChildServer.Start(
-        "raftsim.dll", _folder.Path, new Dictionary<string, string>(StringComparer.Ordinal) { [variable] = value }, args);
+        "raftsim.dll", _directory.Path, new Dictionary<string, string>(StringComparer.Ordinal) { [variable] = value }, args);
 }

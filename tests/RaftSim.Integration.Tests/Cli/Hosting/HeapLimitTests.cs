@@ -15,9 +15,9 @@ public sealed class HeapLimitTests : IDisposable
     private const int Characters = 60_000;
     private const int HeapBytes = 192 << 20;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // The second threshold is the default of .NET, with which these values fragment the large object heap.
     [Theory]
@@ -34,21 +34,21 @@ public sealed class HeapLimitTests : IDisposable
             ["DOTNET_GCLOHThreshold"] = $"{largeObjectBytes:x}",
         };
         await using ChildServer server = ChildServer.Start(
-            "raftsim.dll", _folder.Path, runtime,
+            "raftsim.dll", _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
                 "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m",
             ]);
         await server.Out.WaitForAsync("Engine");
-        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Quick.SafetyNet });
+        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = TestBed.Timeout });
         Dictionary<string, string> items = new() { ["k"] = new('x', Characters) };
         await Parallel.ForAsync(0, Variables, async (i, token) => await client.PutVariableAsync($"v{i}", items, null, token));
-        await InProcess.EndAsync(0, _folder.Path, null, "operator", "snapshot", "save", "-address", address, "own.snap");
+        await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "-address", address, "own.snap");
 
         for (int attempt = 0; attempt < 2; attempt++)
         {
             (_, string error) = await InProcess.EndAsync(
-                1, _folder.Path, null, "operator", "snapshot", "restore", "-address", address, "own.snap");
+                1, _directory.Path, null, "operator", "snapshot", "restore", "-address", address, "own.snap");
             Assert.Matches("heap limit of 192 MiB|OutOfMemory|Insufficient memory", error);
             await client.PutVariableAsync("after", items);
         }
@@ -70,10 +70,10 @@ public sealed class HeapLimitTests : IDisposable
         string address = cluster.UrlOf(0);
         string leader = (await cluster.HealthyAsync(0)).Voters[0];
         await InProcess.EndAsync(
-            0, _folder.Path, null, "operator", "raft", "transfer-leadership", "-address", address, "-peer-id", leader);
+            0, _directory.Path, null, "operator", "raft", "transfer-leadership", "-address", address, "-peer-id", leader);
 
         (_, string error) = await InProcess.EndAsync(
-            1, _folder.Path, null, "operator", "snapshot", "restore", "-address", address, "large.snap");
+            1, _directory.Path, null, "operator", "snapshot", "restore", "-address", address, "large.snap");
         Assert.Matches("heap limit of 192 MiB|OutOfMemory|Insufficient memory", error);
 
         // A restart may replay the parts of the aborted restore.
@@ -81,7 +81,7 @@ public sealed class HeapLimitTests : IDisposable
         foreach (int server in ProcessCluster.All)
         {
             using ClusterClient client =
-                new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = Quick.SafetyNet });
+                new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = TestBed.Timeout });
             Exception? failure = await Record.ExceptionAsync(
                 () => client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" }));
             Assert.True(failure is null, $"{failure?.Message}\n{cluster[server].Out.Text}\n{cluster[server].Error.Text}");
@@ -91,7 +91,7 @@ public sealed class HeapLimitTests : IDisposable
 
     private async Task SaveOversizedStateAsync(string file)
     {
-        await using ServerHost source = Quick.Alone(new VariableStore(), Quick.NoRequestTimeout);
+        await using ServerHost source = TestBed.Single(new VariableStore(), TestBed.NoRequestTimeout);
         await source.StartAsync();
         await using ApiServer api = await ApiServer.StartAsync(source);
         string body = $$$"""{"Items":{"k":"{{{new string('x', Characters)}}}"}}""";
@@ -100,7 +100,7 @@ public sealed class HeapLimitTests : IDisposable
             await api.SendAsync("PUT", $"/v1/var/v{i}", body);
         }
 
-        await using FileStream archive = File.Create(Path.Combine(_folder.Path, file));
+        await using FileStream archive = File.Create(Path.Combine(_directory.Path, file));
         await new RaftClient(source).SaveAsync(archive);
     }
 }

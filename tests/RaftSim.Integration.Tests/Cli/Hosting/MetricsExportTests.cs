@@ -14,9 +14,9 @@ public sealed class MetricsExportTests : IDisposable
     private const string MetricsEndpoint = "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT";
     private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("--otlp", "grpc")]
@@ -34,7 +34,7 @@ public sealed class MetricsExportTests : IDisposable
         };
         string[] option = setting is Endpoint ? [] : [setting, collector.Url];
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, environment, ["cluster", "--ephemeral", "--servers", "2", "--base-port", "0", .. option]);
+            _directory.Path, environment, ["cluster", "--ephemeral", "--servers", "2", "--base-port", "0", .. option]);
 
         ExportMetricsServiceRequest export = await collector.WaitForAsync(export =>
             Roles(export) is { Count: 2 } roles && roles.ContainsValue(3));
@@ -97,7 +97,7 @@ public sealed class MetricsExportTests : IDisposable
         string[] option = setting is "--otlp" ? [setting, url] : [];
 
         string line = await InProcess.FailAsync(
-            _folder.Path, environment, ["cluster", "--ephemeral", "--base-port", "0", .. option]);
+            _directory.Path, environment, ["cluster", "--ephemeral", "--base-port", "0", .. option]);
 
         Assert.Equal($"error: {setting} \"{url}\": must be a URL such as http://collector:4317", line);
     }
@@ -108,7 +108,7 @@ public sealed class MetricsExportTests : IDisposable
     {
         environment["OTEL_METRIC_EXPORT_INTERVAL"] = "100";
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, environment, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0");
+            _directory.Path, environment, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0");
         await run.Out.WaitForAsync("Try: ");
         await (expecting?.WaitForAsync(static _ => true) ?? Task.CompletedTask);
         Assert.Equal(0, await run.InterruptAsync());

@@ -18,7 +18,7 @@ public sealed class SettingSourceTests : IDisposable
     private static readonly string[] _sources =
         ["option", "RAFTSIM_NAME", "RaftSim__Name", "appsettings.Production.json", "appsettings.json"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly List<KeyValuePair<Setting, string>> _options = [];
     private readonly Dictionary<string, string> _environment = new(StringComparer.Ordinal);
     private readonly StringWriter _warnings = new();
@@ -27,7 +27,7 @@ public sealed class SettingSourceTests : IDisposable
 
     public void Dispose()
     {
-        _folder.Dispose();
+        _directory.Dispose();
         _warnings.Dispose();
     }
 
@@ -139,7 +139,7 @@ public sealed class SettingSourceTests : IDisposable
     [InlineData("""{ "RaftSim": { "Acl": true, "Colour": 1, "Name": ["a"], "Region": "eu" } }""", "eu")]
     public void A_malformed_file_of_the_environment_is_a_warning(string content, string? region)
     {
-        File.WriteAllText(Path.Combine(_folder.Path, "appsettings.Production.json"), content);
+        File.WriteAllText(Path.Combine(_directory.Path, "appsettings.Production.json"), content);
 
         Assert.Equal(region, Read().TextOrNull(KnownSettings.Region));
         Assert.Contains("appsettings.Production.json", $"{_warnings}", StringComparison.Ordinal);
@@ -151,7 +151,7 @@ public sealed class SettingSourceTests : IDisposable
     [InlineData("""{ "RaftSim": { "AclFiel": "acl.json" } }""")]
     public void A_malformed_setting_of_security_is_never_ignored(string content)
     {
-        File.WriteAllText(Path.Combine(_folder.Path, "appsettings.Production.json"), content);
+        File.WriteAllText(Path.Combine(_directory.Path, "appsettings.Production.json"), content);
 
         Assert.StartsWith("appsettings.Production.json", Assert.Throws<UsageException>(Read).Message, StringComparison.Ordinal);
     }
@@ -213,7 +213,7 @@ public sealed class SettingSourceTests : IDisposable
         {
             string address = (await first.Out.WaitForAsync("http://")).Split(' ')
                 .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
-            await InProcess.EndAsync(0, _folder.Path, null, "var", "put", "-address", address, "a", "k=v");
+            await InProcess.EndAsync(0, _directory.Path, null, "var", "put", "-address", address, "a", "k=v");
         }
 
         await using InProcess second = Start("--data-dir=s1 --min-quorum=2");
@@ -230,11 +230,12 @@ public sealed class SettingSourceTests : IDisposable
             .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
 
         await InProcess.EndAsync(
-            0, _folder.Path, null, "operator", "autopilot", "set-config", "-address", address, "-last-contact-threshold=100ms");
+            0, _directory.Path, null, "operator", "autopilot", "set-config", "-address", address,
+            "-last-contact-threshold=100ms");
 
         await server.Out.WaitForAsync("LastContactThreshold 100ms is not above HeartbeatInterval 150ms");
         Assert.Contains(
-            "LastContactThreshold 100ms", (await InProcess.EndAsync(0, _folder.Path, null, "status", "-address", address)).Out,
+            "LastContactThreshold 100ms", (await InProcess.EndAsync(0, _directory.Path, null, "status", "-address", address)).Out,
             StringComparison.Ordinal);
     }
 
@@ -243,7 +244,7 @@ public sealed class SettingSourceTests : IDisposable
     public async Task Zones_that_leave_fewer_voters_than_MinQuorum_are_explained()
     {
         await using InProcess cluster = InProcess.Start(
-            _folder.Path, "cluster --ephemeral --base-port 0 --redundancy-zones a,a,b --enable-redundancy-zones --min-quorum 3"
+            _directory.Path, "cluster --ephemeral --base-port 0 --redundancy-zones a,a,b --enable-redundancy-zones --min-quorum 3"
                 .Split(' '));
 
         await cluster.Out.WaitForAsync("EnableRedundancyZones lets only 2 of the servers vote, one in each zone. MinQuorum 3");
@@ -252,7 +253,7 @@ public sealed class SettingSourceTests : IDisposable
     // Reads the settings as both commands do, without opening a port.
     private void Use(SettingValues values)
     {
-        Terminal terminal = new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _directory.Path };
         ServerSettings.ApplyTags(values, 0, ClusterLayout.Resolve(values, null).Count, ServerSettings.OfServer(values));
         ServerSettings.EndPoint(values, KnownSettings.Http);
         LineLoggerProvider.LevelOf(values);
@@ -261,12 +262,12 @@ public sealed class SettingSourceTests : IDisposable
         ServerSettings.Set(values, limits);
         values.ThrowIfInvalid(limits);
         new AccessFile(values, terminal, NullLogger.Instance).Apply(new());
-        Assert.Null(TlsSettings.OpenForCluster(values, terminal, NullLoggerFactory.Instance, () => _folder.Path));
+        Assert.Null(TlsSettings.OpenForCluster(values, terminal, NullLoggerFactory.Instance, () => _directory.Path));
         Assert.Null(MetricsExport.Start(values, terminal));
     }
 
     private InProcess Start(string options) => InProcess.StartWith(
-        _folder.Path, _environment, $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {options}".Trim().Split(' '));
+        _directory.Path, _environment, $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {options}".Trim().Split(' '));
 
     private string Give(string source, Setting setting, string value)
     {
@@ -286,9 +287,9 @@ public sealed class SettingSourceTests : IDisposable
     }
 
     private void Write(string file, object content) =>
-        File.WriteAllText(Path.Combine(_folder.Path, file), JsonSerializer.Serialize(content));
+        File.WriteAllText(Path.Combine(_directory.Path, file), JsonSerializer.Serialize(content));
 
     private SettingValues Read() => SettingValues.Read(
         _options,
-            new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _folder.Path, Environment = _environment });
+            new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _directory.Path, Environment = _environment });
 }

@@ -38,11 +38,11 @@ public sealed class SettingsFuzzTests : IDisposable
             .Select(static some => string.Join('\n', some.Select(static one => $"{one.Name}={one.Default}"))),
     ];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
-    private Terminal Terminal => new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _folder.Path };
+    private Terminal Terminal => new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _directory.Path };
 
     [Fact]
     public void Any_value_gives_options_or_a_one_line_error() => (_fuzz with { Count = 4_000 }).Texts(_settings, text =>
@@ -101,7 +101,7 @@ public sealed class SettingsFuzzTests : IDisposable
         });
     }
 
-    // The same for the addresses that `raftsim cluster` keeps in its folder.
+    // The same for the addresses that `raftsim cluster` keeps in its directory.
     [Fact]
     public void Any_layout_gives_addresses_or_a_one_line_error()
     {
@@ -109,7 +109,7 @@ public sealed class SettingsFuzzTests : IDisposable
         _fuzz.Json(["""{"Http":["127.0.0.1:4646","[::1]:4656"],"Raft":["127.0.0.1:4647","[::1]:4657"],"Founders":1}"""], text =>
         {
             Write("cluster.json", text);
-            return Refusal(() => ClusterLayout.Resolve(values, _folder.Path).AddressesOf(2));
+            return Refusal(() => ClusterLayout.Resolve(values, _directory.Path).AddressesOf(2));
         });
     }
 
@@ -156,5 +156,5 @@ public sealed class SettingsFuzzTests : IDisposable
     }
 
     private void Write(string name, string text) =>
-        File.WriteAllBytes(Path.Combine(_folder.Path, name), Encoding.UTF8.GetBytes(text));
+        File.WriteAllBytes(Path.Combine(_directory.Path, name), Encoding.UTF8.GetBytes(text));
 }

@@ -30,9 +30,9 @@ public sealed class SettingsTests : IDisposable
 
     private static readonly Setting[] _settings = [.. KnownSettings.Common.Where(setting => setting.Property is not null)];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public void Every_setting_of_the_library_is_offered()
@@ -55,10 +55,10 @@ public sealed class SettingsTests : IDisposable
     public void Every_setting_arrives_from_every_source(string source)
     {
         KeyValuePair<Setting, string>[] given = [.. _settings.Select(setting => new KeyValuePair<Setting, string>(
-            setting, Another(setting.Default!)))];
+            setting, DifferentValue(setting.Default!)))];
         if (source is "key")
         {
-            File.WriteAllText(Path.Combine(_folder.Path, "appsettings.json"), JsonSerializer.Serialize(new
+            File.WriteAllText(Path.Combine(_directory.Path, "appsettings.json"), JsonSerializer.Serialize(new
             {
                 RaftSim = given.ToDictionary(one => one.Key.Key, one => one.Value, StringComparer.Ordinal),
             }));
@@ -68,7 +68,7 @@ public sealed class SettingsTests : IDisposable
         {
             Out = TextWriter.Null,
             Error = TextWriter.Null,
-            CurrentDirectory = _folder.Path,
+            CurrentDirectory = _directory.Path,
             Environment = (source is "variable" ? given : []).ToDictionary(
                 one => one.Key.Variable, one => one.Value, StringComparer.Ordinal),
         });
@@ -95,7 +95,7 @@ public sealed class SettingsTests : IDisposable
     public void A_default_counts_as_set_only_if_it_is_given(bool isGiven)
     {
         Setting setting = _settings.Single(one => one.Property!.Name is nameof(RaftServerOptions.SnapshotEntries));
-        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _folder.Path };
+        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = _directory.Path };
         RaftServerOptions options = new();
         RaftSim.Server.ServerOptions unset = options.ToServerOptions(default, default);
 
@@ -107,7 +107,7 @@ public sealed class SettingsTests : IDisposable
     }
 
     // Returns a different value in the usual notation.
-    private static string Another(string usual) => usual switch
+    private static string DifferentValue(string usual) => usual switch
     {
         "true" => "false",
         "false" => "true",

@@ -11,9 +11,9 @@ public sealed class PlainTextTests : IDisposable
     private const string Active = "a\e]0;b\a\u009b\u202ec";
     private const string Plain = @"a\u001b]0;b\u0007\u009b\u202ec";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData(false)]
@@ -24,7 +24,7 @@ public sealed class PlainTextTests : IDisposable
         await using FakeScreen screen = new();
 
         (string output, _) = await InProcess.EndAsync(
-            0, _folder.Path, isTerminal ? screen.Connect : null,
+            0, _directory.Path, isTerminal ? screen.Connect : null,
             "operator", "raft", "list-peers", "-address", server.Urls.Single());
 
         Assert.Contains(@"\u001b[2J\u000ab ", isTerminal ? screen.Text : output, StringComparison.Ordinal);
@@ -35,7 +35,7 @@ public sealed class PlainTextTests : IDisposable
     {
         await using WebApplication server = await ServeAsync(500, $"{Active}\nd");
 
-        string line = await InProcess.FailAsync(_folder.Path, null, "server", "members", "-address", server.Urls.Single());
+        string line = await InProcess.FailAsync(_directory.Path, null, "server", "members", "-address", server.Urls.Single());
 
         Assert.EndsWith($"500 ({Plain} d)", line, StringComparison.Ordinal);
     }
@@ -46,11 +46,11 @@ public sealed class PlainTextTests : IDisposable
     [InlineData("operator raft list-peers", """{"Servers":[null]}""")]
     [InlineData("operator autopilot health", """{"Servers":[],"Servers":[]}""")]
     [InlineData("operator autopilot get-config", "1")]
-    public async Task An_unexpected_response_is_printed_as_one_line(string command, string answer)
+    public async Task An_unexpected_response_is_printed_as_one_line(string command, string response)
     {
-        await using WebApplication server = await ServeAsync(200, answer);
+        await using WebApplication server = await ServeAsync(200, response);
 
-        string line = await InProcess.FailAsync(_folder.Path, null, [.. command.Split(' '), "-address", server.Urls.Single()]);
+        string line = await InProcess.FailAsync(_directory.Path, null, [.. command.Split(' '), "-address", server.Urls.Single()]);
 
         Assert.Contains("did not respond like a RaftSim server: ", line, StringComparison.Ordinal);
     }
@@ -61,7 +61,7 @@ public sealed class PlainTextTests : IDisposable
         await using WebApplication server = await ServeAsync(200, "{\r\n\t\"Name\":\"\u009b\u202eé\"}");
 
         (string output, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, "server", "members", "-json", "-address", server.Urls.Single());
+            0, _directory.Path, null, "server", "members", "-json", "-address", server.Urls.Single());
 
         Assert.Contains(@"\u009b\u202eé", output, StringComparison.Ordinal);
         Assert.Equal("\u009b\u202eé", (string?)JsonNode.Parse(output)!["Name"]);
@@ -70,11 +70,11 @@ public sealed class PlainTextTests : IDisposable
     [Fact]
     public async Task A_display_shows_text()
     {
-        // Windows allows no control character below the space in the name of a folder.
-        (string folder, string shown) = OperatingSystem.IsWindows() ? ("a\u009b\u202ec", @"a\u009b\u202ec") : (Active, Plain);
+        // Windows allows no control character below the space in the name of a directory.
+        (string directory, string shown) = OperatingSystem.IsWindows() ? ("a\u009b\u202ec", @"a\u009b\u202ec") : (Active, Plain);
         await using FakeScreen screen = new();
         await using InProcess cluster = InProcess.StartWith(
-            _folder.Path, screen.Connect, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", folder);
+            _directory.Path, screen.Connect, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", directory);
 
         string text = await screen.WaitForAsync(static text => text.Contains("stop all", StringComparison.Ordinal));
 

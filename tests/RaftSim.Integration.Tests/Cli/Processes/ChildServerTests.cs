@@ -6,16 +6,16 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.Bursty)]
 public sealed class ChildServerTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [FactOn(Systems.Linux)]
     public async Task An_orphan_in_another_session_is_killed()
     {
         string status;
         await using (ChildServer parent = ChildServer.Run(
-            _folder.Path, "sh", "-c", "(setsid sh -c 'echo orphan $$; exec sleep 600 > /dev/null 2>&1' &)"))
+            _directory.Path, "sh", "-c", "(setsid sh -c 'echo orphan $$; exec sleep 600 > /dev/null 2>&1' &)"))
         {
             status = $"/proc/{(await parent.Out.WaitForAsync("orphan")).Split(' ')[1]}/status";
             Assert.Equal(0, await parent.EndAsync());
@@ -34,7 +34,7 @@ public sealed class ChildServerTests : IDisposable
     [InlineData("TERM", 15)]
     public async Task A_child_has_the_default_signal_dispositions(string signal, int number)
     {
-        await using ChildServer child = ChildServer.Run(_folder.Path, "sh", "-c", $"kill -s {signal} $$; exit 0");
+        await using ChildServer child = ChildServer.Run(_directory.Path, "sh", "-c", $"kill -s {signal} $$; exit 0");
         Assert.Equal(128 + number, await child.EndAsync());
     }
 }

@@ -115,8 +115,8 @@ public sealed partial class HangUpTests : IDisposable
             ChildServer.Run(_authority.PathOf(""), "script", "-qc", "exec sh session", "/dev/null");
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Ctrl+C");
-        using PeriodicTimer looks = new(Quick.StateInterval);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using PeriodicTimer looks = new(TestBed.StateInterval);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         try
         {
             await UntilAsync(hasThread: true);

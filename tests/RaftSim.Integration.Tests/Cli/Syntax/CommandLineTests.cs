@@ -8,9 +8,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class CommandLineTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("cluster", "--base-port PORT", "[default: 4646]")]
@@ -20,7 +20,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("server", "--read-lease [true|false]", "[default: false]")]
     public async Task Help_shows_settings_and_their_defaults(string command, string setting, string byDefault)
     {
-        await using InProcess run = InProcess.Start(_folder.Path, command, "--help");
+        await using InProcess run = InProcess.Start(_directory.Path, command, "--help");
 
         Assert.Equal(0, await run.EndAsync());
         Assert.Contains(setting, run.Out.Text, StringComparison.Ordinal);
@@ -31,7 +31,7 @@ public sealed class CommandLineTests : IDisposable
     [Fact]
     public async Task Without_arguments_it_shows_help()
     {
-        await using InProcess run = InProcess.Start(_folder.Path);
+        await using InProcess run = InProcess.Start(_directory.Path);
 
         Assert.Equal(0, await run.EndAsync());
         Assert.Contains("cluster", run.Out.Text, StringComparison.Ordinal);
@@ -96,7 +96,7 @@ public sealed class CommandLineTests : IDisposable
         "error: --rpc \"0.0.0.0:4647\": is not an address that other servers can reach: specify one in --peers or --advertise")]
     public async Task Invalid_input_is_reported_in_one_line(string command, string line)
     {
-        Assert.Equal(line, await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
+        Assert.Equal(line, await InProcess.FailAsync(_directory.Path, null, command.Split(' ')));
     }
 
     [Theory]
@@ -111,7 +111,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("s1=127.0.0.1:0", "\"s1=127.0.0.1:0\" must be NAME=IP:PORT or IP:PORT")]
     public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {
-        string line = await InProcess.FailAsync(_folder.Path, null,
+        string line = await InProcess.FailAsync(_directory.Path, null,
             "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:7001", "--peers", peers);
 
         Assert.Equal($"error: --peers \"{peers}\": {rule}", line);
@@ -125,11 +125,11 @@ public sealed class CommandLineTests : IDisposable
         const string Rule = "must be a duration such as 200ms, 10s or 1m30s";
 
         Assert.Equal($"error: --election-timeout \"option\": {Rule}", await InProcess.FailAsync(
-            _folder.Path, environment, "cluster", "--ephemeral", "--election-timeout", "option"));
+            _directory.Path, environment, "cluster", "--ephemeral", "--election-timeout", "option"));
         Assert.Equal($"error: RAFTSIM_ELECTION_TIMEOUT \"variable\": {Rule}", await InProcess.FailAsync(
-            _folder.Path, environment, "cluster", "--ephemeral"));
+            _directory.Path, environment, "cluster", "--ephemeral"));
         Assert.Equal($"error: appsettings.json: RaftSim:ElectionTimeout \"file\": {Rule}", await InProcess.FailAsync(
-            _folder.Path, null, "cluster", "--ephemeral"));
+            _directory.Path, null, "cluster", "--ephemeral"));
     }
 
     [Fact]
@@ -137,7 +137,7 @@ public sealed class CommandLineTests : IDisposable
     {
         Configure("""{ "RaftSim": { "Peers": ["s1=127.0.0.1:7001", "s1=127.0.0.1:7002"] } }""");
 
-        string line = await InProcess.FailAsync(_folder.Path, null, "server", "--name", "s1", "--ephemeral");
+        string line = await InProcess.FailAsync(_directory.Path, null, "server", "--name", "s1", "--ephemeral");
 
         Assert.Equal("error: appsettings.json: RaftSim:Peers \"s1=127.0.0.1:7001,s1=127.0.0.1:7002\": "
             + "must not list s1=127.0.0.1:7002 twice", line);
@@ -149,7 +149,7 @@ public sealed class CommandLineTests : IDisposable
     {
         Configure("""{ "RaftSim": { "RedundancyZones": ["a", ""] } }""");
 
-        string line = await InProcess.FailAsync(_folder.Path, null, "cluster", "--ephemeral", "--base-port", "0");
+        string line = await InProcess.FailAsync(_directory.Path, null, "cluster", "--ephemeral", "--base-port", "0");
 
         Assert.Equal("error: appsettings.json: RaftSim:RedundancyZones \"a,\": \"\" must not be empty", line);
     }
@@ -174,7 +174,7 @@ public sealed class CommandLineTests : IDisposable
 
         Assert.StartsWith(
             line,
-            await InProcess.FailAsync(_folder.Path, null, "cluster", "--ephemeral"),
+            await InProcess.FailAsync(_directory.Path, null, "cluster", "--ephemeral"),
             StringComparison.Ordinal);
     }
 
@@ -183,7 +183,7 @@ public sealed class CommandLineTests : IDisposable
     public async Task An_unknown_variable_causes_a_warning()
     {
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["RAFTSIM_ELECTON_TIMEOUT"] = "1s" };
-        await using InProcess run = InProcess.StartWith(_folder.Path, environment, "cluster", "--ephemeral", "--servers", "x");
+        await using InProcess run = InProcess.StartWith(_directory.Path, environment, "cluster", "--ephemeral", "--servers", "x");
 
         Assert.Equal(1, await run.EndAsync());
         Assert.StartsWith("warning: the environment variable RAFTSIM_ELECTON_TIMEOUT is not a setting and is ignored\n",
@@ -197,7 +197,7 @@ public sealed class CommandLineTests : IDisposable
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
 
-        string line = await InProcess.FailAsync(_folder.Path, null,
+        string line = await InProcess.FailAsync(_directory.Path, null,
             "server", "--name", "s1", "--ephemeral", "--http", $"{other.LocalEndpoint}", "--rpc", "127.0.0.1:0");
 
         Assert.Equal($"error: HTTP address {other.LocalEndpoint} of s1: is in use; choose another address, or stop "
@@ -212,7 +212,7 @@ public sealed class CommandLineTests : IDisposable
         using TcpListener other = new(IPAddress.Loopback, 0);
         other.Start();
 
-        string line = await InProcess.FailAsync(_folder.Path, null,
+        string line = await InProcess.FailAsync(_directory.Path, null,
             "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0", "--rpc", $"{other.LocalEndpoint}");
 
         Assert.Equal($"error: Raft address of s1: cannot listen at {other.LocalEndpoint}: the port is in use", line);
@@ -220,17 +220,17 @@ public sealed class CommandLineTests : IDisposable
 
     [Fact]
     [Extended]
-    public async Task A_data_folder_that_is_a_file_is_reported_in_one_line()
+    public async Task A_data_directory_that_is_a_file_is_reported_in_one_line()
     {
-        string file = Path.Combine(_folder.Path, "file");
-        await File.WriteAllTextAsync(file, "not a folder");
+        string file = Path.Combine(_directory.Path, "file");
+        await File.WriteAllTextAsync(file, "not a directory");
 
-        string line = await InProcess.FailAsync(_folder.Path, null,
+        string line = await InProcess.FailAsync(_directory.Path, null,
             "server", "--name", "s1", "--data-dir", file, "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0");
 
         Assert.StartsWith("error: ", line, StringComparison.Ordinal);
         Assert.Contains(file, line, StringComparison.Ordinal);
     }
 
-    private void Configure(string content) => File.WriteAllText(Path.Combine(_folder.Path, "appsettings.json"), content);
+    private void Configure(string content) => File.WriteAllText(Path.Combine(_directory.Path, "appsettings.json"), content);
 }

@@ -54,7 +54,7 @@ public sealed class FileFuzzTests
     [Fact]
     public void Any_results_are_merged_or_refused()
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         Assert.True(FaultPlan.TryParse("bridge", out FaultPlan faults, out _));
 
         // A single server has no links for these faults, so the results include failures.
@@ -64,11 +64,11 @@ public sealed class FileFuzzTests
             record.Add(SimWorld.Swarm((ulong)seed, 1, faults).Run(record.Duration));
             return JsonNode.Parse(record.ToJson())!.ToJsonString();
         })];
-        File.WriteAllText(Path.Combine(folder.Path, "a.json"), shards[0]);
-        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = folder.Path };
+        File.WriteAllText(Path.Combine(directory.Path, "a.json"), shards[0]);
+        Terminal terminal = new() { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = directory.Path };
         (_fuzz with { Count = 1_000 }).Json([shards[1]], text =>
         {
-            File.WriteAllBytes(Path.Combine(folder.Path, "b.json"), Encoding.UTF8.GetBytes(text));
+            File.WriteAllBytes(Path.Combine(directory.Path, "b.json"), Encoding.UTF8.GetBytes(text));
             try
             {
                 MergeCommand.Create(terminal).Parse(["a.json", "b.json"]).Invoke(new() { EnableDefaultExceptionHandler = false });

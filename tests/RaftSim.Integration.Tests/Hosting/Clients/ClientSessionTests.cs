@@ -12,25 +12,25 @@ public sealed class ClientSessionTests
     [ClassData(typeof(Engines))]
     public async Task Every_command_is_applied_once_while_leaders_die(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
-            3, null, new LoopbackHub { EncodesMessages = true }, _ => new SumMachine(), Quick.KeepDeadServers, engine);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, null, new LoopbackHub { EncodesMessages = true }, _ => new SumMachine(), TestBed.KeepDeadServers, engine);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await using ClientSession session =
-            await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).WaitAsync(Quick.SafetyNet);
+            await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).WaitAsync(TestBed.Timeout);
         List<Task<ServerReply>> replies = [];
         for (int round = 0; round < 3; round++)
         {
             replies.AddRange(Enumerable.Range(1, 20).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-            await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            await leader.KillAsync().WaitAsync(TestBed.Timeout);
             replies.AddRange(Enumerable.Range(1, 20).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            await Task.WhenAll(replies).WaitAsync(Quick.SafetyNet);
-            await leader.StartAsync().WaitAsync(Quick.SafetyNet);
+            await Task.WhenAll(replies).WaitAsync(TestBed.Timeout);
+            await leader.StartAsync().WaitAsync(TestBed.Timeout);
         }
 
         Assert.All(replies, reply => Assert.IsType<CommandReply>(reply.Result));
         Assert.Equal(120, replies.Select(reply => ((CommandReply)reply.Result).Index).Distinct().Count());
-        ServerReply sum = await Quick.UntilAsync(cluster, async () =>
+        ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
             await cluster.Servers[0].RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
         Assert.Equal(6 * 210, SumMachine.SumOf(sum));
     }
@@ -38,14 +38,14 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task A_lost_answer_is_recovered_by_a_retry()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
-        await host.StartAsync(default).WaitAsync(Quick.SafetyNet);
-        Forgetful forgetful = new(host);
-        await using ClientSession session = await ClientSession.OpenAsync([forgetful]).WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new SumMachine());
+        await host.StartAsync(default).WaitAsync(TestBed.Timeout);
+        LossyOperator forgetful = new(host);
+        await using ClientSession session = await ClientSession.OpenAsync([forgetful]).WaitAsync(TestBed.Timeout);
         forgetful.Loses = 2;
 
         CommandReply reply = Assert.IsType<CommandReply>(
-            await session.ProposeAsync(SumMachine.Add(5).Payload).WaitAsync(Quick.SafetyNet));
+            await session.ProposeAsync(SumMachine.Add(5).Payload).WaitAsync(TestBed.Timeout));
 
         Assert.Equal(5, SumMachine.SumOf(reply));
         Assert.Equal(reply.Index, Assert.IsType<CommandReply>(forgetful.Lost[0]).Index);
@@ -55,24 +55,24 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task A_server_that_is_listed_later_is_asked()
     {
-        Scripted first = new();
-        Scripted second = new();
+        ScriptedOperator first = new();
+        ScriptedOperator second = new();
         List<IOperator> servers = [first];
         Task<ClientSession> opening = ClientSession.OpenAsync(servers, new() { KeepsAlive = false });
         first.Answer(new SessionReply(new(3)));
-        ClientSession session = await opening.WaitAsync(Quick.SafetyNet);
+        ClientSession session = await opening.WaitAsync(TestBed.Timeout);
         servers.Add(second);
 
         Task<ServerReply> reply = session.ProposeAsync(default);
         first.Answer(new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
-        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).WaitAsync(TestBed.Timeout);
         second.Answer(new CommandReply(new(4), default));
-        await reply.WaitAsync(Quick.SafetyNet);
+        await reply.WaitAsync(TestBed.Timeout);
 
         servers.Remove(second);
         reply = session.ProposeAsync(default);
         first.Answer(new CommandReply(new(5), default));
-        Assert.IsType<CommandReply>(await reply.WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await reply.WaitAsync(TestBed.Timeout));
     }
 
     // A command that the caller's token does not allow is not repeated. But one server may not know the token yet.
@@ -81,18 +81,18 @@ public sealed class ClientSessionTests
     [InlineData(false)]
     public async Task A_request_that_every_server_denies_is_not_retried(bool isNewToken)
     {
-        Scripted first = new();
-        Scripted second = new();
+        ScriptedOperator first = new();
+        ScriptedOperator second = new();
         Task<ClientSession> opening = ClientSession.OpenAsync([first, second], new() { KeepsAlive = false });
         first.Answer(new SessionReply(new(3)));
-        ClientSession session = await opening.WaitAsync(Quick.SafetyNet);
+        ClientSession session = await opening.WaitAsync(TestBed.Timeout);
         Task<ServerReply> reply = session.ProposeAsync(default);
         ErrorReply denied = new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
         first.Answer(denied);
-        await second.AskedAsync(1).WaitAsync(Quick.SafetyNet);
+        await second.AskedAsync(1).WaitAsync(TestBed.Timeout);
         ServerReply last = isNewToken ? new CommandReply(new(4), default) : denied;
         second.Answer(last);
-        Assert.Equal(last, await reply.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(last, await reply.WaitAsync(TestBed.Timeout));
         Assert.Equal(0, first.Waiting);
     }
 
@@ -100,7 +100,7 @@ public sealed class ClientSessionTests
     public async Task A_command_that_times_out_ends_with_the_correct_outcome()
     {
         FakeTimeProvider time = new();
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(
             server, new() { RepeatFor = Duration.Seconds(1), KeepsAlive = false, Time = time });
         Task<ServerReply> reply = session.ProposeAsync(default);
@@ -127,14 +127,14 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task Commands_beyond_the_window_wait()
     {
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(server, new() { KeepsAlive = false, RepeatFor = Duration.Zero });
         Task<ServerReply>[] replies =
             [.. Enumerable.Range(0, Limits.SessionWindow + 1).Select(_ => session.ProposeAsync(default))];
         Assert.Equal(Limits.SessionWindow, server.Waiting);
 
         server.Answer(new CommandReply(new(1), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(Limits.SessionWindow, server.Waiting);
         ProposeRequest last = Assert.IsType<ProposeRequest>(server.LastRequest);
@@ -146,7 +146,7 @@ public sealed class ClientSessionTests
     public async Task A_command_does_not_wait_forever_for_its_turn()
     {
         FakeTimeProvider time = new();
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(
             server, new() { RepeatFor = Duration.Seconds(1), KeepsAlive = false, Time = time });
         Task<ServerReply>[] first = [.. Enumerable.Range(0, Limits.SessionWindow).Select(_ => session.ProposeAsync(default))];
@@ -154,13 +154,13 @@ public sealed class ClientSessionTests
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(
             new ErrorReply(ServerErrorKind.Busy, "256 commands of the session have had no reply for 1s"),
-            await waits.WaitAsync(Quick.SafetyNet));
+            await waits.WaitAsync(TestBed.Timeout));
 
         server.Answer(new CommandReply(new(1), default));
         server.Answer(new CommandReply(new(2), default));
         Assert.IsType<CommandReply>(await first[1]);
         Task<ServerReply> next = session.ProposeAsync(default);
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
         Assert.False(next.IsCompleted);
     }
 
@@ -168,7 +168,7 @@ public sealed class ClientSessionTests
     public async Task Many_callers_are_served_in_their_order()
     {
         const int Count = 20_000;
-        Immediate server = new(_ => new CommandReply(new(9), default));
+        ImmediateOperator server = new(_ => new CommandReply(new(9), default));
         ClientSession session =
             await ClientSession.OpenAsync([server], new() { KeepsAlive = false, Time = new FakeTimeProvider() });
         Task<ServerReply>[] replies = [.. Enumerable.Range(0, Count).Select(_ => session.ProposeAsync(default))];
@@ -183,7 +183,7 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task A_cancelled_caller_uses_no_sequence_number()
     {
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(server, new() { KeepsAlive = false, RepeatFor = Duration.Zero });
         List<Task<ServerReply>> first =
             [.. Enumerable.Range(0, Limits.SessionWindow).Select(_ => session.ProposeAsync(default))];
@@ -195,7 +195,7 @@ public sealed class ClientSessionTests
 
         server.Answer(new CommandReply(new(1), default));
         server.Answer(new CommandReply(new(2), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(Limits.SessionWindow + 1UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
         Assert.False(last.IsCompleted);
@@ -206,7 +206,7 @@ public sealed class ClientSessionTests
     public async Task A_session_is_renewed_a_third_of_its_lifetime_after_its_last_use()
     {
         FakeTimeProvider time = new();
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(
             server, new() { Lifetime = Duration.Seconds(30), RepeatFor = Duration.Zero, Time = time });
         time.Advance(TimeSpan.FromSeconds(5));
@@ -220,7 +220,7 @@ public sealed class ClientSessionTests
         Assert.Equal(0, server.Waiting);
 
         time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(4).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(4).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(new KeepSessionRequest(session.Id, OldestOpen: 3), server.LastRequest);
         time.Advance(TimeSpan.FromSeconds(60));
@@ -231,13 +231,13 @@ public sealed class ClientSessionTests
     public async Task An_expired_session_is_not_renewed()
     {
         FakeTimeProvider time = new();
-        Scripted server = new();
+        ScriptedOperator server = new();
         ClientSession session = await OpenAsync(server, new() { Lifetime = Duration.Seconds(3), Time = time });
         time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(2).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(2).WaitAsync(TestBed.Timeout);
         server.Answer(new ErrorReply(ServerErrorKind.SessionGone, "gone"));
         ValueTask disposed = session.DisposeAsync();
-        await server.AskedAsync(3).WaitAsync(Quick.SafetyNet);
+        await server.AskedAsync(3).WaitAsync(TestBed.Timeout);
         Assert.Equal(new CloseSessionRequest(session.Id), server.LastRequest);
         server.Answer(new DoneReply());
         await disposed;
@@ -248,14 +248,14 @@ public sealed class ClientSessionTests
     {
         FakeTimeProvider time = new();
         bool isDead = false;
-        Immediate first = new(_ => isDead ? new ErrorReply(ServerErrorKind.Refused, "not running") : new DoneReply());
-        Immediate second = new(_ => new DoneReply());
+        ImmediateOperator first = new(_ => isDead ? new ErrorReply(ServerErrorKind.Refused, "not running") : new DoneReply());
+        ImmediateOperator second = new(_ => new DoneReply());
         ClientSession session = await ClientSession.OpenAsync(
-            [first, second], new() { Lifetime = Duration.Seconds(3), Time = time }).WaitAsync(Quick.SafetyNet);
+            [first, second], new() { Lifetime = Duration.Seconds(3), Time = time }).WaitAsync(TestBed.Timeout);
         isDead = true;
 
-        await session.DisposeAsync().AsTask().WaitAsync(Quick.SafetyNet);
-        await session.DisposeAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await session.DisposeAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await session.DisposeAsync().AsTask().WaitAsync(TestBed.Timeout);
 
         Assert.Equal([new CloseSessionRequest(session.Id)], second.Requests);
     }
@@ -263,7 +263,7 @@ public sealed class ClientSessionTests
     [Fact]
     public async Task An_invalid_value_is_refused_with_its_name()
     {
-        Scripted server = new();
+        ScriptedOperator server = new();
         Assert.StartsWith("no servers", (await Assert.ThrowsAsync<ArgumentException>(
             () => ClientSession.OpenAsync([]))).Message, StringComparison.Ordinal);
         Assert.StartsWith("Lifetime 10ms: must be 1s to 720h0m0s", (await Assert.ThrowsAsync<ArgumentException>(
@@ -283,7 +283,7 @@ public sealed class ClientSessionTests
         Assert.Equal(0, server.Waiting);
     }
 
-    private static async Task<ClientSession> OpenAsync(Scripted server, ClientSessionOptions options)
+    private static async Task<ClientSession> OpenAsync(ScriptedOperator server, ClientSessionOptions options)
     {
         Task<ClientSession> opening = ClientSession.OpenAsync([server], options);
         if (server.Waiting > 0)
@@ -295,7 +295,7 @@ public sealed class ClientSessionTests
     }
 
     // Answers at once: opens a session when asked, and gives the scripted reply to every other request.
-    private sealed class Immediate(Func<ServerRequest, ServerReply> answer) : IOperator
+    private sealed class ImmediateOperator(Func<ServerRequest, ServerReply> result) : IOperator
     {
         public string Name => "immediate";
 
@@ -312,12 +312,12 @@ public sealed class ClientSessionTests
             }
 
             Requests.Enqueue(request);
-            return answer(request);
+            return result(request);
         }
     }
 
     // Carries out requests, but loses some of the replies.
-    private sealed class Forgetful(IOperator inner) : IOperator
+    private sealed class LossyOperator(IOperator inner) : IOperator
     {
         public string Name => inner.Name;
 
@@ -342,7 +342,7 @@ public sealed class ClientSessionTests
     }
 
     // Answers the requests in their order, when the test asks for it.
-    private sealed class Scripted : IOperator
+    private sealed class ScriptedOperator : IOperator
     {
         private readonly ConcurrentQueue<TaskCompletionSource<ServerReply>> _waiting = new();
         private readonly SortedDictionary<int, TaskCompletionSource> _awaited = [];
@@ -359,10 +359,10 @@ public sealed class ClientSessionTests
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
         {
             LastRequest = request;
-            TaskCompletionSource<ServerReply> answer = new();
-            _waiting.Enqueue(answer);
+            TaskCompletionSource<ServerReply> result = new();
+            _waiting.Enqueue(result);
             Awaited(++_asked).TrySetResult();
-            return answer.Task;
+            return result.Task;
         }
 
         public void Answer(ServerReply reply)

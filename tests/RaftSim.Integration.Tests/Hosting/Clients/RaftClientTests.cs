@@ -23,21 +23,21 @@ public sealed class RaftClientTests
         {
             options.Name = "s1";
             options.Engine = Engines.Of(engine);
-            Quick.Configure(options);
+            TestBed.Configure(options);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         RaftClient raft = host.Services.GetRequiredService<RaftClient>();
 
-        Assert.Equal(20, SumOf(await raft.ApplyAsync(SumMachine.Add(20).Payload).WaitAsync(Quick.SafetyNet)));
-        Assert.Equal(20, SumOf(await raft.QueryAsync(_question).WaitAsync(Quick.SafetyNet)));
-        await using (ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet))
+        Assert.Equal(20, SumOf(await raft.ApplyAsync(SumMachine.Add(20).Payload).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(20, SumOf(await raft.QueryAsync(_question).WaitAsync(TestBed.Timeout)));
+        await using (ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout))
         {
-            Assert.Equal(23, SumOf(await session.ApplyAsync(SumMachine.Add(3).Payload).WaitAsync(Quick.SafetyNet)));
+            Assert.Equal(23, SumOf(await session.ApplyAsync(SumMachine.Add(3).Payload).WaitAsync(TestBed.Timeout)));
         }
 
-        Assert.Equal(23, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(Quick.SafetyNet)));
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        Assert.Equal(23, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(TestBed.Timeout)));
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(raft.ApplyAsync(_question))).Error);
     }
 
@@ -45,13 +45,13 @@ public sealed class RaftClientTests
     [Vetted]
     public async Task The_client_works_over_gRPC()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new SumMachine());
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         GrpcPort port = await GrpcPort.StartAsync(host);
         await using (port)
         {
             RaftClient raft = new(port.Remote);
-            Assert.Equal(5, SumOf(await raft.ApplyAsync(SumMachine.Add(5).Payload).WaitAsync(Quick.SafetyNet)));
+            Assert.Equal(5, SumOf(await raft.ApplyAsync(SumMachine.Add(5).Payload).WaitAsync(TestBed.Timeout)));
             RaftRequestException refused = await FailureOfAsync(raft.QueryAsync(default));
             Assert.Equal(RaftRequestError.Refused, refused.Error);
             Assert.Equal("the state machine failed the query: the query is empty", refused.Message);
@@ -64,20 +64,20 @@ public sealed class RaftClientTests
     [Fact]
     public async Task Without_a_majority_only_stale_queries_are_answered()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.RpcHoldTimeout = Duration.Milliseconds(100));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         RaftClient raft = new(leader);
-        await raft.ApplyAsync(SumMachine.Add(7).Payload).WaitAsync(Quick.SafetyNet);
+        await raft.ApplyAsync(SumMachine.Add(7).Payload).WaitAsync(TestBed.Timeout);
         await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()));
-        await Quick.UntilAsync(cluster, () => Task.FromResult(leader.Status.Leader.IsNone ? leader : null));
+        await TestBed.UntilAsync(cluster, () => Task.FromResult(leader.Status.Leader.IsNone ? leader : null));
 
         RaftRequestException failure = await FailureOfAsync(raft.ApplyAsync(SumMachine.Add(1).Payload));
 
         Assert.Equal((RaftRequestError.NoLeader, true), (failure.Error, failure.IsTransient));
         failure = await FailureOfAsync(raft.OpenSessionAsync(new() { RepeatFor = default }));
         Assert.Equal(RaftRequestError.NoLeader, failure.Error);
-        Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(TestBed.Timeout)));
     }
 
     // An answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
@@ -85,12 +85,12 @@ public sealed class RaftClientTests
     [Fact]
     public async Task A_large_answer_is_not_forwarded()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => OversizedResults(),
-            configure: QueryPlaceTests.AmongOlderServers(new() { EncodesMessages = true }));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        ReadOnlyMemory<byte> answer = await new RaftClient(leader).QueryAsync(_question).WaitAsync(Quick.SafetyNet);
-        Assert.Equal(Limits.MessageBytesMax, answer.Length);
+            configure: QueryRoutingTests.AmongOlderServers(new() { EncodesMessages = true }));
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        ReadOnlyMemory<byte> reply = await new RaftClient(leader).QueryAsync(_question).WaitAsync(TestBed.Timeout);
+        Assert.Equal(Limits.MessageBytesMax, reply.Length);
 
         LocalServer follower = cluster.Servers.First(server => server != leader);
         RaftRequestException failure = await FailureOfAsync(new RaftClient(follower).QueryAsync(_question));
@@ -101,10 +101,10 @@ public sealed class RaftClientTests
     [Fact]
     public async Task A_command_that_is_too_large_is_not_sent()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new SumMachine());
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         RaftClient raft = new(host);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
         byte[] large = new byte[Limits.CommandBytesMax + 1];
 
         RaftRequestException[] failures =
@@ -129,7 +129,7 @@ public sealed class RaftClientTests
     [InlineData(ServerErrorKind.SessionGone, RaftRequestError.SessionExpired, false)]
     public async Task Errors_have_a_reason(ServerErrorKind kind, RaftRequestError error, bool isTransient)
     {
-        RaftClient raft = new(new Failing(new ErrorReply(kind, "why")));
+        RaftClient raft = new(new FailingOperator(new ErrorReply(kind, "why")));
 
         RaftRequestException failure = await FailureOfAsync(raft.ApplyAsync(default));
 
@@ -137,11 +137,11 @@ public sealed class RaftClientTests
     }
 
     private static Task<RaftRequestException> FailureOfAsync(Task request) =>
-        Assert.ThrowsAsync<RaftRequestException>(() => request.WaitAsync(Quick.SafetyNet));
+        Assert.ThrowsAsync<RaftRequestException>(() => request.WaitAsync(TestBed.Timeout));
 
     private static long SumOf(ReadOnlyMemory<byte> result) => BitConverter.ToInt64(result.Span);
 
-    private sealed class Failing(ErrorReply error) : IOperator
+    private sealed class FailingOperator(ErrorReply error) : IOperator
     {
         public string Name => "s1";
 

@@ -10,10 +10,10 @@ public sealed partial class TypedClientTests
     [Fact]
     public async Task Typed_calls_reach_a_typed_state_machine()
     {
-        await using ServerHost host = Quick.Alone(new Names());
+        await using ServerHost host = TestBed.Single(new Names());
         await host.StartAsync();
         RaftClient raft = new(host);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(1, await session.ApplyAsync<Add, int>(new("a"), Json.Default));
         RaftRequestException refusal =
             await Assert.ThrowsAsync<RaftRequestException>(() => raft.ApplyAsync<Add, int>(new(null!), Json.Default));

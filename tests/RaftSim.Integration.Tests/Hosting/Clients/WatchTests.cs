@@ -16,8 +16,8 @@ public sealed class WatchTests
         foreach (RaftClient raft in cluster.Servers.Select(static server => new RaftClient(server)))
         {
             Task<string[]> next = ReadAsync(raft, place, 1);
-            CommandReply written = await session.ApplyWithIndexAsync(NewsMachine.PublishCommand(events: 2));
-            await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
+            CommandReply written = await session.ApplyWithIndexAsync(EventMachine.PublishCommand(events: 2));
+            await raft.WaitForIndexAsync(written.Index).WaitAsync(TestBed.Timeout);
             QueryReply state = await raft.QueryWithIndexAsync(default, stale: true);
             Assert.Equal((long)written.Index.Value, AlarmMachine.Read(state.Result).Index);
             Assert.Equal([$"{written.Index}: 0 1"], await next);
@@ -25,7 +25,7 @@ public sealed class WatchTests
             place = state.Index;
         }
 
-        await session.ApplyAsync(NewsMachine.PublishCommand(events: 0, ringAfterMilliseconds: 1));
+        await session.ApplyAsync(EventMachine.PublishCommand(events: 0, ringAfterMilliseconds: 1));
         Assert.EndsWith(": rang", (await ReadAsync(new(cluster.Servers[0]), place, 1))[0], StringComparison.Ordinal);
     }
 
@@ -33,16 +33,16 @@ public sealed class WatchTests
     [ClassData(typeof(Engines))]
     public async Task No_event_comes_twice_after_a_restart(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await StartAsync(engine, 1, folder.Path);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await StartAsync(engine, 1, directory.Path);
         RaftClient raft = new(cluster.Servers[0]);
         LogIndex seen = await WriteAsync(cluster);
         LogIndex unseen = await WriteAsync(cluster);
         Task<string[]> waiting = ReadAsync(raft, unseen, 1);
-        await cluster.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(RaftRequestError.Unavailable, await ErrorOfAsync(waiting));
 
-        await cluster.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
         Task<string[]> continued = ReadAsync(raft, seen, 2);
         Assert.Equal([$"{unseen}: 0", $"{await WriteAsync(cluster)}: 0"], await continued);
     }
@@ -67,8 +67,8 @@ public sealed class WatchTests
         Assert.Equal(RaftRequestError.EventsLost, await ErrorOfAsync(ended));
         QueryReply state = await raft.QueryWithIndexAsync(default);
         Assert.True(state.Index.Value > 1_000);
-        CommandReply written = await raft.ApplyWithIndexAsync(NewsMachine.PublishCommand());
-        await raft.WaitForIndexAsync(written.Index).WaitAsync(Quick.SafetyNet);
+        CommandReply written = await raft.ApplyWithIndexAsync(EventMachine.PublishCommand());
+        await raft.WaitForIndexAsync(written.Index).WaitAsync(TestBed.Timeout);
         Assert.Equal([$"{written.Index}: 0"], await ReadAsync(raft, state.Index, 1));
     }
 
@@ -76,8 +76,8 @@ public sealed class WatchTests
     public async Task Waiting_ends_only_with_its_token()
     {
         await using ServerHost host =
-            Quick.Alone(new NewsMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+            TestBed.Single(new EventMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         foreach (bool isWatch in new[] { false, true })
         {
             using CancellationTokenSource stop = new();
@@ -85,7 +85,7 @@ public sealed class WatchTests
             Task waiting = isWatch
                 ? raft.WatchAsync(new(1_000), stop.Token).ToArrayAsync().AsTask()
                 : raft.WaitForIndexAsync(new(1_000), stop.Token);
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(Quick.SafetyNet));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(TestBed.Timeout));
         }
     }
 
@@ -93,18 +93,18 @@ public sealed class WatchTests
     [Fact]
     public async Task Waiting_readers_do_not_starve_writes()
     {
-        await using ServerHost host = Quick.Alone(new NewsMachine(), Quick.NoRequestTimeout);
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new EventMachine(), TestBed.NoRequestTimeout);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         RaftClient raft = new(host);
         LogIndex far = new(20);
         Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
         Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far)));
-        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(NewsMachine.PublishCommand())));
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(EventMachine.PublishCommand())));
         await all;
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
-        raft.WatchAsync(after).Take(count).Select(NewsMachine.Text).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
 
     private static async Task<RaftRequestError> ErrorOfAsync(Task watch) =>
         (await Assert.ThrowsAsync<RaftRequestException>(() => watch)).Error;
@@ -112,12 +112,12 @@ public sealed class WatchTests
     private static async Task<LogIndex> WriteAsync(LocalCluster cluster)
     {
         await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers);
-        return (await session.ApplyWithIndexAsync(NewsMachine.PublishCommand())).Index;
+        return (await session.ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
     }
 
     private static async Task RestoreAsync(LocalServer server, SavedPartReply saved, RestoreVerb end)
     {
-        LogIndex name = await StepAsync(new(RestoreVerb.Begin), "NewsMachine"u8.ToArray());
+        LogIndex name = await StepAsync(new(RestoreVerb.Begin), "EventMachine"u8.ToArray());
         await StepAsync(new(RestoreVerb.Write, name, 0), saved.Content);
         await StepAsync(new(RestoreVerb.Verify, name, 1), default);
         await StepAsync(new(end, name, 1) { SavedIndex = new(1_000) }, default);
@@ -126,8 +126,8 @@ public sealed class WatchTests
             Assert.IsType<CommandReply>(await server.RequestAsync(new RestoreSnapshotRequest(step, payload))).Index;
     }
 
-    private static Task<LocalCluster> StartAsync(string engine, int servers, string? folder = null) =>
-        Quick.StartAsync(servers, folder, stateMachine: static _ => new NewsMachine(), engine: engine);
+    private static Task<LocalCluster> StartAsync(string engine, int servers, string? directory = null) =>
+        TestBed.StartAsync(servers, directory, stateMachine: static _ => new EventMachine(), engine: engine);
 
     private sealed class ThirdRequestCancels(IOperator server, CancellationTokenSource stop) : IOperator
     {

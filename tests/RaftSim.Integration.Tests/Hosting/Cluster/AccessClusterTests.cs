@@ -14,8 +14,8 @@ public sealed class AccessClusterTests
     [Vetted]
     public async Task Tokens_are_valid_on_every_server(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer follower = cluster.Servers.First(server => server != leader);
         await using ApiServer first = await ServeAsync(leader);
         await using ApiServer second = await ServeAsync(follower);
@@ -23,7 +23,7 @@ public sealed class AccessClusterTests
 
         // The secret comes from a file that ends with a line break.
         string secret = Guid.NewGuid().ToString();
-        await Quick.UntilAsync(cluster, async () => await second.SendAsync(
+        await TestBed.UntilAsync(cluster, async () => await second.SendAsync(
             "POST", "/v1/acl/bootstrap", $$"""{"BootstrapSecret":"{{secret}}\r\n"}""") is { Status: 200 } reply ? reply : null);
         (string Name, string Value) manager = ("X-Nomad-Token", secret);
         Reply again = await first.SendAsync("POST", "/v1/acl/bootstrap");
@@ -60,7 +60,7 @@ public sealed class AccessClusterTests
     [Fact]
     public async Task Creating_a_token_deletes_the_expired_ones()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
+        await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using ApiServer api = await ApiServer.StartAsync(host, options => options.Access.Enabled = true);
         (string Name, string Value) manager =
@@ -81,7 +81,7 @@ public sealed class AccessClusterTests
 
     // A follower learns of a change a little later.
     private static Task<Reply> UntilAsync(LocalCluster cluster, ApiServer api, (string Name, string Value) token, int status) =>
-        Quick.UntilAsync(cluster, async () =>
+        TestBed.UntilAsync(cluster, async () =>
             await api.SendAsync("GET", Configuration, null, token) is { } reply && reply.Status == status ? reply : null);
 
     private static string TextOf(Reply reply, string name)

@@ -13,9 +13,9 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// </summary>
 public sealed class DegradedClusterTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -31,7 +31,7 @@ public sealed class DegradedClusterTests : IDisposable
         ];
         foreach ((string path, string body) in writes)
         {
-            string text = await Quick.RetryAsync(
+            string text = await TestBed.RetryAsync(
                 async () => (await api.SendAsync("PUT", $"/v1/var/{path}", body)).Text, Cli.ChildServer.LacksLeader);
             Assert.Contains("ModifyIndex", text, StringComparison.Ordinal);
         }
@@ -49,11 +49,11 @@ public sealed class DegradedClusterTests : IDisposable
 
         AutopilotConfig settings = (await AskAsync<AutopilotConfigReply>(cluster, new GetAutopilotConfigRequest(false))).Config;
         await AskAsync<SetAutopilotConfigReply>(cluster, new SetAutopilotConfigRequest(settings with { MinQuorum = 2 }, null));
-        await Quick.LeadAsync(cluster, cluster.Servers[0]);
-        await Quick.LeadAsync(cluster, cluster.Servers[1]);
+        await TestBed.LeadAsync(cluster, cluster.Servers[0]);
+        await TestBed.LeadAsync(cluster, cluster.Servers[1]);
 
-        await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, cluster.Servers[0], static state => state.Voters.Count == 4);
+        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, cluster.Servers[0], static state => state.Voters.Count == 4);
         await AskAsync<DoneReply>(cluster, new RemoveServerRequest(null, cluster.Servers[2].Address.Value));
     }
 
@@ -63,8 +63,8 @@ public sealed class DegradedClusterTests : IDisposable
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new VersionedMachine(2), compacts: true);
         await using ClientSession session = await OpenSessionAsync(cluster);
-        await session.ApplyAsync(VersionedMachine.Add).WaitAsync(Quick.SafetyNet);
-        Assert.Equal(2, BitConverter.ToInt64((await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(Quick.SafetyNet)).Span));
+        await session.ApplyAsync(VersionedMachine.Add).WaitAsync(TestBed.Timeout);
+        Assert.Equal(2, BitConverter.ToInt64((await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(TestBed.Timeout)).Span));
     }
 
     [Theory]
@@ -84,7 +84,7 @@ public sealed class DegradedClusterTests : IDisposable
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new AlarmMachine());
         await using ClientSession session = await OpenSessionAsync(cluster);
-        Assert.NotEqual(0, AlarmMachine.Read(await session.ApplyAsync(AlarmMachine.Set(1)).WaitAsync(Quick.SafetyNet)).Time);
+        Assert.NotEqual(0, AlarmMachine.Read(await session.ApplyAsync(AlarmMachine.Set(1)).WaitAsync(TestBed.Timeout)).Time);
     }
 
     [Theory]
@@ -94,22 +94,22 @@ public sealed class DegradedClusterTests : IDisposable
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new BlobMachine([1]));
         RaftClient client = new(cluster.Servers[0]);
         await using MemoryStream archive = new();
-        await client.SaveAsync(archive).WaitAsync(Quick.SafetyNet);
+        await client.SaveAsync(archive).WaitAsync(TestBed.Timeout);
         QueryReply saved = await AskAsync<QueryReply>(cluster, new QueryRequest(default));
         await AskAsync<CommandReply>(cluster, new ProposeRequest(new byte[2]));
 
         archive.Position = 0;
-        await client.RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
+        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
         Assert.Equal(saved.Result.ToArray(), (await AskAsync<QueryReply>(cluster, new QueryRequest(default))).Result.ToArray());
     }
 
     private static Task<ClientSession> OpenSessionAsync(LocalCluster cluster) =>
-        ClientSession.OpenAsync([cluster.Servers[0]], new() { Time = RunningTime.Clock }).WaitAsync(Quick.SafetyNet);
+        ClientSession.OpenAsync([cluster.Servers[0]], new() { Time = RunningTime.Clock }).WaitAsync(TestBed.Timeout);
 
     // DotNext may hold an election at any time. A refusal is never retried.
     private static async Task<T> AskAsync<T>(LocalCluster cluster, ServerRequest request)
     {
-        ServerReply reply = await Quick.RetryAsync(
+        ServerReply reply = await TestBed.RetryAsync(
             () => cluster.Servers[0].RequestAsync(request),
             static reply => reply is ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown });
         Assert.True(reply is T, reply.ToString());
@@ -118,21 +118,21 @@ public sealed class DegradedClusterTests : IDisposable
 
     private async Task<LocalCluster> DegradeAsync(string engine, Func<string, IStateMachine> machine, bool compacts = false)
     {
-        LocalCluster cluster = await Quick.StartAsync(3, _folder.Path, new LoopbackHub(), machine, Configure, engine);
-        await Quick.SettledAsync(cluster);
+        LocalCluster cluster = await TestBed.StartAsync(3, _directory.Path, new LoopbackHub(), machine, Configure, engine);
+        await TestBed.SettledAsync(cluster);
         if (compacts)
         {
             await CompactAsync(cluster);
         }
 
-        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         return cluster;
 
         void Configure(RaftServerOptions options)
         {
-            Quick.KeepDeadServers(options);
+            TestBed.KeepDeadServers(options);
             if (compacts)
             {
                 options.SnapshotEntries = 4;
@@ -151,7 +151,7 @@ public sealed class DegradedClusterTests : IDisposable
                 done[server] = true;
             }
         });
-        await Quick.UntilAsync(cluster, async () =>
+        await TestBed.UntilAsync(cluster, async () =>
         {
             await AskAsync<SessionReply>(cluster, new OpenSessionRequest(OpenSessionRequest.LifetimeDefault));
             return done.Count == cluster.Servers.Count ? cluster : null;

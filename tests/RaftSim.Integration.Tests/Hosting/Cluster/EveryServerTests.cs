@@ -8,28 +8,28 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class EveryServerTests
 {
     // More than the failure timeout, so that a report cannot rest on what a server heard at its start.
-    private static readonly TimeSpan _calm = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan _stablePeriod = TimeSpan.FromSeconds(1.5);
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Every_server_reports_the_truth_about_the_others(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            4, folder.Path, configure: Quick.KeepDeadServers, engine: engine);
-        await RequireTruthAsync(cluster);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            4, directory.Path, configure: TestBed.KeepDeadServers, engine: engine);
+        await RequireCorrectReportsAsync(cluster);
 
-        LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await dead.KillAsync();
-        await RequireTruthAsync(cluster);
+        await RequireCorrectReportsAsync(cluster);
 
         await dead.StartAsync();
         await cluster.AddServerAsync();
-        await RequireTruthAsync(cluster);
+        await RequireCorrectReportsAsync(cluster);
     }
 
     // Waits until all reports have been correct without interruption for the stable period.
-    private static async Task RequireTruthAsync(LocalCluster cluster)
+    private static async Task RequireCorrectReportsAsync(LocalCluster cluster)
     {
         List<(LocalServer Server, ApiServer Api)> asked = [];
         foreach (LocalServer server in cluster.Servers.Where(server => server.IsRunning))
@@ -41,18 +41,18 @@ public sealed class EveryServerTests
         string wrong = "";
         try
         {
-            await Quick.UntilAsync(cluster, async () =>
+            await TestBed.UntilAsync(cluster, async () =>
             {
                 foreach ((LocalServer server, ApiServer api) in asked)
                 {
-                    if (await FindMistakeAsync(cluster, api) is { } mismatch)
+                    if (await FindMismatchAsync(cluster, api) is { } mismatch)
                     {
                         wrong = $"{server.Name}: {mismatch}";
                         trueSince = RunningTime.Clock.GetTimestamp();
                     }
                 }
 
-                return RunningTime.Clock.GetElapsedTime(trueSince) > _calm ? wrong : null;
+                return RunningTime.Clock.GetElapsedTime(trueSince) > _stablePeriod ? wrong : null;
             });
         }
         catch (OperationCanceledException)
@@ -65,9 +65,9 @@ public sealed class EveryServerTests
         }
     }
 
-    private static async Task<string?> FindMistakeAsync(LocalCluster cluster, ApiServer api)
+    private static async Task<string?> FindMismatchAsync(LocalCluster cluster, ApiServer api)
     {
-        foreach ((string path, Func<JsonNode, IEnumerable<string>> read, Func<LocalServer, string?> truth) in Questions(cluster))
+        foreach ((string path, Func<JsonNode, IEnumerable<string>> read, Func<LocalServer, string?> truth) in Checks(cluster))
         {
             Reply reply = await api.SendAsync("GET", path);
             string expected = Sorted(cluster.Servers.Select(truth).OfType<string>());
@@ -82,7 +82,7 @@ public sealed class EveryServerTests
     }
 
     // Each check has a path, the lines of its response, and the expected line for a server; null for no line.
-    private static IEnumerable<(string, Func<JsonNode, IEnumerable<string>>, Func<LocalServer, string?>)> Questions(
+    private static IEnumerable<(string, Func<JsonNode, IEnumerable<string>>, Func<LocalServer, string?>)> Checks(
         LocalCluster cluster)
     {
         LocalServer? leader = cluster.Leader;

@@ -9,18 +9,18 @@ public sealed class LeaderStopTests
     [Fact]
     public async Task When_a_stopped_leader_is_down_another_server_leads_already()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.ElectionTimeout = Duration.Seconds(10));
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
-        await old.StopAsync().WaitAsync(Quick.SafetyNet);
+        await old.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.NotNull(cluster.Leader);
         Assert.NotSame(old, cluster.Leader);
-        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(Quick.SafetyNet);
+        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(TestBed.Timeout);
         Assert.Equal(Enumerable.Range(3, 40).Select(i => (long)i), replies.Select(SumMachine.SumOf).Order());
     }
 
@@ -30,7 +30,7 @@ public sealed class LeaderStopTests
     [ClassData(typeof(Engines))]
     public async Task When_the_leader_dies_every_caller_of_another_server_is_answered_soon(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(),
             configure: options =>
             {
@@ -38,17 +38,17 @@ public sealed class LeaderStopTests
                 options.RpcHoldTimeout = Duration.Seconds(60);
             },
             engine: engine);
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
-        await old.KillAsync().WaitAsync(Quick.SafetyNet);
-        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(Quick.SafetyNet);
+        await old.KillAsync().WaitAsync(TestBed.Timeout);
+        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(TestBed.Timeout);
 
         int done = replies.Count(reply => reply is CommandReply);
         int unknown = replies.Count(reply => reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown });
-        long sum = SumMachine.SumOf(await others[0].RequestAsync(SumMachine.Add(0)).WaitAsync(Quick.SafetyNet));
+        long sum = SumMachine.SumOf(await others[0].RequestAsync(SumMachine.Add(0)).WaitAsync(TestBed.Timeout));
         Assert.Equal(replies.Length, done + unknown);
         Assert.InRange(sum, 2 + done, 2 + done + unknown);
     }
@@ -58,13 +58,13 @@ public sealed class LeaderStopTests
     public async Task When_the_leader_dies_another_server_leads_before_the_election_timeout()
     {
         await using LocalCluster cluster =
-            await Quick.StartAsync(configure: options => options.ElectionTimeout = Duration.Seconds(600));
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+            await TestBed.StartAsync(configure: options => options.ElectionTimeout = Duration.Seconds(600));
+        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await Task.WhenAll(cluster.Servers.Select(server => server.RequestAsync(new GetAutopilotConfigRequest(Stale: false))))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
 
-        await old.KillAsync().WaitAsync(Quick.SafetyNet);
+        await old.KillAsync().WaitAsync(TestBed.Timeout);
 
-        Assert.NotSame(old, await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        Assert.NotSame(old, await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
     }
 }

@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests that servers of different engines refuse each other, and work together once the setting is corrected.</summary>
 public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly LoopbackHub _hub = new();
     private readonly List<ServerHost> _servers = [];
 
@@ -15,7 +15,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 
     public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext, true)]
@@ -39,10 +39,10 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         string advice = $"start s2 with Engine (--engine) set to {engine}";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {advice}",
-            await first.Refusal.WaitAsync(Quick.SafetyNet));
+            await first.Refusal.WaitAsync(TestBed.Timeout));
         Assert.Equal(
             $"{(joins ? "cannot join: " : "")}s1 at s1:1 runs the engine {engine}, and s2 runs the engine {other}: {advice}",
-            await second.Refusal.WaitAsync(Quick.SafetyNet));
+            await second.Refusal.WaitAsync(TestBed.Timeout));
         Assert.Single(first.Host.Status.Configuration.Servers.ToArray());
 
         await second.Host.StopAsync();
@@ -60,8 +60,8 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         const string Advice = "all servers of a cluster need the same Engine (--engine)";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {Advice}",
-            await first.Refusal.WaitAsync(Quick.SafetyNet));
-        Assert.EndsWith(Advice, await second.Refusal.WaitAsync(Quick.SafetyNet), StringComparison.Ordinal);
+            await first.Refusal.WaitAsync(TestBed.Timeout));
+        Assert.EndsWith(Advice, await second.Refusal.WaitAsync(TestBed.Timeout), StringComparison.Ordinal);
         Assert.Empty(first.Host.Status.Configuration.Servers.ToArray());
 
         await second.Host.StopAsync();
@@ -89,7 +89,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     public async Task The_data_directory_of_a_running_server_keeps_its_engine(string engine, string other)
     {
         await StartAsync("s2", engine, Join);
-        string segment = Path.Combine(_folder.Path, "s2", StoredFolder.First);
+        string segment = Path.Combine(_directory.Path, "s2", StoredDirectory.First);
 
         Exception refused = await Assert.ThrowsAnyAsync<Exception>(
             () => StartAsync("s3", other, options => options.DataFolder = Path.GetDirectoryName(segment)));
@@ -124,8 +124,8 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 
     private static async Task RequireVotersAsync(Running server, int count)
     {
-        using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using PeriodicTimer states = new(TestBed.StateInterval);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (await server.Host.RequestAsync(new GetAutopilotHealthRequest(), timeout.Token)
             is not AutopilotHealthReply { State: { Healthy: true } state } || state.Voters.Count != count)
         {
@@ -140,11 +140,11 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         {
             Name = name,
             Address = address,
-            DataFolder = Path.Combine(_folder.Path, name),
+            DataFolder = Path.Combine(_directory.Path, name),
             Engine = Engines.Of(engine),
             Transport = received => _hub.Connect(address, received),
         };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         configure(options);
         ServerHost host = new(options);
         _servers.Add(host);
@@ -156,7 +156,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
                 refusal.TrySetResult(raised.Text);
             }
         });
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         return new(host, refusal.Task);
     }
 

@@ -14,7 +14,7 @@ public sealed class NamedAddressTests
     [ClassData(typeof(Engines))]
     public async Task A_join_tries_every_record_of_a_name(string engine)
     {
-        await using HandMadeServers servers = new(engine);
+        await using ManualCluster servers = new(engine);
         IPAddress[] records = NextRecords();
         ServerHost member = await servers.StartAsync("s1", null, options => options.Bind = new(records[2], 0));
         int port = IPEndPoint.Parse(member.Address.Value).Port;
@@ -35,7 +35,7 @@ public sealed class NamedAddressTests
     [FactOn(Systems.Linux)]
     public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
-        await using HandMadeServers servers = new(Engines.Builtin);
+        await using ManualCluster servers = new(Engines.Builtin);
         IPAddress[] records = NextRecords();
         ServerHost foreign = await servers.StartAsync("other", null, options =>
         {
@@ -105,7 +105,7 @@ public sealed class NamedAddressTests
     [ClassData(typeof(Engines))]
     public async Task Lists_may_spell_an_address_differently(string engine)
     {
-        await using HandMadeServers servers = new(engine);
+        await using ManualCluster servers = new(engine);
         ServerHost[] listed = await Task.WhenAll(StartAsync("s1", "Alpha", "Beta"), StartAsync("s2", "alpha", "BETA"));
         await Task.WhenAll(listed.Select(server => servers.VotersAsync(server, 2)));
 
@@ -114,7 +114,7 @@ public sealed class NamedAddressTests
             options.Address = new(name == "s1" ? "alpha:1" : "beta:1");
             options.Peers.Add(new("s1", new($"{first}:1")));
             options.Peers.Add(new("s2", new($"{second}:1")));
-            options.Transport = received => new AnyCase(servers.Hub.Connect(options.Address, received));
+            options.Transport = received => new CaseInsensitiveTransport(servers.Hub.Connect(options.Address, received));
         });
     }
 
@@ -126,7 +126,7 @@ public sealed class NamedAddressTests
     }
 
     // Finds a host in any letter case, as DNS does.
-    private sealed class AnyCase(LoopbackTransport inner) : IStreamTransport, IAsyncDisposable
+    private sealed class CaseInsensitiveTransport(LoopbackTransport inner) : IStreamTransport, IAsyncDisposable
     {
         public bool TrySend(in Envelope envelope) => inner.TrySend(envelope with { ToAddress = Lower(envelope.ToAddress) });
 

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Three servers that know each other only by host names, with a DNS that the test controls.</summary>
 internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncDisposable, ILoggerProvider
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly ServerHost?[] _servers = new ServerHost?[3];
     private readonly int _port = ChildServer.FreePorts(1)[0];
 
@@ -38,7 +38,7 @@ internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncD
     {
         foreach (ServerHost? server in _servers)
         {
-            Assert.IsType<QueryReply>(await Quick.RetryAsync(
+            Assert.IsType<QueryReply>(await TestBed.RetryAsync(
                 () => server!.RequestAsync(new QueryRequest(new byte[1])), static reply => reply is ErrorReply));
         }
     }
@@ -46,7 +46,7 @@ internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncD
     public async ValueTask DisposeAsync()
     {
         await StopAllAsync();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => Log;
@@ -61,15 +61,15 @@ internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncD
         {
             Name = $"s{number}",
             Bind = new(records[number], _port),
-            DataFolder = Path.Combine(_folder.Path, $"s{number}"),
+            DataFolder = Path.Combine(_directory.Path, $"s{number}"),
             Engine = Engines.Of(engine),
             Tcp = tcp => tcp with { Resolve = name => Dns(name[1] - '0') },
         };
-        Quick.Configure(options);
-        Quick.KeepDeadServers(options);
+        TestBed.Configure(options);
+        TestBed.KeepDeadServers(options);
         Enumerable.Range(0, 3).ToList().ForEach(i => options.Peers.Add(new($"s{i}", new($"s{i}.example:{_port}"))));
         ServerHost server = _servers[number] = new(options, new SumMachine(), loggers: new LoggerFactory([this]));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
     }
 
     private async Task StopAsync(int number)

@@ -6,14 +6,14 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>
-/// Tests servers that return at new addresses with their data, and copies of data folders that run alongside their
+/// Tests servers that return at new addresses with their data, and copies of data directories that run alongside their
 /// originals.
 /// </summary>
 public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 {
     private const int SnapshotEntries = 20;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly LoopbackHub _hub = new();
     private readonly Channel<bool> _events = Channel.CreateUnbounded<bool>();
     private readonly List<ServerHost> _hosts = [];
@@ -52,7 +52,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         }
 
         await StopAllAsync();
-        Directory.Delete(Path.Combine(_folder.Path, "c"), recursive: true);
+        Directory.Delete(Path.Combine(_directory.Path, "c"), recursive: true);
         servers = StartAll(moved);
         await WriteAsync(servers, 2);
         await UntilAsync(async () =>
@@ -102,7 +102,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
-        await servers[2].StopAsync().WaitAsync(Quick.SafetyNet);
+        await servers[2].StopAsync().WaitAsync(TestBed.Timeout);
         servers[2] = Start("c", "c:2", ["a:1", "b:1", "c:2"]);
         await UntilAsync(async () => (await VotersAsync(servers[0])).Order().SequenceEqual(["a:1", "b:1", "c:2"]));
         await UntilAsync(async () =>
@@ -115,12 +115,12 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     public async Task A_copy_beside_its_original_is_rejected_on_both_sides(string engine)
     {
         _engine = engine;
-        _configure = Quick.KeepDeadServers;
+        _configure = TestBed.KeepDeadServers;
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
-        await servers[2].StopAsync().WaitAsync(Quick.SafetyNet);
-        _folder.Copy("c", "copy");
+        await servers[2].StopAsync().WaitAsync(TestBed.Timeout);
+        _directory.Copy("c", "copy");
         servers[2] = Start("c", "c:1", old);
 
         // A copy that comes before its original cannot be distinguished from a server that has moved.
@@ -144,25 +144,25 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         }
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     private ServerHost[] StartAll(string[] addresses) =>
         [.. addresses.Select((address, i) => Start($"{(char)('a' + i)}", address, addresses))];
 
-    private ServerHost Start(string folder, string at, string[] listed)
+    private ServerHost Start(string directory, string at, string[] listed)
     {
         ServerAddress address = new(at);
         RaftServerOptions options = new()
         {
-            Name = folder,
+            Name = directory,
             Address = address,
             Engine = Engines.Of(_engine),
             SnapshotEntries = SnapshotEntries,
             TrailingEntries = 2,
-            DataFolder = Path.Combine(_folder.Path, folder),
+            DataFolder = Path.Combine(_directory.Path, directory),
             Transport = received => _hub.Connect(address, received),
         };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         _configure?.Invoke(options);
         foreach (string peer in listed)
         {
@@ -186,7 +186,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     private async Task StopAllAsync()
     {
-        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).WaitAsync(TestBed.Timeout);
         _hosts.Clear();
     }
 
@@ -198,9 +198,9 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
             await UntilAsync(async () => await server.RequestAsync(SumMachine.Add(0)) is CommandReply);
         }
 
-        long before = SumMachine.SumOf(await servers[0].RequestAsync(SumMachine.Add(0)).WaitAsync(Quick.SafetyNet));
+        long before = SumMachine.SumOf(await servers[0].RequestAsync(SumMachine.Add(0)).WaitAsync(TestBed.Timeout));
         Assert.Equal(times - 1, before);
-        Assert.Equal(times, SumMachine.SumOf(await servers[^1].RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(times, SumMachine.SumOf(await servers[^1].RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
     }
 
     private static Task<IEnumerable<string>> AddressesAsync(ServerHost server) => ServersAsync(server, votersOnly: false);
@@ -222,8 +222,8 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     private async Task UntilAsync(Func<Task<bool>> look)
     {
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
-        await using Timer states = new(_ => _events.Writer.TryWrite(true), null, Quick.StateInterval, Quick.StateInterval);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        await using Timer states = new(_ => _events.Writer.TryWrite(true), null, TestBed.StateInterval, TestBed.StateInterval);
         while (!await look())
         {
             await _events.Reader.ReadAsync(timeout.Token);

@@ -10,24 +10,24 @@ public sealed class ReadReplicaBootstrapTests : IDisposable
 {
     private const string Server = "server --name r1 --http 127.0.0.1:0 --rpc 127.0.0.1:0";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_read_replica_without_a_cluster_says_so_and_can_join_one(string engine)
     {
         await using LocalCluster cluster =
-            await Quick.StartAsync(servers: 1, configure: Quick.KeepDeadServers, engine: engine);
+            await TestBed.StartAsync(servers: 1, configure: TestBed.KeepDeadServers, engine: engine);
         await using InProcess replica = Start($"{Server} --ephemeral --non-voting-server --engine {engine}");
         string address = (await replica.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[2];
 
         await replica.Out.WaitForAsync("--non-voting-server makes r1 a read replica, and read replicas alone cannot form");
 
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
         await leader.RequestAsync(new JoinRequest([new(address)]));
-        AutopilotState state = await Quick.HealthAsync(
+        AutopilotState state = await TestBed.HealthAsync(
             cluster, leader, static state => state is { Healthy: true, ReadReplicas.Count: 1 });
         Assert.Equal([leader.Status.Id], state.Voters);
     }
@@ -55,5 +55,5 @@ public sealed class ReadReplicaBootstrapTests : IDisposable
         await cluster.Out.WaitForAsync("votes despite NonVotingServer, because autopilot's reconciliation is off");
     }
 
-    private InProcess Start(string line) => InProcess.Start(_folder.Path, line.Split(' '));
+    private InProcess Start(string line) => InProcess.Start(_directory.Path, line.Split(' '));
 }

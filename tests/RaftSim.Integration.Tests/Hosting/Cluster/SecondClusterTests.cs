@@ -11,10 +11,10 @@ public sealed class SecondClusterTests
     [ClassData(typeof(Engines))]
     public async Task A_founder_that_listens_first_joins_its_cluster_again(string engine)
     {
-        await using HandMadeServers servers = new(engine);
+        await using ManualCluster servers = new(engine);
         await LoseFounderAsync(servers);
         ServerHost back = await servers.StartAsync("s1", "s1:1", options => options.FormationDelay = Duration.Seconds(600));
-        await servers.ReportAsync(back, "asks to join");
+        await servers.EventTextAsync(back, "asks to join");
         await servers.VotersAsync(back, 3);
     }
 
@@ -22,11 +22,11 @@ public sealed class SecondClusterTests
     [ClassData(typeof(Engines))]
     public async Task A_second_cluster_is_reported_and_gives_out_no_token(string engine)
     {
-        await using HandMadeServers servers = new(engine);
+        await using ManualCluster servers = new(engine);
         ServerHost member = await LoseFounderAsync(servers);
         ServerHost back = await servers.StartAsync("s1", "s1:1");
-        Assert.Contains("--join", await servers.ReportAsync(back, "second cluster"), StringComparison.Ordinal);
-        Assert.Contains("--join", await servers.ReportAsync(host => host != back, "second cluster"), StringComparison.Ordinal);
+        Assert.Contains("--join", await servers.EventTextAsync(back, "second cluster"), StringComparison.Ordinal);
+        Assert.Contains("--join", await servers.EventTextAsync(host => host != back, "second cluster"), StringComparison.Ordinal);
 
         await using ApiServer api = await ApiServer.StartAsync(back, options => options.Access.Enabled = true);
         Reply refused = await api.SendAsync("POST", "/v1/acl/bootstrap");
@@ -43,22 +43,22 @@ public sealed class SecondClusterTests
     [Fact]
     public async Task A_server_forms_its_cluster_when_the_other_one_has_stopped_writing()
     {
-        await using HandMadeServers servers = new(Engines.Builtin);
+        await using ManualCluster servers = new(Engines.Builtin);
         ServerHost member = await LoseFounderAsync(servers);
         ServerHost other = await servers.StartAsync("e1", "s1:1", options =>
         {
             options.Region = "eu";
             options.FormationDelay = Duration.Seconds(2);
         });
-        await servers.ReportAsync(other, "is in region");
+        await servers.EventTextAsync(other, "is in region");
         await member.RequestAsync(new RemoveServerRequest(null, "s1:1"));
         await servers.VotersAsync(other, 1);
     }
 
     // Returns one of the two that remain, once a leader knows of the loss.
-    private static async Task<ServerHost> LoseFounderAsync(HandMadeServers servers)
+    private static async Task<ServerHost> LoseFounderAsync(ManualCluster servers)
     {
-        ServerHost founder = await servers.StartAsync("s1", "s1:1", Quick.KeepDeadServers);
+        ServerHost founder = await servers.StartAsync("s1", "s1:1", TestBed.KeepDeadServers);
         ServerHost[] others =
         [
             await servers.StartAsync("s2", "s2:1", options => options.Join.Add(new("s1:1"))),
@@ -68,7 +68,7 @@ public sealed class SecondClusterTests
         await servers.UntilAsync(() => Task.FromResult(Array.TrueForAll(
             others, other => other.Status.Configuration.VoterCount == 3 && other.Status.Commit >= founder.Status.LastIndex)));
         await founder.DisposeAsync();
-        await servers.ReportAsync(host => host != founder, "s1 has not responded");
+        await servers.EventTextAsync(host => host != founder, "s1 has not responded");
         return others[0];
     }
 }

@@ -16,32 +16,32 @@ public sealed class StalledFollowerTests
     [ClassData(typeof(Engines))]
     public async Task A_follower_that_receives_no_entries_is_unhealthy_until_they_arrive(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            Servers, folder.Path, stateMachine: _ => new SumMachine(), configure: Configure, engine: engine);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            Servers, directory.Path, stateMachine: _ => new SumMachine(), configure: Configure, engine: engine);
 
         // After an election, the follower is unhealthy because of its last log term. The next leader is then tested.
-        (ServerId follower, ServerExplanation? why) = await Quick.RetryAsync(() => StallAsync(cluster), one => one.Why is null);
+        (ServerId follower, ServerExplanation? why) = await TestBed.RetryAsync(() => StallAsync(cluster), one => one.Why is null);
 
         Assert.NotNull(why);
         Assert.Equal(follower, why.Id);
         Assert.False(why.Health.Healthy);
-        await Quick.SettledAsync(cluster);
+        await TestBed.SettledAsync(cluster);
     }
 
     // Keeps entries from a follower until a server is reported as stalled, or the term changes.
     private async Task<(ServerId Follower, ServerExplanation? Why)> StallAsync(LocalCluster cluster)
     {
         Term term = cluster.Servers.Max(server => server.Status.Term);
-        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         for (int from = 0; from < Servers; from++)
         {
             _network[from, NumberOf(others[0].Address)].RefuseStreams();
         }
 
-        await Quick.AddAsync(leader, 1);
+        await TestBed.AddAsync(leader, 1);
         ServerExplanation? why = null;
-        await Quick.UntilAsync(cluster, async () =>
+        await TestBed.UntilAsync(cluster, async () =>
         {
             ServerReply reply = await leader.RequestAsync(new GetAutopilotExplanationRequest());
             why = (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(
@@ -54,7 +54,7 @@ public sealed class StalledFollowerTests
 
     private void Configure(RaftServerOptions options)
     {
-        Quick.KeepDeadServers(options);
+        TestBed.KeepDeadServers(options);
         options.RequestTimeout = Duration.Seconds(2);
 
         // DotNext's heartbeats share the streams of its entries, so the last contact must not decide.

@@ -13,7 +13,7 @@ public sealed class SteadyWritesTests
     [ClassData(typeof(Engines))]
     public async Task Steady_writes_leave_a_cluster_healthy(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
         ConcurrentQueue<(Term Term, string Text)> reports = [];
         using IDisposable subscription = cluster.Subscribe((server, raised) =>
@@ -23,9 +23,9 @@ public sealed class SteadyWritesTests
                 reports.Enqueue((server.Status.Term, raised.Text));
             }
         });
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
 
-        await Quick.AddAsync(leader, times: 1_000);
+        await TestBed.AddAsync(leader, times: 1_000);
 
         // Once a leader has found the cluster healthy, it reports no further change of health.
         Assert.Empty(reports.GroupBy(static report => report.Term).SelectMany(static term => term

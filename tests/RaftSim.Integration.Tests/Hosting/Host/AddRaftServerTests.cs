@@ -25,22 +25,22 @@ public sealed class AddRaftServerTests
         {
             options.Name = "s1";
             options.Engine = Engines.Of(engine);
-            Quick.Configure(options);
+            TestBed.Configure(options);
         });
         await using WebApplication app = builder.Build();
         app.MapOperatorApi();
         app.MapGet("/sum", async (IOperator server) => $"{SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(20)))}");
-        await app.StartAsync().WaitAsync(Quick.SafetyNet);
+        await app.StartAsync().WaitAsync(TestBed.Timeout);
         using HttpClient client = app.GetTestClient();
 
-        string sum = await client.GetStringAsync("/sum").WaitAsync(Quick.SafetyNet);
-        string configuration = await client.GetStringAsync("/v1/operator/raft/configuration").WaitAsync(Quick.SafetyNet);
+        string sum = await client.GetStringAsync("/sum").WaitAsync(TestBed.Timeout);
+        string configuration = await client.GetStringAsync("/v1/operator/raft/configuration").WaitAsync(TestBed.Timeout);
 
         Assert.Equal("20", sum);
         Assert.Contains("\"Node\":\"s1.global\"", configuration, StringComparison.Ordinal);
-        Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync("/elsewhere").WaitAsync(Quick.SafetyNet)).StatusCode);
-        await app.StopAsync().WaitAsync(Quick.SafetyNet);
-        await app.Services.GetRequiredService<ServerHost>().Completion.WaitAsync(Quick.SafetyNet);
+        Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync("/elsewhere").WaitAsync(TestBed.Timeout)).StatusCode);
+        await app.StopAsync().WaitAsync(TestBed.Timeout);
+        await app.Services.GetRequiredService<ServerHost>().Completion.WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class AddRaftServerTests
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<IDiskStateMachine>(machine).AddRaftServer(options => options.Name = "s1");
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
         Assert.True(machine.IsDisposed);
     }
 
@@ -71,7 +71,7 @@ public sealed class AddRaftServerTests
 
         Assert.Equal(
             [
-                "DataFolder \"\": must name a folder, or be null to keep everything in memory",
+                "DataFolder \"\": must name a directory, or be null to keep everything in memory",
                 "HeartbeatInterval 3s: must be at most half of the election timeout, 1s",
             ],
             wrong.Failures);
@@ -86,15 +86,15 @@ public sealed class AddRaftServerTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
-            Quick.Configure(options);
+            TestBed.Configure(options);
         });
         using IHost host = builder.Build();
         TaskCompletionSource stopping = new();
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stopping.SetResult);
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
-        await host.Services.GetRequiredService<IOperator>().RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        await host.Services.GetRequiredService<IOperator>().RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
 
-        await stopping.Task.WaitAsync(Quick.SafetyNet);
+        await stopping.Task.WaitAsync(TestBed.Timeout);
     }
 }

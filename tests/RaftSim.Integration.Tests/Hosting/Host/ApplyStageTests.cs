@@ -16,14 +16,14 @@ public sealed class ApplyStageTests
         ApplyStage stage = new("s1", machine, inbox, _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Capture));
         stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
-        await machine.HasBegun.Task.WaitAsync(Quick.SafetyNet);
+        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
 
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
-        await machine.HasRead.Task.WaitAsync(Quick.SafetyNet);
+        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
 
         machine.MayEnd.Set();
         stage.Stop();
-        await stage.Ended.WaitAsync(Quick.SafetyNet);
+        await stage.Ended.WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
@@ -32,18 +32,18 @@ public sealed class ApplyStageTests
         using BusyMachine machine = new() { ReadsSlowly = true };
         ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
-        await machine.HasCaptured.Task.WaitAsync(Quick.SafetyNet);
+        await machine.HasCaptured.Task.WaitAsync(TestBed.Timeout);
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
-        await machine.HasRead.Task.WaitAsync(Quick.SafetyNet);
+        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
 
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Capture));
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Release));
         stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
-        await machine.HasBegun.Task.WaitAsync(Quick.SafetyNet);
+        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
 
         machine.MayEnd.Set();
         stage.Stop();
-        await stage.Ended.WaitAsync(Quick.SafetyNet);
+        await stage.Ended.WaitAsync(TestBed.Timeout);
     }
 
     private sealed class BusyMachine : IStateMachine, ISnapshotSource

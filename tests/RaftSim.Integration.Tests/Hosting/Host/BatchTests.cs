@@ -34,9 +34,9 @@ public sealed class BatchTests
     public async Task A_request_is_held_no_longer_than_the_limit()
     {
         Task<string> taken = TakeAsync();
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         _inbox.TryAddToBatch(1, SumMachine.Add(1), _hour);
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         _time.Advance(_hour.ToTimeSpan() / 2);
         _inbox.TryAddToBatch(2, SumMachine.Add(2), _hour);
         Assert.Equal(2, _inbox.BatchedCount);
@@ -59,12 +59,12 @@ public sealed class BatchTests
     [Fact]
     public async Task Commands_enter_the_log_in_the_order_of_their_calls()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
 
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(1, 1_000).Select(call =>
             server.RequestAsync(call % 100 == 0 ? new GetRaftConfigurationRequest(false) : SumMachine.Add(1))))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
 
         LogIndex[] indexes = [.. replies.OfType<CommandReply>().Select(reply => reply.Index)];
         Assert.Equal(990, indexes.Length);
@@ -82,12 +82,12 @@ public sealed class BatchTests
         using Gate apply = new();
         using CancellationTokenSource caller = new();
         StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
-        await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
+        await using ServerHost server = TestBed.Single(machine, options => options.RequestTimeout = _hour);
         server.BatchDelayMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         _ = server.RequestAsync(SumMachine.Add(1), caller.Token);
         await apply.WhenReachedAsync();
-        await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(TestBed.Timeout);
         LogIndex before = server.Status.LastIndex;
         Task<ServerReply>[] held = [.. Enumerable.Range(0, 63).Select(_ => server.RequestAsync(SumMachine.Add(1)))];
         Assert.True(cause == "time" || server.BatchedCount == held.Length);
@@ -101,9 +101,9 @@ public sealed class BatchTests
             _ => Task.CompletedTask,
         });
 
-        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(Quick.SafetyNet);
+        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(TestBed.Timeout);
         apply.Open();
-        Assert.All(await Task.WhenAll(held).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<CommandReply>(reply));
+        Assert.All(await Task.WhenAll(held).WaitAsync(TestBed.Timeout), reply => Assert.IsType<CommandReply>(reply));
     }
 
     [Theory]
@@ -113,9 +113,9 @@ public sealed class BatchTests
     public async Task Deferred_inputs_wait_for_the_next_iteration(string cause, string expected)
     {
         Task<string> taken = TakeAsync();
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         _inbox.TryDefer(ServerInput.Requested(1, new QueryRequest(default)), _hour);
-        Assert.Equal(_hour.ToTimeSpan(), await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet));
+        Assert.Equal(_hour.ToTimeSpan(), await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout));
         _time.Advance(_hour.ToTimeSpan() / 2);
         _inbox.TryDefer(ServerInput.Requested(2, new QueryRequest(default)), _hour);
         Assert.Equal(2, _inbox.Depth);
@@ -147,22 +147,22 @@ public sealed class BatchTests
             OnApply = (_, _) => apply.Pass(),
             OnQuery = (query, _) => mayAnswer.Wait(query.IsEmpty ? 0 : Timeout.Infinite),
         };
-        await using ServerHost server = Quick.Alone(machine, options => options.RequestTimeout = _hour);
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(machine, options => options.RequestTimeout = _hour);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         _ = server.RequestAsync(SumMachine.Add(1));
         await apply.WhenReachedAsync();
         Task<ServerReply> quick = server.RequestAsync(new QueryRequest(default));
         Task<ServerReply> slow = server.RequestAsync(new QueryRequest(new byte[1]));
-        await server.RequestAsync(new GetRaftConfigurationRequest(false)).WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new GetRaftConfigurationRequest(false)).WaitAsync(TestBed.Timeout);
 
         apply.Open();
 
-        Assert.IsType<QueryReply>(await quick.WaitAsync(Quick.SafetyNet));
+        Assert.IsType<QueryReply>(await quick.WaitAsync(TestBed.Timeout));
         mayAnswer.Set();
-        Assert.IsType<QueryReply>(await slow.WaitAsync(Quick.SafetyNet));
+        Assert.IsType<QueryReply>(await slow.WaitAsync(TestBed.Timeout));
     }
 
-    private Task<string> TakeAsync() => Quick.OnThreadAsync(() =>
+    private Task<string> TakeAsync() => TestBed.OnThreadAsync(() =>
     {
         Assert.True(_inbox.TryTake(new MonoTime((_hour * 24).Nanos), out ReadOnlySpan<ServerInput> inputs));
         return string.Join(' ', inputs.ToArray().Select(input => input.Kind));

@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests that a program's logger and observers can neither hold up nor end its servers.</summary>
 public sealed class BrokenOutputTests : ILoggerProvider, ILogger
 {
-    private readonly TaskCompletionSource _mended = new();
+    private readonly TaskCompletionSource _healed = new();
     private readonly ListeningLogger _log = new();
     private bool _hangs;
 
@@ -26,19 +26,19 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
             Loggers = loggers,
             Configure = options =>
             {
-                Quick.Configure(options);
+                TestBed.Configure(options);
                 options.Engine = Engines.Of(engine);
             },
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
         cluster.Servers.ToList().ForEach(server => server.Host!.Subscribe(_ => Break()));
-        (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
 
-        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.AddAsync(others[0], times: 1);
+        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.AddAsync(others[0], times: 1);
 
-        _mended.SetResult();
-        await others[0].StopAsync().WaitAsync(Quick.SafetyNet);
+        _healed.SetResult();
+        await others[0].StopAsync().WaitAsync(TestBed.Timeout);
         await _log.LineWithAsync(hangs ? $"{leader.Name} has stopped" : "log entries were dropped");
     }
 
@@ -52,14 +52,14 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         courier.Post(() =>
         {
             hanging.SetResult();
-            _mended.Task.Wait(Quick.SafetyNet);
+            _healed.Task.Wait(TestBed.Timeout);
         });
-        await hanging.Task.WaitAsync(Quick.SafetyNet);
+        await hanging.Task.WaitAsync(TestBed.Timeout);
 
         Enumerable.Range(0, BackgroundDispatcher.QueuedMax + 7).ToList().ForEach(number => courier.Post(() => made.Add(number)));
-        _mended.SetResult();
+        _healed.SetResult();
 
-        Assert.Equal(7, await lost.Task.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(7, await lost.Task.WaitAsync(TestBed.Timeout));
         Assert.Equal(Enumerable.Range(0, BackgroundDispatcher.QueuedMax), made);
     }
 
@@ -68,18 +68,18 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
     [InlineData(true, 0)]
     public async Task A_server_in_memory_says_so(bool isEphemeral, int warnings)
     {
-        _mended.SetResult();
+        _healed.SetResult();
         using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));
         await using ServerHost server = new(
             new() { Name = "s1", Ephemeral = isEphemeral, SystemTime = RunningTime.Clock }, loggers: loggers);
 
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
         await _log.LineWithAsync("leads in term");
         Assert.Equal(warnings, _log.Lines.Count(static line => line is ['W', ..] && line.Contains("set DataFolder")));
     }
 
-    void IDisposable.Dispose() => _mended.TrySetResult();
+    void IDisposable.Dispose() => _healed.TrySetResult();
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => this;
 
@@ -96,7 +96,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
 
     private void Break()
     {
-        if (!_mended.Task.Wait(_hangs ? Timeout.Infinite : 0))
+        if (!_healed.Task.Wait(_hangs ? Timeout.Infinite : 0))
         {
             throw new IOException("No space left on device");
         }

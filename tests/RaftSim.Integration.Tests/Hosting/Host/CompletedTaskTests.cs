@@ -21,20 +21,20 @@ public sealed class CompletedTaskTests
     public async Task A_server_that_failed_to_start_is_stopped(string engine)
     {
         bool failsToRestore = false;
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1,
             stateMachine: _ => failsToRestore ? new SumMachine { HasNoSnapshots = true } : new SumMachine(),
             configure: static options => options.SnapshotEntries = 8,
             engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.AddAsync(server, 20);
-        await Quick.UntilAsync(cluster, () => server.Status.Snapshot != default);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.AddAsync(server, 20);
+        await TestBed.UntilAsync(cluster, () => server.Status.Snapshot != default);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         failsToRestore = true;
         for (int i = 0; i < Repetitions; i++)
         {
-            await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync()).WaitAsync(Quick.SafetyNet);
+            await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync()).WaitAsync(TestBed.Timeout);
             Assert.Equal(LocalServerState.Stopped, server.State);
             Assert.True(server.Host!.Completion.IsFaulted);
         }
@@ -46,11 +46,11 @@ public sealed class CompletedTaskTests
     {
         for (int i = 0; i < Repetitions; i++)
         {
-            await using ServerHost host = Quick.Alone(configure: options => options.Engine = Engines.Of(engine));
+            await using ServerHost host = TestBed.Single(configure: options => options.Engine = Engines.Of(engine));
             ConcurrentQueue<ServerEventKind> events = [];
             using IDisposable subscription = host.Subscribe(raised => events.Enqueue(raised.Kind));
 
-            await host.StartAsync().WaitAsync(Quick.SafetyNet);
+            await host.StartAsync().WaitAsync(TestBed.Timeout);
 
             Assert.True(host.Status.IsStarted);
             Assert.Contains(ServerEventKind.Started, events);
@@ -63,16 +63,16 @@ public sealed class CompletedTaskTests
     {
         for (int i = 0; i < Repetitions / 3; i++)
         {
-            await using ServerHost host = Quick.Alone(configure: options => options.Engine = Engines.Of(engine));
+            await using ServerHost host = TestBed.Single(configure: options => options.Engine = Engines.Of(engine));
             TaskCompletionSource<(Tenure, CancellationToken)> began = new(TaskCreationOptions.RunContinuationsAsynchronously);
             Task job = host.RunLeaderJobAsync((session, token) => Task.FromResult(began.TrySetResult((session, token))));
-            await host.StartAsync().WaitAsync(Quick.SafetyNet);
-            (Tenure session, CancellationToken token) = await began.Task.WaitAsync(Quick.SafetyNet);
+            await host.StartAsync().WaitAsync(TestBed.Timeout);
+            (Tenure session, CancellationToken token) = await began.Task.WaitAsync(TestBed.Timeout);
 
-            await host.KillAsync().WaitAsync(Quick.SafetyNet);
+            await host.KillAsync().WaitAsync(TestBed.Timeout);
 
             Assert.Equal((true, false), (token.IsCancellationRequested, session.IsCurrent));
-            await job.WaitAsync(Quick.SafetyNet);
+            await job.WaitAsync(TestBed.Timeout);
         }
     }
 
@@ -80,19 +80,19 @@ public sealed class CompletedTaskTests
     public async Task A_server_has_stopped_when_its_leader_job_has_completed()
     {
         using Gate applying = new();
-        await using ServerHost host = Quick.Alone(new StubStateMachine { OnApply = (_, _) => applying.Pass() });
+        await using ServerHost host = TestBed.Single(new StubStateMachine { OnApply = (_, _) => applying.Pass() });
         Task job = host.RunLeaderJobAsync(static (_, _) => Task.CompletedTask);
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         Task<ServerReply> command = host.RequestAsync(new ProposeRequest(new byte[1]));
         await applying.WhenReachedAsync();
 
         // The shutdown fails the command, and then waits for the state machine.
         Task killed = host.KillAsync();
-        await command.WaitAsync(Quick.SafetyNet);
+        await command.WaitAsync(TestBed.Timeout);
         Assert.False(job.IsCompleted);
         applying.Open();
 
-        await job.WaitAsync(Quick.SafetyNet);
+        await job.WaitAsync(TestBed.Timeout);
         Assert.True(host.Completion.IsCompleted);
         await killed;
     }
@@ -101,10 +101,10 @@ public sealed class CompletedTaskTests
     [Fact]
     public async Task A_server_stops_although_its_request_timeout_exceeds_the_range_of_timers()
     {
-        ServerHost host = Quick.Alone(configure: static options => options.RequestTimeout = Duration.Seconds(86_400 * 100));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        ServerHost host = TestBed.Single(configure: static options => options.RequestTimeout = Duration.Seconds(86_400 * 100));
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.True(host.Completion.IsCompletedSuccessfully);
     }
@@ -117,11 +117,11 @@ public sealed class CompletedTaskTests
         for (int i = 0; i < Repetitions; i++)
         {
             await using LocalCluster cluster =
-                await Quick.StartAsync(servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison));
-            LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).WaitAsync(Quick.SafetyNet));
+                await TestBed.StartAsync(servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison));
+            LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).WaitAsync(TestBed.Timeout));
 
-            await (isDisposed ? cluster.DisposeAsync().AsTask() : server.StopAsync()).WaitAsync(Quick.SafetyNet);
+            await (isDisposed ? cluster.DisposeAsync().AsTask() : server.StopAsync()).WaitAsync(TestBed.Timeout);
 
             Assert.True(cluster.Completion.IsFaulted);
         }
@@ -130,23 +130,23 @@ public sealed class CompletedTaskTests
     [Fact]
     public async Task A_wait_for_a_leader_ends_when_the_leader_is_back_or_the_cluster_is_disposed()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, hub: new());
-        (LocalServer server, _) = await Quick.SettledAsync(cluster);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new());
+        (LocalServer server, _) = await TestBed.SettledAsync(cluster);
 
         server.CutOff();
         Task<LocalServer> wait = cluster.WaitForLeaderAsync();
         server.Reconnect();
-        Assert.Same(server, await wait.WaitAsync(Quick.SafetyNet));
+        Assert.Same(server, await wait.WaitAsync(TestBed.Timeout));
 
-        await server.PauseAsync().WaitAsync(Quick.SafetyNet);
+        await server.PauseAsync().WaitAsync(TestBed.Timeout);
         wait = cluster.WaitForLeaderAsync();
         server.Resume();
-        Assert.Same(server, await wait.WaitAsync(Quick.SafetyNet));
+        Assert.Same(server, await wait.WaitAsync(TestBed.Timeout));
 
-        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await server.KillAsync().WaitAsync(TestBed.Timeout);
         wait = cluster.WaitForLeaderAsync();
         await cluster.DisposeAsync();
-        await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.WaitAsync(TestBed.Timeout));
     }
 
     // Another server may act on a message at once, and complete a transfer before the sender's event loop iteration ends.
@@ -157,13 +157,13 @@ public sealed class CompletedTaskTests
         ConcurrentQueue<RaftRole> roles = [];
         LoopbackHub hub = new();
         FaultyNetwork network = new();
-        await using LocalCluster cluster = await Quick.StartAsync(configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
         {
             options.Address = new($"{options.Name}:1");
             options.Transport = received => network.Wrap(options.Address, hub.Connect(options.Address, received));
             options.Engine = Engines.Of(engine);
         });
-        (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         network.Sent = (from, envelope) =>
         {
             if (IsFromLeader(envelope.Message))
@@ -172,7 +172,7 @@ public sealed class CompletedTaskTests
             }
         };
 
-        await Quick.LeadAsync(cluster, others[0]);
+        await TestBed.LeadAsync(cluster, others[0]);
 
         Assert.Equal([RaftRole.Leader], roles.Distinct());
 
@@ -185,14 +185,14 @@ public sealed class CompletedTaskTests
     [Vetted]
     public async Task A_transfer_through_a_third_server_is_visible_on_it()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(configure: Quick.KeepDeadServers);
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers);
         for (int i = 0; i < Repetitions; i++)
         {
-            (LocalServer leader, LocalServer[] others) = await Quick.SettledAsync(cluster);
+            (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
             ServerId target = others[0].Status.Id;
 
             Assert.IsType<TransferLeadershipReply>(
-                await others[1].RequestAsync(new TransferLeadershipRequest(target.Value, null)).WaitAsync(Quick.SafetyNet));
+                await others[1].RequestAsync(new TransferLeadershipRequest(target.Value, null)).WaitAsync(TestBed.Timeout));
 
             Assert.Same(others[0], cluster.Leader);
             Assert.Equal((target, target), (leader.Status.Leader, others[1].Status.Leader));
@@ -204,15 +204,15 @@ public sealed class CompletedTaskTests
     [Vetted]
     public async Task A_restore_through_a_follower_is_visible_on_it(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: static _ => new SumMachine(), engine: engine);
-        (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: static _ => new SumMachine(), engine: engine);
+        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         RaftClient client = new(others[0]);
         await using MemoryStream archive = new();
-        await Quick.AddAsync(others[0], 1);
-        await client.SaveAsync(archive).WaitAsync(Quick.SafetyNet);
-        await client.WaitForIndexAsync(await Quick.AddAsync(others[0], 1)).WaitAsync(Quick.SafetyNet);
+        await TestBed.AddAsync(others[0], 1);
+        await client.SaveAsync(archive).WaitAsync(TestBed.Timeout);
+        await client.WaitForIndexAsync(await TestBed.AddAsync(others[0], 1)).WaitAsync(TestBed.Timeout);
 
-        await client.RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
+        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(1, SumMachine.SumOf(await others[0].RequestAsync(new QueryRequest(new byte[1], Stale: true))));
     }
@@ -220,23 +220,23 @@ public sealed class CompletedTaskTests
     [Fact]
     public async Task A_second_disposal_of_a_session_waits_for_the_first()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, hub: new());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        ClientSession session = await ClientSession.OpenAsync([server]).WaitAsync(Quick.SafetyNet);
-        await server.PauseAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new());
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        ClientSession session = await ClientSession.OpenAsync([server]).WaitAsync(TestBed.Timeout);
+        await server.PauseAsync().WaitAsync(TestBed.Timeout);
 
         Task[] disposals = [session.DisposeAsync().AsTask(), session.DisposeAsync().AsTask()];
 
         Assert.DoesNotContain(disposals, static disposal => disposal.IsCompleted);
         server.Resume();
-        await Task.WhenAll(disposals).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(disposals).WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
     public async Task A_second_disposal_of_a_transport_waits_for_the_first()
     {
         using Gate delivery = new();
-        TcpTransport transport = TcpHarness.Open(TcpHarness.Quick, new("127.0.0.1:0"), _ => delivery.Pass());
+        TcpTransport transport = TcpHarness.Open(TcpHarness.Defaults, new("127.0.0.1:0"), _ => delivery.Pass());
         Envelope message = new EnvelopeSamples(1).Envelope(ServerMessageKind.StatsRequest) with { ToAddress = transport.Address };
         Assert.True(transport.TrySend(message));
         await delivery.WhenReachedAsync();
@@ -245,6 +245,6 @@ public sealed class CompletedTaskTests
 
         Assert.DoesNotContain(disposals, static disposal => disposal.IsCompleted);
         delivery.Open();
-        await Task.WhenAll(disposals).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(disposals).WaitAsync(TestBed.Timeout);
     }
 }

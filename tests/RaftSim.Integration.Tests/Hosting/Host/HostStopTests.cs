@@ -15,8 +15,8 @@ public sealed class HostStopTests
         LoopbackHub hub = new();
         IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
         ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
-        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(Quick.SafetyNet);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet), over = new();
+        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(TestBed.Timeout), over = new();
         Task[] leads = [.. servers.Select(server => server.WhenStatusAsync(
             static now => now is { Role: RaftRole.Leader, Configuration.VoterCount: 3 } && now.Commit >= now.ConfigurationIndex,
             timeout.Token))];
@@ -25,12 +25,12 @@ public sealed class HostStopTests
 
         Task stop = hosts[leader].StopAsync(over.Token);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.WaitAsync(TestBed.Timeout));
         await servers[leader].WhenStatusAsync(static now => now.Role != RaftRole.Leader, timeout.Token);
         Assert.False(servers[leader].Completion.IsCompleted);
         await over.CancelAsync();
-        await stop.WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(Quick.SafetyNet);
+        await stop.WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(TestBed.Timeout);
         Array.ForEach(hosts, static host => host.Dispose());
     }
 
@@ -40,7 +40,7 @@ public sealed class HostStopTests
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         builder.Services.AddRaftServer(options =>
         {
-            Quick.Configure(options);
+            TestBed.Configure(options);
             options.Name = name;
             options.Address = new($"{name}:1");
             options.Engine = Engines.Of(engine);

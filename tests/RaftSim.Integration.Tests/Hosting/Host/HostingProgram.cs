@@ -14,8 +14,8 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// </summary>
 internal static class HostingProgram
 {
-    /// <summary>The argument that deletes the server's folder while it runs.</summary>
-    public const string LoseFolder = "lose-folder";
+    /// <summary>The argument that deletes the server's directory while it runs.</summary>
+    public const string LoseDirectory = "lose-folder";
 
     /// <summary>The argument that asks the program to stop, as SIGTERM does, while its server starts.</summary>
     public const string StopEarly = "stop-early";
@@ -32,7 +32,9 @@ internal static class HostingProgram
     /// <summary>The argument that runs the program in another file, with the arguments after it.</summary>
     public const string OtherProgram = "run";
 
-    /// <summary>Runs until the server fails. The first argument is the server's name, and the second one is its folder.</summary>
+    /// <summary>
+    /// Runs until the server fails. The first argument is the server's name, and the second one is its directory.
+    /// </summary>
     public static async Task Main(string[] args)
     {
         if (args is [OtherProgram, string file, ..])
@@ -57,7 +59,7 @@ internal static class HostingProgram
         builder.Services.AddSingleton<IStateMachine>(new SumMachine());
         AddServer(builder, args);
         using IHost host = builder.Build();
-        if (args.Contains(LoseFolder, StringComparer.Ordinal))
+        if (args.Contains(LoseDirectory, StringComparer.Ordinal))
         {
             host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.Register(() =>
             {

@@ -6,16 +6,16 @@ namespace RaftSim.Integration.Tests.Hosting;
 [TestGroup(TestGroup.Bursty)]
 public sealed class HostingProgramTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // If the disk fails, the exit code is not 0, so that a supervisor restarts the program. Windows does not let the
-    // test delete a folder that is in use.
+    // test delete a directory that is in use.
     [FactOn(Systems.Unix)]
     public async Task Disk_failure_ends_the_program_with_exit_code_1()
     {
-        await using ChildServer program = Start("s1", HostingProgram.LoseFolder);
+        await using ChildServer program = Start("s1", HostingProgram.LoseDirectory);
 
         Assert.Equal(1, await program.EndAsync());
 
@@ -27,7 +27,7 @@ public sealed class HostingProgramTests : IDisposable
     [InlineData("", "Name \"\": must")]
     public async Task Failed_start_ends_the_program_with_one_line_and_exit_code_1(string name, string reason)
     {
-        string data = Directory.CreateDirectory(Path.Combine(_folder.Path, "data")).FullName;
+        string data = Directory.CreateDirectory(Path.Combine(_directory.Path, "data")).FullName;
         await File.WriteAllBytesAsync(Path.Combine(data, "log-0000000000000001.seg"), new byte[4_096]);
         await using ChildServer program = Start(name);
 
@@ -61,7 +61,7 @@ public sealed class HostingProgramTests : IDisposable
 
     private ChildServer Start(string name, params string[] more) => ChildServer.Start(
         "RaftSim.Integration.Tests.dll",
-        _folder.Path,
+        _directory.Path,
         new Dictionary<string, string>(StringComparer.Ordinal),
-        [name, Path.Combine(_folder.Path, "data"), .. more]);
+        [name, Path.Combine(_directory.Path, "data"), .. more]);
 }

@@ -14,11 +14,11 @@ public sealed class RaftHealthCheckTests
     [ClassData(typeof(Engines))]
     public async Task A_server_that_serves_requests_is_healthy(string engine)
     {
-        using IHost host = Program(options => options.Engine = Engines.Of(engine), timeout: Quick.SafetyNet);
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        using IHost host = Program(options => options.Engine = Engines.Of(engine), timeout: TestBed.Timeout);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
         HealthReportEntry running = await CheckAsync(host);
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
         HealthReportEntry stopped = await CheckAsync(host);
 
         Assert.Equal((HealthStatus.Healthy, null), (running.Status, running.Description));
@@ -31,53 +31,53 @@ public sealed class RaftHealthCheckTests
     {
         using IHost host = Program(
             options => options.Peers.Add(new("s2", new("127.0.0.1:1"))), timeout: TimeSpan.FromMilliseconds(100));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
         HealthReportEntry alone = await CheckAsync(host);
 
         Assert.Equal((HealthStatus.Unhealthy, "s1 received no response from a leader"), (alone.Status, alone.Description));
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
     public async Task A_server_that_lags_is_unhealthy_until_it_has_caught_up()
     {
         using Gate apply = new();
-        await using ServerHost server = Quick.Alone(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         Task<ServerReply> command = server.RequestAsync(new ProposeRequest(default));
         await apply.WhenReachedAsync();
 
         // The short limit may also expire before the check has reached the step that cannot finish.
-        HealthCheckResult behind = await Quick.RetryAsync(
+        HealthCheckResult behind = await TestBed.RetryAsync(
             () => CheckAsync(server, TimeSpan.FromMilliseconds(100)),
             static result => result.Description is "s1 received no response from a leader");
-        Task<HealthCheckResult> waiting = CheckAsync(server, Quick.SafetyNet);
+        Task<HealthCheckResult> waiting = CheckAsync(server, TestBed.Timeout);
         apply.Open();
 
         Assert.Equal(HealthStatus.Degraded, behind.Status);
         Assert.Matches("^s1 has applied the log up to [0-9]+, but [0-9]+ is committed$", behind.Description);
-        Assert.Equal(HealthStatus.Healthy, (await waiting.WaitAsync(Quick.SafetyNet)).Status);
-        Assert.IsType<CommandReply>(await command.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(HealthStatus.Healthy, (await waiting.WaitAsync(TestBed.Timeout)).Status);
+        Assert.IsType<CommandReply>(await command.WaitAsync(TestBed.Timeout));
     }
 
     [Fact]
     public async Task A_server_is_not_ready_while_it_awaits_its_promotion()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             1, hub: new LoopbackHub { EncodesMessages = true }, configure: options =>
             {
                 options.Meta[ServerTraits.NonVoterTag] = options.Name is "s3" ? "1" : "";
                 options.AutopilotReconcileInterval = Duration.Seconds(3_600);
             });
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
         LocalServer voter = await cluster.AddServerAsync(), replica = await cluster.AddServerAsync();
 
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Servers.Count: 3 });
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Servers.Count: 3 });
 
-        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(replica.Host!, Quick.SafetyNet)).Status);
+        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(replica.Host!, TestBed.Timeout)).Status);
         Assert.StartsWith(
-            "s2 has no vote yet: will", (await CheckAsync(voter.Host!, Quick.SafetyNet)).Description, StringComparison.Ordinal);
+            "s2 has no vote yet: will", (await CheckAsync(voter.Host!, TestBed.Timeout)).Description, StringComparison.Ordinal);
     }
 
     private static IHost Program(Action<RaftServerOptions> configure, TimeSpan timeout)
@@ -86,7 +86,7 @@ public sealed class RaftHealthCheckTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
-            Quick.Configure(options);
+            TestBed.Configure(options);
             LoopbackHub hub = new();
             options.Address = new("s1:1");
             options.Peers.Add(new("s1", options.Address));
@@ -100,7 +100,7 @@ public sealed class RaftHealthCheckTests
     private static async Task<HealthReportEntry> CheckAsync(IHost host)
     {
         HealthCheckService checks = host.Services.GetRequiredService<HealthCheckService>();
-        return (await checks.CheckHealthAsync().WaitAsync(Quick.SafetyNet)).Entries["raft"];
+        return (await checks.CheckHealthAsync().WaitAsync(TestBed.Timeout)).Entries["raft"];
     }
 
     private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan timeout)

@@ -14,11 +14,11 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_server_alone_elects_itself_and_applies_commands_in_order()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine());
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(new SumMachine());
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        ServerReply first = await server.RequestAsync(SumMachine.Add(3)).WaitAsync(Quick.SafetyNet);
-        ServerReply second = await server.RequestAsync(SumMachine.Add(4)).WaitAsync(Quick.SafetyNet);
+        ServerReply first = await server.RequestAsync(SumMachine.Add(3)).WaitAsync(TestBed.Timeout);
+        ServerReply second = await server.RequestAsync(SumMachine.Add(4)).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(3, SumMachine.SumOf(first));
         Assert.Equal(7, SumMachine.SumOf(second));
@@ -28,10 +28,10 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Without_a_state_machine_commands_have_an_empty_result()
     {
-        await using ServerHost server = Quick.Alone();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single();
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        ServerReply reply = await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(Quick.SafetyNet);
+        ServerReply reply = await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(TestBed.Timeout);
 
         Assert.True(Assert.IsType<CommandReply>(reply).Result.IsEmpty);
     }
@@ -39,11 +39,11 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Every_one_of_many_callers_gets_its_own_answer()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine());
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(new SumMachine());
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 500)
-            .Select(_ => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(Quick.SafetyNet);
+            .Select(_ => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(Enumerable.Range(1, 500).Select(n => (long)n), replies.Select(SumMachine.SumOf).Order());
     }
@@ -53,25 +53,25 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Stopping_answers_all_waiting_callers_with_the_known_outcome()
     {
-        await using ServerHost server = Quick.Alone(configure: WithAnAbsentPeer);
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         Task<ServerReply> read = server.RequestAsync(new GetAutopilotHealthRequest());
         Task<ServerReply> write = server.RequestAsync(new ProposeRequest(new byte[] { 1 }));
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
-        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(Quick.SafetyNet)).Kind);
-        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(Quick.SafetyNet)).Kind);
-        await server.Completion.WaitAsync(Quick.SafetyNet);
+        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(TestBed.Timeout)).Kind);
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(TestBed.Timeout)).Kind);
+        await server.Completion.WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
     public async Task Before_the_start_and_after_the_stop_requests_are_refused()
     {
-        await using ServerHost server = Quick.Alone();
+        await using ServerHost server = TestBed.Single();
         ServerReply before = await server.RequestAsync(new GetAutopilotHealthRequest());
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         ServerReply after = await server.RequestAsync(new GetAutopilotHealthRequest());
 
         Assert.Equal("s1 is not running", Assert.IsType<ErrorReply>(before).Text);
@@ -81,15 +81,15 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_cancelled_call_leaks_nothing()
     {
-        await using ServerHost server = Quick.Alone(configure: WithAnAbsentPeer);
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         using CancellationTokenSource caller = new();
         Task<ServerReply> waiting = server.RequestAsync(new ProposeRequest(new byte[] { 1 }), caller.Token);
         Assert.Equal(1, Measure("raftsim.requests.waiting"));
 
         await caller.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(TestBed.Timeout));
         Assert.Equal(0, Measure("raftsim.requests.waiting"));
 
         static long Measure(string name)
@@ -114,26 +114,26 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_call_ends_with_its_answer_or_its_cancellation()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine());
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(new SumMachine());
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         for (int round = 0; round < 50; round++)
         {
             using CancellationTokenSource caller = new();
             Task<ServerReply>[] calls =
                 [.. Enumerable.Range(0, 200).Select(_ => server.RequestAsync(SumMachine.Add(1), caller.Token))];
-            Assert.IsType<CommandReply>(await calls[0].WaitAsync(Quick.SafetyNet));
+            Assert.IsType<CommandReply>(await calls[0].WaitAsync(TestBed.Timeout));
             await caller.CancelAsync();
 
             foreach (Task<ServerReply> call in calls)
             {
-                Exception? thrown = await Record.ExceptionAsync(() => call.WaitAsync(Quick.SafetyNet));
+                Exception? thrown = await Record.ExceptionAsync(() => call.WaitAsync(TestBed.Timeout));
                 Assert.True(thrown is null || (thrown as OperationCanceledException)?.CancellationToken == caller.Token);
             }
 
             Assert.True(server.RequestAsync(SumMachine.Add(1), caller.Token).IsCanceled);
         }
 
-        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
     }
 
     // A token that lives as long as the program does not keep the requests that were made with it.
@@ -141,14 +141,14 @@ public sealed class ServerHostTests
     public async Task A_cancellation_token_does_not_retain_an_answered_request()
     {
         using CancellationTokenSource program = new();
-        await using ServerHost server = Quick.Alone();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single();
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         List<WeakReference> asked = [];
         for (int i = 0; i < 100; i++)
         {
             ServerRequest request = new GetRaftConfigurationRequest(true);
             asked.Add(new(request));
-            await server.RequestAsync(request, program.Token).WaitAsync(Quick.SafetyNet);
+            await server.RequestAsync(request, program.Token).WaitAsync(TestBed.Timeout);
         }
 
         GC.Collect();
@@ -161,14 +161,14 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine(failsAt: 13));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(new SumMachine(failsAt: 13));
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).WaitAsync(Quick.SafetyNet);
+        ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(reply).Kind);
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
-            () => server.Completion.WaitAsync(Quick.SafetyNet));
+            () => server.Completion.WaitAsync(TestBed.Timeout));
         Assert.Matches(
             "^the state machine failed at index [0-9]+: cannot add 13; if this stops every server, skip the command by starting "
                 + "all of them with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
@@ -180,15 +180,15 @@ public sealed class ServerHostTests
     {
         using Gate apply = new();
         StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
-        await using ServerHost server = Quick.Alone(machine, options =>
+        await using ServerHost server = TestBed.Single(machine, options =>
         {
             options.RpcHoldTimeout = Duration.Milliseconds(100);
             options.RequestTimeout = Duration.Milliseconds(200);
         });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        Assert.IsType<ErrorReply>(await server.RequestAsync(new ProposeRequest(default)).WaitAsync(Quick.SafetyNet));
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        Assert.IsType<ErrorReply>(await server.RequestAsync(new ProposeRequest(default)).WaitAsync(TestBed.Timeout));
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.Equal(0, apply.Passed);
     }
@@ -199,13 +199,13 @@ public sealed class ServerHostTests
     {
         ServerHost? self = null;
         ServerReply? reply = null;
-        await using ServerHost server = self = Quick.Alone(new StubStateMachine
+        await using ServerHost server = self = TestBed.Single(new StubStateMachine
         {
             OnApply = (_, _) => reply = self!.RequestAsync(new ProposeRequest(new byte[] { 2 })).GetAwaiter().GetResult(),
         });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(TestBed.Timeout);
 
         ErrorReply error = Assert.IsType<ErrorReply>(reply);
         Assert.Equal((ServerErrorKind.Refused, ReasonCode.CalledFromStateMachine), (error.Kind, error.Reason));
@@ -217,7 +217,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Settings_that_are_all_zero_raise_a_warning()
     {
-        await using ServerHost server = Quick.Alone();
+        await using ServerHost server = TestBed.Single();
         List<ServerEvent> events = [];
         using IDisposable subscription = server.Subscribe(raised =>
         {
@@ -226,11 +226,11 @@ public sealed class ServerHostTests
                 events.Add(raised);
             }
         });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).WaitAsync(Quick.SafetyNet);
-        await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).WaitAsync(Quick.SafetyNet);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).WaitAsync(TestBed.Timeout);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.Equal(ReasonCode.EverySettingZero, events[^1].Code.Reason);
         Assert.All(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
@@ -239,11 +239,11 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_server_is_found_by_every_spelling_of_its_address()
     {
-        await using ServerHost server = Quick.Alone(configure: options => options.Address = new ServerAddress("VM:4647"));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single(configure: options => options.Address = new ServerAddress("VM:4647"));
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
         ServerReply reply = await server
-            .RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).WaitAsync(Quick.SafetyNet);
+            .RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).WaitAsync(TestBed.Timeout);
 
         TransferLeadershipReply transfer = Assert.IsType<TransferLeadershipReply>(reply);
         Assert.Equal(transfer.From, transfer.To);
@@ -252,7 +252,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task An_observer_sees_a_status_as_new_as_the_event()
     {
-        await using ServerHost server = Quick.Alone();
+        await using ServerHost server = TestBed.Single();
         TaskCompletionSource<ServerStatus> leads = new();
         using IDisposable subscription = server.Subscribe(raised =>
         {
@@ -262,9 +262,9 @@ public sealed class ServerHostTests
             }
         });
 
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        ServerStatus status = await leads.Task.WaitAsync(Quick.SafetyNet);
+        ServerStatus status = await leads.Task.WaitAsync(TestBed.Timeout);
         Assert.Equal(RaftRole.Leader, status.Role);
         Assert.Equal(status.Id, status.Leader);
     }
@@ -272,11 +272,11 @@ public sealed class ServerHostTests
     [Fact]
     public async Task An_observer_that_throws_does_no_harm()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine());
+        await using ServerHost server = TestBed.Single(new SumMachine());
         using IDisposable subscription = server.Subscribe(_ => throw new InvalidOperationException("no"));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
-        Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).WaitAsync(TestBed.Timeout)));
     }
 
     [Theory]
@@ -284,21 +284,21 @@ public sealed class ServerHostTests
     [InlineData("", "Name \"\": must be letters, digits, '-', '_' and '.', not empty")]
     public async Task Wrong_settings_fail_the_start_in_one_line(string name, string line)
     {
-        await using ServerHost server = Quick.Alone(configure: options => options.Name = name);
+        await using ServerHost server = TestBed.Single(configure: options => options.Name = name);
 
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync());
 
         Assert.Equal(line, failure.Message);
-        await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(Quick.SafetyNet));
+        await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(TestBed.Timeout));
     }
 
     // A host can only be started once, because it represents a single run of a server.
     [Fact]
     public async Task A_host_starts_once()
     {
-        await using ServerHost server = Quick.Alone();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single();
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => server.StartAsync());
     }

@@ -57,7 +57,7 @@ public sealed class ServerTagsTests
         using LoggerFactory loggers = new([log.AsProvider()]);
         await using ServerHost server = new(Bind("Meta:zone=a"), loggers: loggers);
 
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
 
         await log.LineWithAsync("Warning: s1: autopilot ignores Raft:Meta:zone");
     }

@@ -15,7 +15,7 @@ public sealed class SignalTests
         Signal[] signals = [new(mayUseFutex), new(mayUseFutex)];
         int turn = 0;
 
-        await Task.WhenAll(Quick.OnThreadAsync(() => Play(0)), Quick.OnThreadAsync(() => Play(1)));
+        await Task.WhenAll(TestBed.OnThreadAsync(() => Play(0)), TestBed.OnThreadAsync(() => Play(1)));
 
         Assert.Equal(Turns, turn);
 
@@ -46,7 +46,7 @@ public sealed class SignalTests
         MonotonicClock clock = new(TimeProvider.System);
         signal.Set();
 
-        int waits = await Quick.OnThreadAsync(() =>
+        int waits = await TestBed.OnThreadAsync(() =>
         {
             int count = 0;
             for (MonoTime until = clock.Now + Duration.Milliseconds(1_100); clock.Now < until; count++)

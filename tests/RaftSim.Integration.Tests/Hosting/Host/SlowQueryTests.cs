@@ -19,20 +19,20 @@ public sealed class SlowQueryTests
     public async Task Slow_queries_delay_nothing(string engine)
     {
         using Gate gate = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new Counter(gate.Pass),
             configure: options => options.RequestTimeout = Duration.Seconds(90),
             engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await using ClientSession session = await ClientSession.OpenAsync([leader]).WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await ClientSession.OpenAsync([leader]).WaitAsync(TestBed.Timeout);
         await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
-        await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
+        await session.ApplyAsync(default).WaitAsync(TestBed.Timeout);
         Task<long>[] slow =
             [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
         await gate.WhenReachedAsync(slow.Length);
 
-        await session.ApplyAsync(default).WaitAsync(Quick.SafetyNet);
+        await session.ApplyAsync(default).WaitAsync(TestBed.Timeout);
         await RequireEverywhereAsync(2);
         await using MemoryStream state = new();
         archive.Position = 0;
@@ -58,13 +58,13 @@ public sealed class SlowQueryTests
     {
         using Gate gate = new();
         await using ServerHost host =
-            Quick.Alone(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
-        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).WaitAsync(Quick.SafetyNet);
+            TestBed.Single(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).WaitAsync(TestBed.Timeout);
         Task<ServerReply> first = host.RequestAsync(new QueryRequest(_slow));
         await gate.WhenReachedAsync(1);
 
-        ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).WaitAsync(Quick.SafetyNet);
+        ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).WaitAsync(TestBed.Timeout);
         gate.Open();
 
         Assert.All(late, static reply => Assert.Equal(
@@ -79,17 +79,17 @@ public sealed class SlowQueryTests
     {
         using Gate gate = new();
         await using ServerHost host =
-            Quick.Alone(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+            TestBed.Single(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         await AskAsync(host, _inline);
         Task<ServerReply>[] queries = [.. Enumerable.Range(0, 260).Select(_ => host.RequestAsync(new QueryRequest(_slow)))];
         await AskAsync(host, _inline);
         await gate.WhenReachedAsync(256);
 
         Task<int> passedAtStop = StopAsync();
-        Assert.All(await Task.WhenAll(queries).WaitAsync(Quick.SafetyNet), reply => Assert.IsType<ErrorReply>(reply));
+        Assert.All(await Task.WhenAll(queries).WaitAsync(TestBed.Timeout), reply => Assert.IsType<ErrorReply>(reply));
         gate.Open();
-        Assert.Equal(260, await passedAtStop.WaitAsync(Quick.SafetyNet));
+        Assert.Equal(260, await passedAtStop.WaitAsync(TestBed.Timeout));
 
         async Task<int> StopAsync()
         {
@@ -102,9 +102,9 @@ public sealed class SlowQueryTests
     public async Task A_failing_query_harms_only_its_caller()
     {
         ServerHost? own = null;
-        await using ServerHost host = own = Quick.Alone(new Counter(
+        await using ServerHost host = own = TestBed.Single(new Counter(
             () => new RaftClient(own!).QueryAsync(_inline).GetAwaiter().GetResult()));
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, _slow));
         Assert.Contains("must not call its own server", failure.Message, StringComparison.Ordinal);
@@ -114,7 +114,7 @@ public sealed class SlowQueryTests
     }
 
     private static async Task<long> AskAsync(IOperator server, byte[] query) =>
-        BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(Quick.SafetyNet)).Span);
+        BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(TestBed.Timeout)).Span);
 
     // Responds to each query with the number of queries so far.
     private static StubStateMachine InlineQueries(Action pass)

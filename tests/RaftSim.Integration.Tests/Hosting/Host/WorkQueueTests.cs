@@ -10,7 +10,7 @@ public sealed class WorkQueueTests
     public async Task No_item_is_left_waiting()
     {
         WorkQueue<TaskCompletionSource> queue = new();
-        Task<int> taken = Quick.OnThreadAsync(() =>
+        Task<int> taken = TestBed.OnThreadAsync(() =>
         {
             int count = 0;
             for (; queue.TryTake(out TaskCompletionSource? item); count++)
@@ -26,7 +26,7 @@ public sealed class WorkQueueTests
             TaskCompletionSource item = new(TaskCreationOptions.RunContinuationsAsynchronously);
             queue.TryAdd(item, wakes: false);
             queue.WakeWithin(milliseconds: i % 2);
-            await item.Task.WaitAsync(Quick.SafetyNet);
+            await item.Task.WaitAsync(TestBed.Timeout);
         }
 
         queue.Complete();

@@ -27,7 +27,7 @@ public sealed class LeaderJobTests
 
         async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> heal)
         {
-            sum = SumMachine.SumOf(await Quick.UntilAsync(
+            sum = SumMachine.SumOf(await TestBed.UntilAsync(
                 cluster, async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
 
             // On a busy machine, the job may have moved without a fault.
@@ -37,8 +37,8 @@ public sealed class LeaderJobTests
             }
 
             Run lost = run;
-            await fault(ServerOf(lost)).WaitAsync(Quick.SafetyNet);
-            await lost.Cancelled.WaitAsync(Quick.SafetyNet);
+            await fault(ServerOf(lost)).WaitAsync(TestBed.Timeout);
+            await lost.Cancelled.WaitAsync(TestBed.Timeout);
             run = await NextAsync();
             Assert.False(lost.Tenure.IsCurrent);
             Assert.True(run.Tenure.FencingNumber > lost.Tenure.FencingNumber);
@@ -59,8 +59,8 @@ public sealed class LeaderJobTests
         {
             Run first = await NextAsync();
             await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => first.Tenure.Raft.ApplyAsync(SumMachine.Add(1).Payload)));
-            await old.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
-            await old.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+            await old.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
+            await old.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
             last = await NextAsync(static run => run.Sum == 50);
             Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
         }
@@ -94,13 +94,13 @@ public sealed class LeaderJobTests
             options.ElectionTimeout = Duration.Seconds(60);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         Run[] runs = [await NextAsync(), await NextAsync()];
         ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task;
         Assert.All(runs, static run => Assert.True(run.Tenure.IsCurrent));
         Assert.True(runs.Max(static run => run.Tenure.FencingNumber) > failed);
 
-        await host.StopAsync().WaitAsync(Quick.SafetyNet);
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
         steps.Writer.Complete();
         string[] all = await steps.Reader.ReadAllAsync().ToArrayAsync();
         Assert.Equal(["disposed", "disposed", "server answered"], all.Order(StringComparer.Ordinal));
@@ -111,16 +111,16 @@ public sealed class LeaderJobTests
     public async Task Runs_neither_repeat_nor_overlap()
     {
         await using ServerHost server =
-            Quick.Alone(new SumMachine(), options => options.ElectionTimeout = Duration.Seconds(60));
+            TestBed.Single(new SumMachine(), options => options.ElectionTimeout = Duration.Seconds(60));
         TaskCompletionSource released = new();
         Channel<Tenure> stubborn = Channel.CreateUnbounded<Tenure>();
         Channel<Tenure> brief = Channel.CreateUnbounded<Tenure>();
         Task jobs = Task.WhenAll(
             server.RunLeaderJobAsync((tenure, _) => stubborn.Writer.TryWrite(tenure) ? released.Task : Task.CompletedTask),
             server.RunLeaderJobAsync((tenure, token) => brief.Writer.WriteAsync(tenure, token).AsTask()));
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await stubborn.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
-        Tenure done = await brief.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await stubborn.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        Tenure done = await brief.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         await server.RequestAsync(SumMachine.Add(1));
         Assert.True(done.IsCurrent && !brief.Reader.TryPeek(out _));
 
@@ -128,13 +128,13 @@ public sealed class LeaderJobTests
         await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
         await RestoreAsync(server, archive);
-        Tenure again = await brief.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        Tenure again = await brief.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
         await server.RequestAsync(SumMachine.Add(1));
         Assert.False(stubborn.Reader.TryPeek(out _));
         released.SetResult();
-        Assert.True((await stubborn.Reader.ReadAsync().AsTask().WaitAsync(Quick.SafetyNet)).FencingNumber > again.FencingNumber);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
-        await jobs.WaitAsync(Quick.SafetyNet);
+        Assert.True((await stubborn.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout)).FencingNumber > again.FencingNumber);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await jobs.WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
@@ -143,11 +143,11 @@ public sealed class LeaderJobTests
         FrozenTimers time = new();
         await using LeadershipSessionHolder holder = new(new MonotonicClock(time), time, static e => Assert.Fail(e.Message));
         holder.Begin(7, new MonoTime(1_000));
-        Assert.True(holder.IsCurrent());
+        Assert.True(holder.Revalidate());
         time.Nanos = 1_000;
-        Assert.False(holder.IsCurrent());
+        Assert.False(holder.Revalidate());
         holder.Extend(new MonoTime(2_000));
-        Assert.True(holder.Token.IsCancellationRequested && !holder.IsCurrent());
+        Assert.True(holder.Token.IsCancellationRequested && !holder.Revalidate());
     }
 
     private static async Task RestoreAsync(IOperator server, MemoryStream archive)
@@ -170,7 +170,7 @@ public sealed class LeaderJobTests
     private Task RecordAsync(Tenure tenure, CancellationToken token) => RecordAsync(_runs.Writer, tenure, token);
 
     private Task<Run> NextAsync(Func<Run, bool>? condition = null) =>
-        _runs.Reader.ReadAllAsync().FirstAsync(condition ?? (_ => true)).AsTask().WaitAsync(Quick.SafetyNet);
+        _runs.Reader.ReadAllAsync().FirstAsync(condition ?? (_ => true)).AsTask().WaitAsync(TestBed.Timeout);
 
     private async Task<LocalCluster> StartAsync(string engine, int servers)
     {
@@ -184,10 +184,10 @@ public sealed class LeaderJobTests
             Configure = options =>
             {
                 options.Engine = Engines.Of(engine);
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             },
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
         return cluster;
     }
 

@@ -13,12 +13,12 @@ public sealed class LocalClusterTests
     [ClassData(typeof(Engines))]
     public async Task A_follower_forwards_to_the_leader_and_brings_back_the_answer(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer follower = cluster.Servers.First(server => server != leader);
 
-        ServerReply reply = await follower.RequestAsync(SumMachine.Add(5)).WaitAsync(Quick.SafetyNet);
+        ServerReply reply = await follower.RequestAsync(SumMachine.Add(5)).WaitAsync(TestBed.Timeout);
 
         Assert.Equal(5, SumMachine.SumOf(reply));
     }
@@ -27,70 +27,70 @@ public sealed class LocalClusterTests
     [ClassData(typeof(Engines))]
     public async Task When_the_leader_is_killed_the_others_elect_a_new_one(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(),
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(),
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         Term term = first.Status.Term;
-        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
 
-        await first.KillAsync().WaitAsync(Quick.SafetyNet);
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
 
-        LocalServer second = await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
+        LocalServer second = await TestBed.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
         Assert.NotSame(first, second);
         Assert.True(second.Status.Term > term);
-        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
     }
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_query_sees_what_was_answered_before(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         byte[] question = [1];
         for (int i = 1; i <= 3; i++)
         {
             LocalServer asked = cluster.Servers[i - 1];
             CommandReply added = Assert.IsType<CommandReply>(
-                await leader.RequestAsync(SumMachine.Add(i)).WaitAsync(Quick.SafetyNet));
-            QueryReply answer = Assert.IsType<QueryReply>(
-                await asked.RequestAsync(new QueryRequest(question)).WaitAsync(Quick.SafetyNet));
-            Assert.Equal(i * (i + 1) / 2, SumMachine.SumOf(answer));
-            Assert.True(answer.Index >= added.Index);
+                await leader.RequestAsync(SumMachine.Add(i)).WaitAsync(TestBed.Timeout));
+            QueryReply result = Assert.IsType<QueryReply>(
+                await asked.RequestAsync(new QueryRequest(question)).WaitAsync(TestBed.Timeout));
+            Assert.Equal(i * (i + 1) / 2, SumMachine.SumOf(result));
+            Assert.True(result.Index >= added.Index);
         }
 
         ErrorReply failure = Assert.IsType<ErrorReply>(
-            await cluster.Servers[2].RequestAsync(new QueryRequest(default)).WaitAsync(Quick.SafetyNet));
+            await cluster.Servers[2].RequestAsync(new QueryRequest(default)).WaitAsync(TestBed.Timeout));
         Assert.Equal(
             (ServerErrorKind.Refused, "the state machine failed the query: the query is empty"), (failure.Kind, failure.Text));
 
         await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
         Assert.Equal(6, SumMachine.SumOf(Assert.IsType<QueryReply>(await leader
-            .RequestAsync(new QueryRequest(question, Stale: true)).WaitAsync(Quick.SafetyNet))));
+            .RequestAsync(new QueryRequest(question, Stale: true)).WaitAsync(TestBed.Timeout))));
     }
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Leadership_moves_to_the_named_server(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true }, engine: engine);
-        using Elections elections = new(cluster);
+        using LeaderHistory elections = new(cluster);
         LocalServer target = null!;
 
         // A transfer fails if another election comes first.
-        TransferLeadershipReply moved = await Quick.UntilAsync(cluster, async () =>
+        TransferLeadershipReply moved = await TestBed.UntilAsync(cluster, async () =>
         {
-            (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+            (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
             return await MoveAsync(others[1], target = others[0]) is { } reply && reply.From != reply.To ? reply : null;
         });
 
         Assert.Equal(target.Status.Id, moved.To);
-        await Quick.UntilAsync(
+        await TestBed.UntilAsync(
             cluster, () => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
-        await Quick.UntilAsync(cluster, async () => await MoveAsync(target, target) is { } again
+        await TestBed.UntilAsync(cluster, async () => await MoveAsync(target, target) is { } again
             && (again.From, again.To, cluster.Leader) == (moved.To, moved.To, target) ? again : null);
 
         static async Task<TransferLeadershipReply?> MoveAsync(LocalServer through, LocalServer to) =>
@@ -101,22 +101,22 @@ public sealed class LocalClusterTests
     [ClassData(typeof(Engines))]
     public async Task A_killed_server_is_pruned_and_when_it_returns_it_is_promoted_again(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        AutopilotState whole = await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        AutopilotState whole = await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, whole.FailureTolerance);
-        using Elections elections = new(cluster);
+        using LeaderHistory elections = new(cluster);
         LocalServer victim = cluster.Servers.First(server => server != cluster.Leader);
         ServerId id = victim.Status.Id;
 
-        await victim.KillAsync().WaitAsync(Quick.SafetyNet);
+        await victim.KillAsync().WaitAsync(TestBed.Timeout);
         LocalServer witness = cluster.Servers.First(server => server.IsRunning);
-        AutopilotState pruned = await Quick.HealthAsync(
+        AutopilotState pruned = await TestBed.HealthAsync(
             cluster, witness, state => state is { Healthy: true, Servers.Count: 2 });
         Assert.Equal(0, pruned.FailureTolerance);
 
-        await victim.StartAsync().WaitAsync(Quick.SafetyNet);
-        AutopilotState healed = await Quick.HealthAsync(
+        await victim.StartAsync().WaitAsync(TestBed.Timeout);
+        AutopilotState healed = await TestBed.HealthAsync(
             cluster, witness, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, healed.FailureTolerance);
         Assert.Contains(id, healed.Voters);
@@ -129,9 +129,9 @@ public sealed class LocalClusterTests
     [ClassData(typeof(Engines))]
     public async Task After_a_restart_of_all_servers_the_configuration_and_its_indexes_are_as_before(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
         LocalServer any = cluster.Servers[0];
-        AutopilotConfigReply written = await Quick.UntilAsync(cluster, async () =>
+        AutopilotConfigReply written = await TestBed.UntilAsync(cluster, async () =>
             await any.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         SetAutopilotConfigRequest set = new(written.Config with { MaxTrailingLogs = 4_711 }, null);
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(await any.RequestAsync(set)).Applied);
@@ -140,64 +140,64 @@ public sealed class LocalClusterTests
         // Every server must apply the change first, or it would treat it as new after the restart.
         foreach (LocalServer server in cluster.Servers)
         {
-            await Quick.UntilAsync(cluster, async () =>
+            await TestBed.UntilAsync(cluster, async () =>
                 await server.RequestAsync(new GetAutopilotConfigRequest(Stale: true)) is AutopilotConfigReply known
                     && known.Config == set.Config ? known : null);
         }
 
-        await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).WaitAsync(TestBed.Timeout);
         Assert.Null(cluster.Leader);
         ConcurrentQueue<ServerEventKind> told = new();
         using IDisposable subscription = cluster.Subscribe((_, raised) => told.Enqueue(raised.Kind));
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
 
-        AutopilotConfigReply after = await Quick.UntilAsync(cluster, async () =>
+        AutopilotConfigReply after = await TestBed.UntilAsync(cluster, async () =>
             await cluster.Servers[1].RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         Assert.Equal(before, after);
         Assert.Equal(4_711ul, after.Config.MaxTrailingLogs);
-        await Quick.UntilAsync(cluster, () => told.Contains(ServerEventKind.RoleChanged));
+        await TestBed.UntilAsync(cluster, () => told.Contains(ServerEventKind.RoleChanged));
         Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, told);
     }
 
-    // A folder of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
+    // A directory of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
     // it is not admitted.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_of_another_cluster_is_not_admitted(string engine)
     {
-        using TemporaryFolder folder = new();
-        string own = Path.Combine(folder.Path, "own");
-        string foreign = Path.Combine(folder.Path, "foreign");
+        using TempDirectory directory = new();
+        string own = Path.Combine(directory.Path, "own");
+        string foreign = Path.Combine(directory.Path, "foreign");
         LoopbackHub hub = new();
-        await using (LocalCluster other = await Quick.StartAsync(folder: foreign, hub: hub, engine: engine))
+        await using (LocalCluster other = await TestBed.StartAsync(directory: foreign, hub: hub, engine: engine))
         {
-            await Quick.HealthAsync(other, other.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
+            await TestBed.HealthAsync(other, other.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
         }
 
-        await using LocalCluster cluster = await Quick.StartAsync(folder: own, hub: hub, engine: engine);
-        await Quick.HealthAsync(cluster, cluster.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(directory: own, hub: hub, engine: engine);
+        await TestBed.HealthAsync(cluster, cluster.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer victim = cluster.Servers.First(server => server != leader);
         ConcurrentQueue<string> told = new();
         using IDisposable subscription = cluster.Subscribe((_, raised) => told.Enqueue($"{raised.Kind}: {raised.Text}"));
 
-        await victim.KillAsync().WaitAsync(Quick.SafetyNet);
+        await victim.KillAsync().WaitAsync(TestBed.Timeout);
         Directory.Delete(Path.Combine(own, victim.Name), recursive: true);
         Directory.Move(Path.Combine(foreign, victim.Name), Path.Combine(own, victim.Name));
-        await victim.StartAsync().WaitAsync(Quick.SafetyNet);
+        await victim.StartAsync().WaitAsync(TestBed.Timeout);
 
         // The dead server is pruned as usual, while the foreign server keeps trying to join.
-        await Quick.HealthAsync(cluster, leader, state => state.Servers.Count == 2
+        await TestBed.HealthAsync(cluster, leader, state => state.Servers.Count == 2
             && told.Any(text => text.StartsWith("Refused", StringComparison.Ordinal)
                 && text.Contains("is not admitted", StringComparison.Ordinal)));
-        Assert.DoesNotContain(told, text => text.Contains("with another data folder", StringComparison.Ordinal));
+        Assert.DoesNotContain(told, text => text.Contains("with another data directory", StringComparison.Ordinal));
         Assert.DoesNotContain(told, text => text.Contains("added as a non-voter", StringComparison.Ordinal));
     }
 
     [Fact]
     public async Task A_running_server_cannot_be_started()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, hub: new LoopbackHub());
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new LoopbackHub());
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.Servers[0].StartAsync());
         await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.StartAsync());

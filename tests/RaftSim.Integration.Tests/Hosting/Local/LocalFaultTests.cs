@@ -13,13 +13,13 @@ public sealed class LocalFaultTests
     [InlineData(Engines.DotNext, false)]
     public async Task An_unreachable_leader_is_replaced_and_follows_when_it_returns(string engine, bool isPaused)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
+        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
 
         if (isPaused)
         {
-            await first.PauseAsync().WaitAsync(Quick.SafetyNet);
+            await first.PauseAsync().WaitAsync(TestBed.Timeout);
         }
         else
         {
@@ -27,9 +27,9 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(isPaused ? LocalServerState.Paused : LocalServerState.CutOff, first.State);
-        LocalServer second = await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
+        LocalServer second = await TestBed.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
         Assert.NotSame(first, second);
-        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
 
         if (isPaused)
         {
@@ -41,32 +41,32 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(LocalServerState.Running, first.State);
-        await Quick.HealthAsync(cluster, second, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+        await TestBed.HealthAsync(cluster, second, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
     }
 
     [Fact]
     public async Task A_paused_server_answers_when_it_is_resumed()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await server.PauseAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await server.PauseAsync().WaitAsync(TestBed.Timeout);
 
         Task<ServerReply> asked = server.RequestAsync(SumMachine.Add(5));
         Assert.False(asked.IsCompleted);
         Assert.Null(cluster.Leader);
         server.Resume();
-        Assert.Equal(5, SumMachine.SumOf(await asked.WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(5, SumMachine.SumOf(await asked.WaitAsync(TestBed.Timeout)));
 
-        await server.PauseAsync().WaitAsync(Quick.SafetyNet);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.PauseAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(LocalServerState.Stopped, server.State);
     }
 
     [Fact]
     public async Task An_action_that_does_not_fit_the_state_of_a_server_is_refused()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1);
         LocalServer server = cluster.Servers[0];
         Assert.Equal("s1 is running: it must be paused", Assert.Throws<InvalidOperationException>(server.Resume).Message);
         Assert.Equal("s1 is running: it must be cut off", Assert.Throws<InvalidOperationException>(server.Reconnect).Message);
@@ -74,11 +74,11 @@ public sealed class LocalFaultTests
         Assert.Equal(
             "s1 is cut off: it must be running",
             (await Assert.ThrowsAsync<InvalidOperationException>(server.PauseAsync)).Message);
-        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await server.KillAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal("s1 is stopped: it must be running", Assert.Throws<InvalidOperationException>(server.CutOff).Message);
 
         // After a restart, the server is connected again.
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal(LocalServerState.Running, server.State);
     }
 
@@ -86,56 +86,57 @@ public sealed class LocalFaultTests
     [ClassData(typeof(Engines))]
     public async Task An_added_server_gets_a_vote_and_leads(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
         LocalServer added = await AddAsync(cluster);
-        await Quick.LeadAsync(cluster, added);
+        await TestBed.LeadAsync(cluster, added);
 
         LocalServer founder = cluster.Servers[0];
-        await founder.KillAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, added, state => state is { Healthy: true, Servers.Count: 3 });
-        await founder.StartAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
+        await founder.KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Servers.Count: 3 });
+        await founder.StartAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
     }
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_folder_opens_again_with_an_added_server(string engine)
+    public async Task A_directory_opens_again_with_an_added_server(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         LoopbackHub hub = new();
-        await using (LocalCluster cluster = await Quick.StartAsync(folder: folder.Path, hub: hub, engine: engine))
+        await using (LocalCluster cluster = await TestBed.StartAsync(directory: directory.Path, hub: hub, engine: engine))
         {
             await AddAsync(cluster);
         }
 
-        await using LocalCluster again = await Quick.StartAsync(servers: 4, folder: folder.Path, hub: hub, engine: engine);
-        await Quick.HealthAsync(again, again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
+        await using LocalCluster again =
+            await TestBed.StartAsync(servers: 4, directory: directory.Path, hub: hub, engine: engine);
+        await TestBed.HealthAsync(again, again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
     }
 
     [Fact]
     public async Task A_server_that_cannot_start_is_not_added()
     {
         string? wrong = "no such name";
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1,
             configure: options => options.Region = (options.Name == "s2" ? wrong : null) ?? options.Region);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
 
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(() => cluster.AddServerAsync());
         Assert.Contains("Region", refused.Message, StringComparison.Ordinal);
         Assert.Single(cluster.Servers);
 
         wrong = null;
-        Assert.Equal("s2", (await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet)).Name);
+        Assert.Equal("s2", (await cluster.AddServerAsync().WaitAsync(TestBed.Timeout)).Name);
     }
 
     private static async Task<LocalServer> AddAsync(LocalCluster cluster)
     {
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        LocalServer added = await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer added = await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal("s4", added.Name);
         Assert.Same(added, cluster.Servers[3]);
-        await Quick.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
+        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
         return added;
     }
 }

@@ -22,9 +22,9 @@ public sealed partial class EngineParityTests : IDisposable
         "raftsim.sessions",
     ];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Both_engines_report_the_same_metrics_and_warnings()
@@ -47,18 +47,18 @@ public sealed partial class EngineParityTests : IDisposable
     private async Task<Observed> ObserveAsync(string engine)
     {
         string prefix = $"parity{engine}-";
-        using Gauge gauge = new(prefix);
+        using MetricRecorder gauge = new(prefix);
         ListeningLogger logger = new();
         using ILoggerFactory loggers = new LoggerFactory([logger.AsProvider()]);
         await using LocalCluster cluster = new(new LocalClusterOptions
         {
-            DataFolder = Path.Combine(_folder.Path, engine),
+            DataFolder = Path.Combine(_directory.Path, engine),
             StateMachine = static _ => new SumMachine(),
             Loggers = loggers,
             Configure = options =>
             {
-                Quick.Configure(options);
-                Quick.KeepDeadServers(options);
+                TestBed.Configure(options);
+                TestBed.KeepDeadServers(options);
                 options.Name = prefix + options.Name;
                 options.Engine = Engines.Of(engine);
                 options.SnapshotEntries = Writes / 2;
@@ -66,22 +66,22 @@ public sealed partial class EngineParityTests : IDisposable
                 options.ClockDriftPpmMax = 1_000;
             },
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
         int syncs = gauge.Of("raftsim.disk.sync.duration").Count;
-        await Quick.AddAsync(leader, Writes);
-        await Quick.UntilAsync(cluster, () => cluster.Servers.All(static one => one.Status.LogStart.Index > LogIndex.Zero));
+        await TestBed.AddAsync(leader, Writes);
+        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(static one => one.Status.LogStart.Index > LogIndex.Zero));
         syncs = gauge.Of("raftsim.disk.sync.duration").Count - syncs;
-        await Quick.UntilAsync(
+        await TestBed.UntilAsync(
             cluster, () => gauge.Collect().Any(static one => one is { Name: "raftsim.autopilot.healthy", Value: 1 }));
 
         SetAutopilotConfigRequest conflict =
             new(leader.Options.InitialAutopilot with { LastContactThreshold = Duration.Milliseconds(10) }, null);
-        await Quick.UntilAsync(
+        await TestBed.UntilAsync(
             cluster, async () => await leader.RequestAsync(conflict) is var reply and not ErrorReply ? reply : null);
         await logger.LineWithAsync("LastContactThreshold 10ms is not above HeartbeatInterval 50ms");
 
-        Measured[] all = [.. gauge.Instruments.Select(static one => one.Name).Distinct().SelectMany(gauge.Of)];
+        MetricSample[] all = [.. gauge.Instruments.Select(static one => one.Name).Distinct().SelectMany(gauge.Of)];
         return new(
             [.. all.Where(static one => one.Name is not "raftsim.messages.dropped")
                 .Select(static one => $"{one.Name} {string.Join(' ', one.Tags.Keys.Order())}").Distinct().Order()],

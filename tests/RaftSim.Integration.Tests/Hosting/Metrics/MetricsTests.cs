@@ -11,12 +11,12 @@ public sealed class MetricsTests
     [Fact]
     public async Task Every_server_reports_its_status_under_its_own_name()
     {
-        using Gauge gauge = new("stands-");
+        using MetricRecorder gauge = new("stands-");
         await using LocalCluster cluster = await StartAsync("stands-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         CommandReply reply = await AddAsync(leader);
 
-        IReadOnlyList<Measured> shown = gauge.Collect();
+        IReadOnlyList<MetricSample> shown = gauge.Collect();
 
         ServerStatus status = leader.Status;
         Assert.Equal(status.Term.Value, One("raftsim.term"));
@@ -41,11 +41,11 @@ public sealed class MetricsTests
     public async Task A_new_listener_gets_the_time_of_the_very_next_commit()
     {
         await using LocalCluster cluster = await StartAsync("next-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         for (int listener = 0; listener < 20; listener++)
         {
             await AddAsync(leader);
-            using Gauge gauge = new("next-");
+            using MetricRecorder gauge = new("next-");
             await AddAsync(leader);
             Assert.NotEmpty(gauge.Of("raftsim.commit.duration"));
         }
@@ -56,7 +56,7 @@ public sealed class MetricsTests
     [Fact]
     public async Task Every_server_has_a_meter_with_its_own_tag()
     {
-        using Gauge gauge = new("tag-");
+        using MetricRecorder gauge = new("tag-");
         await using LocalCluster cluster = await StartAsync("tag-");
 
         string[] servers = [.. gauge.Instruments
@@ -74,40 +74,40 @@ public sealed class MetricsTests
     [Fact]
     public async Task The_leader_shows_how_far_every_follower_is()
     {
-        using Gauge gauge = new("far-");
+        using MetricRecorder gauge = new("far-");
         await using LocalCluster cluster = await StartAsync("far-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer victim = cluster.Servers.First(server => server != leader);
         LocalServer other = cluster.Servers.First(server => server != leader && server != victim);
         CommandReply added = await AddAsync(leader);
 
-        IReadOnlyList<Measured> level = await Quick.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+        IReadOnlyList<MetricSample> level = await TestBed.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
             && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
             && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
 
         Assert.All(level, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.True(Has(level, "state", other, value => value == 1));
-        Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < Quick.SafetyNet.TotalSeconds));
+        Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < TestBed.Timeout.TotalSeconds));
         double match = level.First(
             measured => measured.Name == "raftsim.follower.match_index" && Is(measured, other)).Value;
         Assert.True(Has(level, "next_index", other, value => value == match + 1));
         Assert.Equal(new[] { victim.Name, other.Name }.Order(),
             level.Select(measured => (string)measured.Tags["follower.name"]!).Distinct().Order());
 
-        await victim.KillAsync().WaitAsync(Quick.SafetyNet);
+        await victim.KillAsync().WaitAsync(TestBed.Timeout);
         await AddAsync(leader);
-        await Quick.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+        await TestBed.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
             && Has(shown, "lag", victim, value => value > 0)
             && Has(shown, "lag", other, value => value == 0) ? shown : null));
 
-        IReadOnlyList<Measured> Followers() => [.. gauge.Collect()
+        IReadOnlyList<MetricSample> Followers() => [.. gauge.Collect()
             .Where(measured => measured.Name.StartsWith("raftsim.follower.", StringComparison.Ordinal))];
 
-        static bool Is(Measured measured, LocalServer server) =>
+        static bool Is(MetricSample measured, LocalServer server) =>
             (string)measured.Tags["follower.id"]! == server.Status.Id.Value
             && (string)measured.Tags["follower.name"]! == server.Name;
 
-        static bool Has(IReadOnlyList<Measured> shown, string name, LocalServer server, Func<double, bool> condition) =>
+        static bool Has(IReadOnlyList<MetricSample> shown, string name, LocalServer server, Func<double, bool> condition) =>
             shown.Any(measured => measured.Name == "raftsim.follower." + name
                 && Is(measured, server) && condition(measured.Value));
     }
@@ -117,36 +117,36 @@ public sealed class MetricsTests
     [Fact]
     public async Task Every_entry_that_the_leader_accepted_has_one_commit_latency()
     {
-        using Gauge gauge = new("commits");
-        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.Name = "commits");
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        using MetricRecorder gauge = new("commits");
+        await using ServerHost server = TestBed.Single(new SumMachine(), options => options.Name = "commits");
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         for (int i = 0; i < 10; i++)
         {
             CommandReply reply = Assert.IsType<CommandReply>(
-                await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+                await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
             Assert.InRange((ulong)gauge.Of("raftsim.commit.duration").Count,
                 reply.Index.Value - 1, server.Status.Commit.Value - 1);
         }
 
         Assert.All(gauge.Of("raftsim.commit.duration"),
-            measured => Assert.InRange(measured.Value, double.Epsilon, Quick.SafetyNet.TotalSeconds));
+            measured => Assert.InRange(measured.Value, double.Epsilon, TestBed.Timeout.TotalSeconds));
         Assert.InRange(gauge.Of("raftsim.apply.duration").Count, 1, 10);
         Assert.All(gauge.Of("raftsim.apply.duration"),
-            measured => Assert.InRange(measured.Value, 0, Quick.SafetyNet.TotalSeconds));
+            measured => Assert.InRange(measured.Value, 0, TestBed.Timeout.TotalSeconds));
     }
 
     [Fact]
     public async Task A_follower_has_no_commit_latency()
     {
-        using Gauge gauge = new("replicates-");
+        using MetricRecorder gauge = new("replicates-");
         await using LocalCluster cluster = await StartAsync("replicates-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await AddAsync(cluster.Servers.First(server => server != leader));
 
         // The follower may deliver the reply before the leader has finished the step that sent it.
         CommandReply reply = await AddAsync(leader);
 
-        IReadOnlyList<Measured> taken = gauge.Of("raftsim.commit.duration");
+        IReadOnlyList<MetricSample> taken = gauge.Of("raftsim.commit.duration");
 
         Assert.All(taken, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.InRange((ulong)taken.Count, reply.Index.Value - 1, leader.Status.Commit.Value - 1);
@@ -155,16 +155,16 @@ public sealed class MetricsTests
     [Fact]
     public async Task Syncs_and_queues_are_measured_with_files_and_TCP()
     {
-        using Gauge gauge = new("real-");
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            folder: folder.Path,
+        using MetricRecorder gauge = new("real-");
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path,
             stateMachine: _ => new SumMachine(),
             configure: options => options.Name = "real-" + options.Name);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await AddAsync(leader);
 
-        IReadOnlyList<Measured> shown = gauge.Collect();
+        IReadOnlyList<MetricSample> shown = gauge.Collect();
 
         foreach (string kind in new[] { "file", "folder" })
         {
@@ -187,15 +187,15 @@ public sealed class MetricsTests
     [Fact]
     public async Task A_stopped_server_shows_nothing()
     {
-        using Gauge gauge = new("stops");
+        using MetricRecorder gauge = new("stops");
         await using ServiceProvider services = new ServiceCollection().AddMetrics().BuildServiceProvider();
         RaftServerOptions options = new() { Name = "stops" };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         await using ServerHost server = new(options, meters: services.GetRequiredService<IMeterFactory>());
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         Assert.NotEmpty(gauge.Collect());
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.Empty(gauge.Collect());
     }
@@ -203,8 +203,8 @@ public sealed class MetricsTests
     [Fact]
     public async Task Help_lists_every_instrument_with_its_unit_and_kind()
     {
-        using Gauge gauge = new("listed");
-        await using ServerHost server = Quick.Alone(configure: options => options.Name = "listed");
+        using MetricRecorder gauge = new("listed");
+        await using ServerHost server = TestBed.Single(configure: options => options.Name = "listed");
 
         string[] made = [.. gauge.Instruments
             .Select(static one => $"{one.Name} {one.Description} ({KindOf(one)}, {one.Unit})\n")
@@ -219,11 +219,11 @@ public sealed class MetricsTests
         }
     }
 
-    private static Task<LocalCluster> StartAsync(string prefix) => Quick.StartAsync(
+    private static Task<LocalCluster> StartAsync(string prefix) => TestBed.StartAsync(
         hub: new LoopbackHub { EncodesMessages = true },
         stateMachine: _ => new SumMachine(),
         configure: options => options.Name = prefix + options.Name);
 
     private static async Task<CommandReply> AddAsync(LocalServer through) =>
-        Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
 }

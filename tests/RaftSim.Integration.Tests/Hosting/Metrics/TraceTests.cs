@@ -42,13 +42,13 @@ public sealed class TraceTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_forwarded_command_is_one_trace(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
-        using Elections elections = new(cluster);
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
+        using LeaderHistory elections = new(cluster);
 
         // Whichever server leads, the others forward their commands.
         foreach (LocalServer server in cluster.Servers)
         {
-            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
+            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout);
         }
 
         (Activity asked, Activity forwarded, Activity commit) = await ForwardedAsync();
@@ -63,12 +63,12 @@ public sealed class TraceTests : IDisposable
     [Fact]
     public async Task A_failed_query_over_gRPC_shows_its_reason()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine());
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new SumMachine());
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
         await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(port.Remote).QueryAsync(default).WaitAsync(Quick.SafetyNet));
+            () => new RaftClient(port.Remote).QueryAsync(default).WaitAsync(TestBed.Timeout));
 
         Activity asked = (await EndedAsync("raft Query"))["raft Query"];
         Assert.Equal(_caller.SpanId, asked.ParentSpanId);
@@ -80,14 +80,14 @@ public sealed class TraceTests : IDisposable
     [Fact]
     public async Task Status_is_read_without_a_trace_unless_a_caller_has_one()
     {
-        await using ServerHost host = Quick.Alone(new SumMachine(), options => options.Name = OwnName);
-        await host.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost host = TestBed.Single(new SumMachine(), options => options.Name = OwnName);
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
 
         Activity.Current = null;
-        await host.RequestAsync(new GetAgentRequest()).WaitAsync(Quick.SafetyNet);
-        await host.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+        await host.RequestAsync(new GetAgentRequest()).WaitAsync(TestBed.Timeout);
+        await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
         Activity.Current = _caller;
-        await host.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(Quick.SafetyNet);
+        await host.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(TestBed.Timeout);
 
         Dictionary<string, Activity> all = await EndedAsync("raft GetAutopilotHealth");
         Assert.Equal(["raft GetAutopilotHealth", "raft Propose", "raft commit"], all.Keys.Order(StringComparer.Ordinal));
@@ -97,7 +97,7 @@ public sealed class TraceTests : IDisposable
     // leader's answer arrives, so they end in any order.
     private async Task<(Activity Asked, Activity Forwarded, Activity Commit)> ForwardedAsync()
     {
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         List<Activity> ended = [];
         IEnumerable<(Activity, Activity, Activity)> chains =
             from asked in ended
@@ -116,7 +116,7 @@ public sealed class TraceTests : IDisposable
 
     private async Task<Dictionary<string, Activity>> EndedAsync(params string[] names)
     {
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         Dictionary<string, Activity> ended = new(StringComparer.Ordinal);
         while (!names.All(ended.ContainsKey))
         {

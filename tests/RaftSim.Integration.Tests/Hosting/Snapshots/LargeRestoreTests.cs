@@ -17,48 +17,49 @@ public sealed class LargeRestoreTests
     [ClassData(typeof(Engines))]
     public async Task A_state_of_many_parts_is_saved_and_restored(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new BlobMachine(_state), configure: KeepLeader, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer asked = cluster.Servers.First(server => server != leader);
         RaftClient client = new(asked);
         await using WebApplication api = OperatorWebHost.Create(asked, "127.0.0.1:0");
         await api.StartAsync();
         string[] address = ["-address", api.Urls.Single()];
-        var saved = await InProcess.EndAsync(0, folder.Path, null, ["operator", "snapshot", "save", "a.snap", .. address]);
+        var saved = await InProcess.EndAsync(0, directory.Path, null, ["operator", "snapshot", "save", "a.snap", .. address]);
         Assert.Matches(@"^Saving: 8(\.\d)? MiB, .*/s\n", saved.Error);
-        await using (FileStream copy = File.Create(Path.Combine(folder.Path, "b.snap")))
+        await using (FileStream copy = File.Create(Path.Combine(directory.Path, "b.snap")))
         {
-            await client.SaveAsync(copy).WaitAsync(Quick.SafetyNet);
+            await client.SaveAsync(copy).WaitAsync(TestBed.Timeout);
         }
 
-        await client.ApplyAsync(new byte[1]).WaitAsync(Quick.SafetyNet);
-        var restored = await InProcess.EndAsync(0, folder.Path, null, ["operator", "snapshot", "restore", "b.snap", .. address]);
+        await client.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
+        var restored =
+            await InProcess.EndAsync(0, directory.Path, null, ["operator", "snapshot", "restore", "b.snap", .. address]);
         Assert.Contains("Restoring: 8.6 MiB of 8.6 MiB (100%), ", restored.Error, StringComparison.Ordinal);
-        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(Quick.SafetyNet)).ToArray());
+        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(TestBed.Timeout)).ToArray());
 
-        await client.ApplyAsync(new byte[1]).WaitAsync(Quick.SafetyNet);
-        await using FileStream archive = File.OpenRead(Path.Combine(folder.Path, "a.snap"));
-        await client.RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
-        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(Quick.SafetyNet)).ToArray());
+        await client.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
+        await using FileStream archive = File.OpenRead(Path.Combine(directory.Path, "a.snap"));
+        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(TestBed.Timeout)).ToArray());
     }
 
     [Fact]
     public async Task A_restore_is_refused_if_any_server_lacks_the_space()
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(
-            folder.Path,
+            directory.Path,
             static body => body is StatsReply { FreeBytes: > 0 } stats
                 ? ServerMessage.Of(stats with { FreeBytes = 2_999 }) : null);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        ErrorReply refused = await Quick.UntilAsync(cluster, async () => await BeginAsync(leader, 1_000) as ErrorReply);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        ErrorReply refused = await TestBed.UntilAsync(cluster, async () => await BeginAsync(leader, 1_000) as ErrorReply);
         Assert.Matches(@"^s\d has 2.9 KiB of free disk space, but needs 2.9 KiB to restore a state of 1000 B$", refused.Text);
         Assert.IsType<CommandReply>(await BeginAsync(leader, 999));
 
-        await using LocalCluster alone = await Quick.StartAsync(servers: 1, folder: Path.Combine(folder.Path, "alone"));
-        leader = await alone.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster alone = await TestBed.StartAsync(servers: 1, directory: Path.Combine(directory.Path, "alone"));
+        leader = await alone.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         refused = Assert.IsType<ErrorReply>(await BeginAsync(leader, 1L << 50));
         Assert.Matches("^s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB$", refused.Text);
     }
@@ -68,7 +69,7 @@ public sealed class LargeRestoreTests
     {
         await using LocalCluster cluster = await StartAsync(null, static body => body is Announcement announcement
             ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.Level }) : null);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         foreach (LocalServer server in cluster.Servers)
         {
             Assert.Matches(
@@ -87,20 +88,20 @@ public sealed class LargeRestoreTests
 
     private static Task<ServerReply> BeginAsync(LocalServer asked, long bytes) => asked
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
-        .WaitAsync(Quick.SafetyNet);
+        .WaitAsync(TestBed.Timeout);
 
-    private static Task<LocalCluster> StartAsync(string? folder, Func<object?, ServerMessage?> change)
+    private static Task<LocalCluster> StartAsync(string? directory, Func<object?, ServerMessage?> change)
     {
         LoopbackHub hub = new();
-        return Quick.StartAsync(folder: folder, stateMachine: _ => new SumMachine(), configure: options =>
+        return TestBed.StartAsync(directory: directory, stateMachine: _ => new SumMachine(), configure: options =>
         {
             KeepLeader(options);
             ServerAddress address = options.Address = new($"{options.Name}:1");
-            options.Transport = received => new Changing(hub.Connect(address, received), change);
+            options.Transport = received => new RewritingTransport(hub.Connect(address, received), change);
         });
     }
 
-    private sealed class Changing(ITransport inner, Func<object?, ServerMessage?> change) : ITransport, IAsyncDisposable
+    private sealed class RewritingTransport(ITransport inner, Func<object?, ServerMessage?> change) : ITransport, IAsyncDisposable
     {
         public bool TrySend(in Envelope envelope) =>
             inner.TrySend(envelope with { Message = change(envelope.Message.Body) ?? envelope.Message });

@@ -3,7 +3,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests a follower with a state on disk that returns with an empty folder.</summary>
+/// <summary>Tests a follower with a state on disk that returns with an empty directory.</summary>
 public sealed class ReplacedDiskTests
 {
     private const int Commands = 30;
@@ -11,20 +11,20 @@ public sealed class ReplacedDiskTests
     // What a leader knows about the log of a former server at the same address does not keep it from taking a snapshot.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_follower_with_an_empty_folder_gets_the_state(string engine)
+    public async Task A_follower_with_an_empty_directory_gets_the_state(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using LocalCluster cluster =
-            await Quick.StartAsync(3, folder.Path, new LoopbackHub(), static _ => new FileSum(), Configure, engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+            await TestBed.StartAsync(3, directory.Path, new LoopbackHub(), static _ => new FileSum(), Configure, engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer follower = cluster.Servers.First(server => server != leader);
-        LogIndex last = await Quick.AddAsync(leader, Commands);
-        await Quick.UntilAsync(cluster, () => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
+        LogIndex last = await TestBed.AddAsync(leader, Commands);
+        await TestBed.UntilAsync(cluster, () => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
         await follower.KillAsync();
-        Directory.Delete(Path.Combine(folder.Path, follower.Name), recursive: true);
-        await follower.StartAsync().WaitAsync(Quick.SafetyNet);
+        Directory.Delete(Path.Combine(directory.Path, follower.Name), recursive: true);
+        await follower.StartAsync().WaitAsync(TestBed.Timeout);
 
-        await Quick.UntilAsync(cluster, () => follower.Status.Applied >= last);
+        await TestBed.UntilAsync(cluster, () => follower.Status.Applied >= last);
         Assert.Equal(Commands, SumMachine.SumOf(await follower.RequestAsync(new QueryRequest(new byte[1], Stale: true))));
 
         static void Configure(RaftServerOptions options)

@@ -16,9 +16,9 @@ public sealed class RestoreTests
     [ClassData(typeof(Engines))]
     public async Task A_restore_reaches_every_server(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await StartAsync(engine, folder.Path);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await StartAsync(engine, directory.Path);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer asked = cluster.Servers.First(server => server != leader);
         await using WebApplication api = await ServeAsync(asked);
         await AddAsync(asked, 5);
@@ -29,18 +29,18 @@ public sealed class RestoreTests
         string members = await MembersAsync(asked);
 
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
         Assert.Equal(members, await MembersAsync(asked));
         await AddAsync(asked, 1);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
         foreach (LocalServer server in cluster.Servers)
         {
-            await Quick.UntilAsync(cluster, async () =>
+            await TestBed.UntilAsync(cluster, async () =>
                 await server.RequestAsync(_staleQuestion) is QueryReply reply && SumMachine.SumOf(reply) == 6 ? reply : null);
         }
 
-        AutopilotConfigReply settings = await Quick.UntilAsync(cluster, async () =>
+        AutopilotConfigReply settings = await TestBed.UntilAsync(cluster, async () =>
             await asked.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         Assert.Equal(2UL, settings.Config.MinQuorum);
     }
@@ -51,8 +51,8 @@ public sealed class RestoreTests
     public async Task A_finished_save_holds_no_state(string engine)
     {
         SumMachine machine = new();
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => machine, engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => machine, engine: engine);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await AddAsync(server, 1);
         SavedPartReply saved = Assert.IsType<SavedPartReply>(await server.RequestAsync(new SaveSnapshotRequest(Stale: false)));
         await AddAsync(server, 1);
@@ -70,17 +70,17 @@ public sealed class RestoreTests
         byte[] archive;
         await using (LocalCluster old = await StartAsync(from))
         {
-            LocalServer leader = await old.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+            LocalServer leader = await old.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
             await using WebApplication oldApi = await ServeAsync(leader);
             await AddAsync(leader, 7);
             archive = await SaveAsync(oldApi);
         }
 
         await using LocalCluster cluster = await StartAsync(to);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await using WebApplication api = await ServeAsync(server);
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
     }
 
     [Theory]
@@ -88,27 +88,27 @@ public sealed class RestoreTests
     public async Task A_leader_that_dies_in_the_middle_leaves_the_old_state(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer asked = cluster.Servers.First(server => server != leader);
         await AddAsync(asked, 5);
         SavedPartReply saved = Assert.IsType<SavedPartReply>(
-            await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).WaitAsync(Quick.SafetyNet));
+            await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).WaitAsync(TestBed.Timeout));
         Assert.True(saved.IsLast);
         await using MemoryStream archive = new();
-        await new RaftClient(asked).SaveAsync(archive).WaitAsync(Quick.SafetyNet);
+        await new RaftClient(asked).SaveAsync(archive).WaitAsync(TestBed.Timeout);
         await AddAsync(asked, 100);
 
         (LogIndex restore, leader) = await UntilVerifiedAsync(cluster, saved);
-        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        await leader.KillAsync().WaitAsync(TestBed.Timeout);
         asked = cluster.Servers.First(server => server != leader);
-        ErrorReply refused = await Quick.UntilAsync(cluster, async () =>
+        ErrorReply refused = await TestBed.UntilAsync(cluster, async () =>
             await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)) is ErrorReply { Kind: not ServerErrorKind.NoLeader } error
                 ? error : null);
 
         Assert.StartsWith("the restore was aborted", refused.Text, StringComparison.Ordinal);
-        Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
-        await new RaftClient(asked).RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        await new RaftClient(asked).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
     }
 
     [Theory]
@@ -119,16 +119,16 @@ public sealed class RestoreTests
     public async Task A_restore_outlasts_a_change_of_the_leader(string engine, string step)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        (_, LocalServer[] others) = await Quick.SettledAsync(cluster);
+        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
         await using MemoryStream archive = new();
-        await new RaftClient(others[0]).SaveAsync(archive).WaitAsync(Quick.SafetyNet);
+        await new RaftClient(others[0]).SaveAsync(archive).WaitAsync(TestBed.Timeout);
         await AddAsync(others[0], 100);
 
-        Deposing server = new(cluster, others[0], Enum.Parse<RestoreVerb>(step));
-        await new RaftClient(server).RestoreAsync(archive).WaitAsync(Quick.SafetyNet);
+        DeposingOperator server = new(cluster, others[0], Enum.Parse<RestoreVerb>(step));
+        await new RaftClient(server).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
 
         Assert.True(server.HasDeposed);
-        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).WaitAsync(TestBed.Timeout)));
     }
 
     // A restore is refused until all servers are upgraded, because an older server would stop at the new commands
@@ -137,14 +137,14 @@ public sealed class RestoreTests
     public async Task A_restore_is_refused_while_a_server_runs_an_older_version()
     {
         LoopbackHub hub = new();
-        await using LocalCluster cluster = await Quick.StartAsync(stateMachine: _ => new SumMachine(), configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), configure: options =>
         {
             ServerAddress address = new($"{options.Name}:1");
             options.Address = address;
             options.Transport = received => options.Name == "s1"
                 ? hub.Connect(address, received) : new OlderVersion(hub.Connect(address, received));
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         ErrorReply refused = Assert.IsType<ErrorReply>(
             await StepAsync(leader, new(RestoreVerb.Begin), nameof(SumMachine)));
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
@@ -154,12 +154,12 @@ public sealed class RestoreTests
     [Fact]
     public async Task A_state_of_another_program_is_refused()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await AddAsync(server, 5);
         ErrorReply refused = Assert.IsType<ErrorReply>(await StepAsync(server, new(RestoreVerb.Begin), "Ledger"));
         Assert.Equal("the state belongs to Ledger, but this cluster runs SumMachine", refused.Text);
-        Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(Quick.SafetyNet)));
+        Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class RestoreTests
         await AddAsync(last, 5);
         foreach (LocalServer server in cluster.Servers.Skip(1))
         {
-            await server.KillAsync().WaitAsync(Quick.SafetyNet);
+            await server.KillAsync().WaitAsync(TestBed.Timeout);
         }
 
         Assert.NotEmpty(await SaveAsync(api, "?stale"));
@@ -182,7 +182,7 @@ public sealed class RestoreTests
         LocalCluster cluster, SavedPartReply saved)
     {
         LocalServer leader = null!;
-        CommandReply begun = await Quick.UntilAsync(cluster, async () =>
+        CommandReply begun = await TestBed.UntilAsync(cluster, async () =>
             await StepAsync(leader = await cluster.WaitForLeaderAsync(), new(RestoreVerb.Begin), saved.StateMachine)
                 is CommandReply reply
             && await leader.RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Write, reply.Index), saved.Content))
@@ -193,12 +193,12 @@ public sealed class RestoreTests
     }
 
     private static Task<ServerReply> StepAsync(LocalServer asked, RestoreStep step, string payload = "") => asked.RequestAsync(
-        new RestoreSnapshotRequest(step, System.Text.Encoding.UTF8.GetBytes(payload))).WaitAsync(Quick.SafetyNet);
+        new RestoreSnapshotRequest(step, System.Text.Encoding.UTF8.GetBytes(payload))).WaitAsync(TestBed.Timeout);
 
-    private static Task<LocalCluster> StartAsync(string engine, string? folder = null) => Quick.StartAsync(
-        folder: folder,
+    private static Task<LocalCluster> StartAsync(string engine, string? directory = null) => TestBed.StartAsync(
+        directory: directory,
         stateMachine: _ => new SumMachine(),
-        configure: Quick.KeepDeadServers,
+        configure: TestBed.KeepDeadServers,
         engine: engine);
 
     private static async Task<WebApplication> ServeAsync(LocalServer server)
@@ -212,31 +212,31 @@ public sealed class RestoreTests
     {
         using HttpClient client = new();
         return await client.GetByteArrayAsync(new Uri(api.Urls.Single() + "/v1/operator/snapshot" + query))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
     }
 
     private static async Task<string> RestoreAsync(WebApplication api, byte[] archive)
     {
         using HttpClient client = new();
         using HttpResponseMessage reply = await client.PutAsync(
-            new Uri(api.Urls.Single() + "/v1/operator/snapshot"), new ByteArrayContent(archive)).WaitAsync(Quick.SafetyNet);
+            new Uri(api.Urls.Single() + "/v1/operator/snapshot"), new ByteArrayContent(archive)).WaitAsync(TestBed.Timeout);
         return $"{(int)reply.StatusCode} {await reply.Content.ReadAsStringAsync()}";
     }
 
     private static async Task AddAsync(LocalServer server, long number) =>
-        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(number)).WaitAsync(Quick.SafetyNet));
+        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(number)).WaitAsync(TestBed.Timeout));
 
     private static async Task SetAsync(LocalServer server, ulong minQuorum) => Assert.IsType<SetAutopilotConfigReply>(
         await server.RequestAsync(new SetAutopilotConfigRequest(
             AutopilotConfig.Default with { MinQuorum = minQuorum, CleanupDeadServers = false }, null))
-            .WaitAsync(Quick.SafetyNet));
+            .WaitAsync(TestBed.Timeout));
 
     private static async Task<string> MembersAsync(LocalServer server) => string.Join(' ', Assert
         .IsType<RaftConfigurationReply>(await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false))
-            .WaitAsync(Quick.SafetyNet)).Servers.Select(member => member.Id));
+            .WaitAsync(TestBed.Timeout)).Servers.Select(member => member.Id));
 
     // Moves the leadership before it passes on the first step of a kind.
-    private sealed class Deposing(LocalCluster cluster, LocalServer server, RestoreVerb verb) : IOperator
+    private sealed class DeposingOperator(LocalCluster cluster, LocalServer server, RestoreVerb verb) : IOperator
     {
         public string Name => server.Name;
 
@@ -249,7 +249,7 @@ public sealed class RestoreTests
             if (!HasDeposed && request is RestoreSnapshotRequest restore && restore.Step.Verb == verb)
             {
                 HasDeposed = true;
-                await Quick.LeadAsync(cluster, cluster.Servers.First(one => one != cluster.Leader));
+                await TestBed.LeadAsync(cluster, cluster.Servers.First(one => one != cluster.Leader));
             }
 
             return await server.RequestAsync(request, cancellationToken);

@@ -15,32 +15,32 @@ public sealed class SnapshotTests
     [Vetted]
     public async Task A_server_that_was_away_fetches_a_snapshot_and_starts_from_it_again(string engine)
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: _ => new SumMachine(), configure: options =>
             {
                 options.SnapshotEntries = 20;
                 options.SnapshotChunkBytes = 64;
                 options.TrailingEntries = 5;
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.AddAsync(leader, times: 100);
+        await away.StopAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.AddAsync(leader, times: 100);
 
         Task fetched = Heard(cluster, away, "fetched from the leader");
-        await away.StartAsync().WaitAsync(Quick.SafetyNet);
-        await fetched.WaitAsync(Quick.SafetyNet);
+        await away.StartAsync().WaitAsync(TestBed.Timeout);
+        await fetched.WaitAsync(TestBed.Timeout);
         await UntilSumAsync(cluster, away, 100);
 
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
         Assert.All(cluster.Servers, server => Assert.Single(
-            Directory.EnumerateFiles(Path.Combine(folder.Path, server.Name), "*.snap", SearchOption.AllDirectories)));
+            Directory.EnumerateFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories)));
         Task[] restored =
             [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(restored).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(restored).WaitAsync(TestBed.Timeout);
         foreach (LocalServer server in cluster.Servers)
         {
             await UntilSumAsync(cluster, server, 100);
@@ -50,41 +50,41 @@ public sealed class SnapshotTests
     [Fact]
     public async Task A_log_larger_than_the_memory_is_sent_and_applied_again()
     {
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await Quick.StartAsync(
-            folder: folder.Path, stateMachine: _ => new SumMachine(), configure: options =>
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: _ => new SumMachine(), configure: options =>
             {
                 options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(Quick.SafetyNet);
+        await away.StopAsync().WaitAsync(TestBed.Timeout);
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
-            .WaitAsync(Quick.SafetyNet);
+            .WaitAsync(TestBed.Timeout);
         Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
 
-        await away.StartAsync().WaitAsync(Quick.SafetyNet);
+        await away.StartAsync().WaitAsync(TestBed.Timeout);
         await UntilSumAsync(cluster, away, 100);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
         await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
     }
 
     [Fact]
     public async Task A_state_machine_that_takes_no_snapshots_keeps_its_log()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1,
             stateMachine: _ => new SumMachine { HasNoSnapshots = true },
             configure: options => options.SnapshotEntries = 5);
         int told = 0;
         using IDisposable subscription = cluster.Subscribe((_, raised) =>
             told += raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed } ? 1 : 0);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         for (int i = 1; i <= 30; i++)
         {
-            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
         }
 
         Assert.InRange(told, 0, 1);
@@ -96,38 +96,38 @@ public sealed class SnapshotTests
     public async Task A_state_machine_that_cannot_restore_stops_its_server(string engine)
     {
         bool takesNone = false;
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine { HasNoSnapshots = takesNone }, configure: options =>
             {
                 options.SnapshotEntries = 20;
                 options.TrailingEntries = 5;
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.AddAsync(leader, times: 100);
+        await away.StopAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.AddAsync(leader, times: 100);
 
         takesNone = true;
         Task stopped = Heard(
             cluster, away, "the snapshot cannot be restored: the state machine failed: restores nothing");
-        await away.StartAsync().WaitAsync(Quick.SafetyNet);
-        await stopped.WaitAsync(Quick.SafetyNet);
+        await away.StartAsync().WaitAsync(TestBed.Timeout);
+        await stopped.WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
     public async Task A_state_machine_that_cannot_release_a_snapshot_stops_its_server()
     {
-        await using ServerHost server = Quick.Alone(
+        await using ServerHost server = TestBed.Single(
             new SumMachine { FailsToRelease = true }, options => options.SnapshotEntries = 5);
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         for (int i = 0; i < 10; i++)
         {
-            await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet);
+            await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
         }
 
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
-            () => server.Completion.WaitAsync(Quick.SafetyNet));
+            () => server.Completion.WaitAsync(TestBed.Timeout));
         Assert.Equal("the state machine failed to release a snapshot: still in use", failure.Message);
     }
 
@@ -145,6 +145,6 @@ public sealed class SnapshotTests
     }
 
     private static Task<object> UntilSumAsync(LocalCluster cluster, LocalServer server, long sum) =>
-        Quick.UntilAsync(cluster, async () =>
+        TestBed.UntilAsync(cluster, async () =>
             await server.RequestAsync(_question) is QueryReply reply && SumMachine.SumOf(reply) == sum ? new object() : null);
 }

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests state machines that keep their state on disk, with real threads and files.</summary>
 public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly ConcurrentDictionary<string, FileSum> _machines = new(StringComparer.Ordinal);
     private Func<string, bool> _isInMemory = static _ => false;
     private Action<FileSum> _prepare = static _ => { };
@@ -21,13 +21,13 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     private int Captures => _machines.Values.Sum(static machine => machine.Captures);
 
-    private string StateFile => Path.Combine(_folder.Path, "s1", "state", FileSum.FileName);
+    private string StateFile => Path.Combine(_directory.Path, "s1", "state", FileSum.FileName);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => _cluster.DisposeAsync().AsTask();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -41,7 +41,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await AskAsync(server, once);
         await AddAsync(server, times: 30);
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         Assert.Equal((true, 0), (Machine.IsDisposed, Machine.Captures));
 
         _prepare = static machine => machine.Lags = true;
@@ -50,7 +50,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LogIndex unsaved = await AddAsync(server, times: 1);
         Assert.Equal([unsaved], Machine.Applied);
 
-        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await server.KillAsync().WaitAsync(TestBed.Timeout);
         await StartAgainAsync(server);
         Assert.Equal(131, await SumAsync(server));
         Assert.Equal([unsaved], Machine.Applied);
@@ -67,7 +67,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await UntilAsync(() => Machine.Persisted.Any(index => index >= last));
         Assert.Equal(LogIndex.Zero, server.Status.Snapshot.Index);
 
-        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await server.KillAsync().WaitAsync(TestBed.Timeout);
         _prepare = static _ => { };
         await StartAgainAsync(server);
         Assert.Equal(50, await SumAsync(server));
@@ -82,15 +82,15 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer away = _cluster.Servers.First(server => server != leader);
-        await away.KillAsync().WaitAsync(Quick.SafetyNet);
+        await away.KillAsync().WaitAsync(TestBed.Timeout);
         _isInMemory = name => isInMemory && name == away.Name;
-        LogIndex last = await Quick.AddAsync(leader, times: 150);
+        LogIndex last = await TestBed.AddAsync(leader, times: 150);
         await UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
         Assert.Equal(0, Captures);
-        using Elections elections = new(_cluster);
+        using LeaderHistory elections = new(_cluster);
 
-        await away.StartAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.UntilAsync(_cluster, async () =>
+        await away.StartAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.UntilAsync(_cluster, async () =>
             await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
             && SumMachine.SumOf(reply) == 150 ? reply : null);
         Assert.InRange(Captures, 1, elections.Leaders.Length);
@@ -108,21 +108,21 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer slow = _cluster.Servers.First(server => server != leader);
-        await slow.KillAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.AddAsync(leader, times: 100);
+        await slow.KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.AddAsync(leader, times: 100);
         await UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
-        using Elections elections = new(_cluster);
+        using LeaderHistory elections = new(_cluster);
 
         using ManualResetEventSlim mayLoad = new();
         TaskCompletionSource fetched = new(TaskCreationOptions.RunContinuationsAsynchronously);
         _prepare = machine => machine.Restoring = () =>
         {
             fetched.TrySetResult();
-            mayLoad.Wait(Quick.SafetyNet);
+            mayLoad.Wait(TestBed.Timeout);
         };
-        await slow.StartAsync().WaitAsync(Quick.SafetyNet);
-        await fetched.Task.WaitAsync(Quick.SafetyNet);
-        LogIndex last = await Quick.AddAsync(leader, times: 100);
+        await slow.StartAsync().WaitAsync(TestBed.Timeout);
+        await fetched.Task.WaitAsync(TestBed.Timeout);
+        LogIndex last = await TestBed.AddAsync(leader, times: 100);
         await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
         mayLoad.Set();
         await UntilAsync(() => slow.Status.Applied >= last);
@@ -133,10 +133,10 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_stored_folder_opens(string engine)
+    public async Task A_stored_directory_opens(string engine)
     {
-        await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _folder.Path);
-        await InProcess.EndAsync(0, _folder.Path, null, "storage", "verify", "--data-dir", "s1");
+        await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _directory.Path);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", "s1");
         LocalServer server = await StartAsync(engine);
         Assert.Equal(130, await SumAsync(server));
         LogIndex session = new(engine == Engines.Builtin ? 3UL : 5UL);
@@ -172,7 +172,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(fails, await StepAsync(new(RestoreVerb.Commit, restore, 1)) is ErrorReply);
         (LogIndex, RestoreReason)[] told = [(commit, RestoreReason.Operator)];
         Assert.Equal(fails ? [] : told, Machine.Restores);
-        await server.KillAsync().WaitAsync(Quick.SafetyNet);
+        await server.KillAsync().WaitAsync(TestBed.Timeout);
         await StartAgainAsync(server);
         Assert.Equal(2, await SumAsync(server));
         Assert.Equal(fails ? told : [], Machine.Restores);
@@ -189,7 +189,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(engine);
         await AddAsync(server, times: 30);
         await UntilAsync(() => server.Status.Snapshot.Index > LogIndex.Zero);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         _isInMemory = static _ => false;
         await StartAgainAsync(server);
@@ -198,7 +198,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(RestoreReason.Start, reason);
         Assert.All(Machine.Applied, applied => Assert.True(applied > index));
         await UntilAsync(() => HasOnlyStub(server));
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         _isInMemory = static _ => true;
         await RequireRefusalAsync(server, "is on disk, but this server has no IDiskStateMachine");
@@ -212,12 +212,12 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(engine);
         await AddAsync(server, times: 1);
         await PersistAsync(server);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         byte[] old = await File.ReadAllBytesAsync(StateFile);
         await StartAgainAsync(server);
         await AddAsync(server, times: 40);
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 20);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         byte[] good = await File.ReadAllBytesAsync(StateFile);
 
         File.Delete(StateFile);
@@ -230,11 +230,11 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await StartAgainAsync(server);
         Assert.Equal(41, await SumAsync(server));
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
-        Directory.Delete(Path.Combine(_folder.Path, "s1"), recursive: true);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        Directory.Delete(Path.Combine(_directory.Path, "s1"), recursive: true);
         Directory.CreateDirectory(Path.GetDirectoryName(StateFile)!);
         await File.WriteAllBytesAsync(StateFile, good);
-        await RequireRefusalAsync(server, "the state on disk belongs to another data folder");
+        await RequireRefusalAsync(server, "the state on disk belongs to another data directory");
     }
 
     // A state machine is woken after a restart, although no command follows its checkpoint.
@@ -244,19 +244,19 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(Engines.Builtin);
         await AskAsync(server, SumMachine.Add(-3_600_000));
         await PersistAsync(server);
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         // This brings the time of waking forward from an hour to the past.
-        StoredFolder.Overwrite(Path.GetDirectoryName(StateFile)!, FileSum.FileName, 0, BitConverter.GetBytes(-1L));
+        StoredDirectory.Overwrite(Path.GetDirectoryName(StateFile)!, FileSum.FileName, 0, BitConverter.GetBytes(-1L));
         await StartAgainAsync(server);
-        await Quick.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
+        await TestBed.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
     }
 
     [Fact]
     public async Task A_backup_waits_for_a_slow_copy()
     {
         using ManualResetEventSlim mayCopy = new();
-        _prepare = machine => machine.Capturing = () => mayCopy.Wait(Quick.SafetyNet);
+        _prepare = machine => machine.Capturing = () => mayCopy.Wait(TestBed.Timeout);
         _configure = static options =>
         {
             options.RequestTimeout = Duration.Seconds(1);
@@ -278,7 +278,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _prepare = machine => machine.Capturing = () =>
         {
             copying.TrySetResult();
-            mayCopy.Wait(Quick.SafetyNet);
+            mayCopy.Wait(TestBed.Timeout);
         };
         _configure = static options =>
         {
@@ -287,7 +287,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             options.ElectionTimeout = Duration.Seconds(60);
         };
         await StartAsync(Engines.Builtin, servers: 2);
-        LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         Task<ServerReply> saving;
         do
         {
@@ -319,27 +319,27 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(1, await SumAsync(server));
     }
 
-    // The tools read a folder whose state is on disk, and a recovery finds the members that only the stub still has.
+    // The tools read a directory whose state is on disk, and a recovery finds the members that only the stub still has.
     [Theory]
     [ClassData(typeof(Engines))]
     [Vetted]
     public async Task The_survivor_of_two_is_recovered(string engine)
     {
         LocalServer survivor = await StartAsync(engine, servers: 2);
-        await Quick.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
-        await Quick.AddAsync(survivor, times: 100);
+        await TestBed.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+        await TestBed.AddAsync(survivor, times: 100);
         await UntilAsync(
             () => (engine == Engines.Builtin ? survivor.Status.LogStart : survivor.Status.Snapshot).Index.Value >= 60);
-        await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
 
-        string[] folder = ["--data-dir", survivor.Name];
-        await InProcess.EndAsync(0, _folder.Path, null, ["storage", "inspect", .. folder]);
+        string[] directory = ["--data-dir", survivor.Name];
+        await InProcess.EndAsync(0, _directory.Path, null, ["storage", "inspect", .. directory]);
         Assert.Contains(
             "it is a stub, because the state machine keeps the state on disk",
-            (await InProcess.EndAsync(0, _folder.Path, null, ["storage", "verify", .. folder])).Out,
+            (await InProcess.EndAsync(0, _directory.Path, null, ["storage", "verify", .. directory])).Out,
             StringComparison.Ordinal);
         await InProcess.EndAsync(
-            0, _folder.Path, null, ["storage", "recover", .. folder, "--peers", survivor.Address.Value, "--yes"]);
+            0, _directory.Path, null, ["storage", "recover", .. directory, "--peers", survivor.Address.Value, "--yes"]);
         await StartAgainAsync(survivor);
         Assert.Equal(100, await SumAsync(survivor));
     }
@@ -353,21 +353,21 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         _configure = static options => options.SnapshotEntries = 100_000;
         LocalServer survivor = await StartAsync(Engines.DotNext, servers: 2);
-        await Quick.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+        await TestBed.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
 
         // Opening the second session takes one entry.
-        int sum = (int)(lastIndex - (await Quick.AddAsync(survivor, times: 1)).Value);
-        LogIndex last = await Quick.AddAsync(survivor, times: sum - 1);
+        int sum = (int)(lastIndex - (await TestBed.AddAsync(survivor, times: 1)).Value);
+        LogIndex last = await TestBed.AddAsync(survivor, times: sum - 1);
         await UntilAsync(() => survivor.Status.Applied >= last);
-        await _cluster.Servers.Single(server => server != survivor).KillAsync().WaitAsync(Quick.SafetyNet);
-        await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
-        await survivor.StartAsync().WaitAsync(Quick.SafetyNet);
-        await UntilAsync(() => !File.Exists(Path.Combine(_folder.Path, survivor.Name, "dotnext", "log", "metadata", "1")));
-        await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
-        Array.ForEach(Directory.GetFiles(Path.Combine(_folder.Path, survivor.Name, "server"), "*.snap"), File.Delete);
+        await _cluster.Servers.Single(server => server != survivor).KillAsync().WaitAsync(TestBed.Timeout);
+        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
+        await survivor.StartAsync().WaitAsync(TestBed.Timeout);
+        await UntilAsync(() => !File.Exists(Path.Combine(_directory.Path, survivor.Name, "dotnext", "log", "metadata", "1")));
+        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
+        Array.ForEach(Directory.GetFiles(Path.Combine(_directory.Path, survivor.Name, "server"), "*.snap"), File.Delete);
 
         (string text, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, "storage", "recover", "--data-dir", survivor.Name, "--peers", survivor.Name, "--yes");
+            0, _directory.Path, null, "storage", "recover", "--data-dir", survivor.Name, "--peers", survivor.Name, "--yes");
 
         Assert.Matches("note: entries 1 to (128|191|192) are only in the state on disk", text);
         await StartAgainAsync(survivor);
@@ -375,7 +375,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
-        server.RequestAsync(request).WaitAsync(Quick.SafetyNet);
+        server.RequestAsync(request).WaitAsync(TestBed.Timeout);
 
     // Saving a snapshot persists the state first.
     private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
@@ -396,34 +396,34 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     }
 
     private static async Task RequireRefusalAsync(LocalServer server, string pattern) => Assert.Matches(
-        pattern, (await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync().WaitAsync(Quick.SafetyNet))).Message);
+        pattern, (await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync().WaitAsync(TestBed.Timeout))).Message);
 
     private bool HasOnlyStub(LocalServer server) =>
-        new DirectoryInfo(Path.Combine(_folder.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
+        new DirectoryInfo(Path.Combine(_directory.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
             is [{ Exists: true } file] && file.Length < 512 + FileSum.StateBytes;
 
-    private Task UntilAsync(Func<bool> holds) => Quick.UntilAsync(_cluster, holds);
+    private Task UntilAsync(Func<bool> holds) => TestBed.UntilAsync(_cluster, holds);
 
     // Returns the leader.
     private async Task<LocalServer> StartAsync(string engine, int servers = 1)
     {
-        _cluster = await Quick.StartAsync(servers, _folder.Path, new LoopbackHub(), MachineOf, Configure, engine);
-        return await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        _cluster = await TestBed.StartAsync(servers, _directory.Path, new LoopbackHub(), MachineOf, Configure, engine);
+        return await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
 
         void Configure(RaftServerOptions options)
         {
             options.SnapshotEntries = 10;
             options.TrailingEntries = 2;
             options.SegmentBytes = options.Engine is null ? 4_096 : options.SegmentBytes;
-            Quick.KeepDeadServers(options);
+            TestBed.KeepDeadServers(options);
             _configure(options);
         }
     }
 
     private async Task StartAgainAsync(LocalServer server)
     {
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await _cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
     }
 
     private IStateMachine MachineOf(string name)

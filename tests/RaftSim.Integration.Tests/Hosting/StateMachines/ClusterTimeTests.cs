@@ -15,7 +15,7 @@ public sealed class ClusterTimeTests
         Channel<Alarm> rings = Channel.CreateUnbounded<Alarm>();
         await using LocalCluster cluster = await StartAsync(engine, 3, null, ring => rings.Writer.TryWrite(ring));
         Alarm set = await SetAsync(cluster, 200);
-        Alarm[] rung = await rings.Reader.ReadAllAsync().Take(3).ToArrayAsync().AsTask().WaitAsync(Quick.SafetyNet);
+        Alarm[] rung = await rings.Reader.ReadAllAsync().Take(3).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
         Alarm ring = Assert.Single(rung.Distinct());
         Assert.True(ring.Time >= set.Due && ring.Index > set.Index, $"{set}, then {ring}");
     }
@@ -36,8 +36,8 @@ public sealed class ClusterTimeTests
             Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
         }
 
-        using TemporaryFolder folder = new();
-        await using LocalCluster cluster = await StartAsync(engine, 1, folder.Path);
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await StartAsync(engine, 1, directory.Path);
         await using MemoryStream state = new();
         archive.Position = 0;
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
@@ -47,31 +47,31 @@ public sealed class ClusterTimeTests
             Alarm next = await SetAsync(cluster, 3_600_000);
             Assert.True(next.Index > last.Index && next.Time >= last.Time, $"{last}, then {next}");
             last = next;
-            await cluster.Servers[0].StopAsync().WaitAsync(Quick.SafetyNet);
-            await cluster.Servers[0].StartAsync().WaitAsync(Quick.SafetyNet);
+            await cluster.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
+            await cluster.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
         }
     }
 
     private static async Task<Alarm> SetAsync(LocalCluster cluster, long milliseconds)
     {
-        CommandReply reply = await Quick.UntilAsync(cluster, async () =>
+        CommandReply reply = await TestBed.UntilAsync(cluster, async () =>
             await cluster.Servers[^1].RequestAsync(new ProposeRequest(AlarmMachine.Set(milliseconds))) as CommandReply);
         Alarm alarm = AlarmMachine.Read(reply.Result);
         Assert.Equal((long)reply.Index.Value, alarm.Index);
         return alarm;
     }
 
-    private static async Task<LocalCluster> StartAsync(string engine, int servers, string? folder, Action<Alarm>? rang = null)
+    private static async Task<LocalCluster> StartAsync(string engine, int servers, string? directory, Action<Alarm>? rang = null)
     {
         LocalCluster cluster = new(new LocalClusterOptions
         {
             Servers = servers,
-            DataFolder = folder,
+            DataFolder = directory,
             StateMachine = _ => new AlarmMachine(rang),
-            Configure = Quick.Defaults(engine),
+            Configure = TestBed.Defaults(engine),
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         return cluster;
     }
 }

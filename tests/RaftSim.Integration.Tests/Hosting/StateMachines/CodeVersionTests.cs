@@ -12,14 +12,14 @@ public sealed class CodeVersionTests
     [ClassData(typeof(Engines))]
     public async Task A_version_is_used_only_when_all_have_it(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         int lastVersion = 1;
         await using LocalCluster cluster = new(new LocalClusterOptions
         {
             Servers = 3,
-            DataFolder = folder.Path,
+            DataFolder = directory.Path,
             StateMachine = name => new VersionedMachine(name.EndsWith('3') ? lastVersion : 2),
-            Configure = Quick.Defaults(engine),
+            Configure = TestBed.Defaults(engine),
         });
         TaskCompletionSource<string> fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable watching = cluster.Subscribe((_, raised) =>
@@ -29,31 +29,31 @@ public sealed class CodeVersionTests
                 fatal.TrySetResult(raised.Text);
             }
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
         LocalServer last = cluster.Servers[2];
         ProposeRequest twice = new(VersionedMachine.Twice);
-        ErrorReply refusal = await Quick.UntilAsync(cluster, async () =>
+        ErrorReply refusal = await TestBed.UntilAsync(cluster, async () =>
             await cluster.Servers[0].RequestAsync(twice) is ErrorReply { Reason: ReasonCode.CommandRefused } error
                 ? error
                 : null);
         Assert.EndsWith($"but {last.Name} has version 1: upgrade it first", refusal.Text, StringComparison.Ordinal);
 
         await RestartAsync(2);
-        await Quick.UntilAsync(cluster, async () => await last.RequestAsync(twice) as CommandReply);
+        await TestBed.UntilAsync(cluster, async () => await last.RequestAsync(twice) as CommandReply);
 
         await RestartAsync(1);
         Assert.Equal(
             $"{last.Name} has version 1 of the state machine, but the cluster has used version 2: upgrade this server",
-            await fatal.Task.WaitAsync(Quick.SafetyNet));
-        await Quick.UntilAsync(cluster, async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
+            await fatal.Task.WaitAsync(TestBed.Timeout));
+        await TestBed.UntilAsync(cluster, async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
 
         async Task RestartAsync(int version)
         {
-            await last.StopAsync().WaitAsync(Quick.SafetyNet);
+            await last.StopAsync().WaitAsync(TestBed.Timeout);
             lastVersion = version;
 
             // An old server may learn of the new version even before its start has completed.
-            Exception? failure = await Record.ExceptionAsync(() => last.StartAsync().WaitAsync(Quick.SafetyNet));
+            Exception? failure = await Record.ExceptionAsync(() => last.StartAsync().WaitAsync(TestBed.Timeout));
             Assert.True(failure is null || (version == 1 && failure is ServerFailedException), failure?.ToString());
         }
     }
@@ -62,11 +62,11 @@ public sealed class CodeVersionTests
     public async Task An_archive_requires_the_version_that_it_has_used()
     {
         await using MemoryStream archive = new();
-        await using (ServerHost source = Quick.Alone(new VersionedMachine(2)))
+        await using (ServerHost source = TestBed.Single(new VersionedMachine(2)))
         {
             await source.StartAsync();
-            await using ClientSession session = await new RaftClient(source).OpenSessionAsync().WaitAsync(Quick.SafetyNet);
-            await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(Quick.SafetyNet);
+            await using ClientSession session = await new RaftClient(source).OpenSessionAsync().WaitAsync(TestBed.Timeout);
+            await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(TestBed.Timeout);
             Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
         }
 
@@ -75,14 +75,14 @@ public sealed class CodeVersionTests
 
         async Task<ErrorReply?> RestoreAsync(int version)
         {
-            await using ServerHost target = Quick.Alone(new VersionedMachine(version));
+            await using ServerHost target = TestBed.Single(new VersionedMachine(version));
             await target.StartAsync();
-            await using ClientSession session = await new RaftClient(target).OpenSessionAsync().WaitAsync(Quick.SafetyNet);
+            await using ClientSession session = await new RaftClient(target).OpenSessionAsync().WaitAsync(TestBed.Timeout);
             await using MemoryStream state = new();
             archive.Position = 0;
             ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
             ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);
-            await session.ApplyAsync(VersionedMachine.Add).WaitAsync(Quick.SafetyNet);
+            await session.ApplyAsync(VersionedMachine.Add).WaitAsync(TestBed.Timeout);
             return error;
         }
     }

@@ -12,22 +12,22 @@ public sealed class DivergenceTests
     [ClassData(typeof(Engines))]
     public async Task A_diverged_server_is_unhealthy_until_a_restore(string engine)
     {
-        using TemporaryFolder folder = new();
-        ConcurrentDictionary<string, DriftingMachine> machines = new(StringComparer.Ordinal);
+        using TempDirectory directory = new();
+        ConcurrentDictionary<string, DivergingMachine> machines = new(StringComparer.Ordinal);
         await using LocalCluster cluster = new(new LocalClusterOptions
         {
-            DataFolder = folder.Path,
-            StateMachine = name => machines[name] = new DriftingMachine(hasChecksum: true),
+            DataFolder = directory.Path,
+            StateMachine = name => machines[name] = new DivergingMachine(hasChecksum: true),
             Configure = options =>
             {
-                Quick.Defaults(engine)(options);
+                TestBed.Defaults(engine)(options);
                 options.AutopilotStateInterval = Duration.Milliseconds(100);
             },
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
         LocalServer right = cluster.Servers[0];
         LocalServer wrong = cluster.Servers[2];
-        await Quick.UntilAsync(cluster, async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
+        await TestBed.UntilAsync(cluster, async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
 
         machines[wrong.Name].Drift();
         Assert.StartsWith(wrong.Name, (await UntilDifferingAsync(1))[0], StringComparison.Ordinal);
@@ -42,9 +42,9 @@ public sealed class DivergenceTests
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(right, meta, state, default));
         await UntilDifferingAsync(0);
-        await Quick.UntilAsync(cluster, async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
+        await TestBed.UntilAsync(cluster, async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
 
-        Task<string[]> UntilDifferingAsync(int count) => Quick.UntilAsync(cluster, async () =>
+        Task<string[]> UntilDifferingAsync(int count) => TestBed.UntilAsync(cluster, async () =>
             await right.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply
             && reply.Explanation.Servers.Count == 3
             && reply.Explanation.Servers.Where(server => server.HealthReason.Contains("differs", StringComparison.Ordinal))
@@ -55,7 +55,7 @@ public sealed class DivergenceTests
 
     private static Task<HealthCheckResult> CheckAsync(LocalServer server)
     {
-        RaftHealthCheck check = new(server.Host!, Quick.SafetyNet);
+        RaftHealthCheck check = new(server.Host!, TestBed.Timeout);
         return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Unhealthy, []) });
     }
 }

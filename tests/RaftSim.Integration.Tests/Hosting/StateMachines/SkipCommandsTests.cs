@@ -18,32 +18,32 @@ public sealed class SkipCommandsTests
     [ClassData(typeof(Engines))]
     public async Task The_error_explains_how_to_skip_the_command(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         long? fears = 13;
-        await using LocalCluster cluster = await Quick.StartAsync(
-            folder: folder.Path, stateMachine: _ => new SumMachine(fears) { HasNoSnapshots = true }, engine: engine);
-        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
-        await session.ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: _ => new SumMachine(fears) { HasNoSnapshots = true }, engine: engine);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(TestBed.Timeout);
+        await session.ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout);
 
         Task fatal = session.ApplyAsync(_fatal);
         await FollowErrorsAsync(cluster, () => fatal.IsCompleted);
         RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(() => fatal);
         Assert.Equal(RaftRequestError.Refused, refusal.Error);
         Assert.Contains("an operator had it skipped", refusal.Message, StringComparison.Ordinal);
-        await session.ApplyAsync(SumMachine.Add(2).Payload).WaitAsync(Quick.SafetyNet);
+        await session.ApplyAsync(SumMachine.Add(2).Payload).WaitAsync(TestBed.Timeout);
         await RequireSumAsync(cluster, 3);
 
         fears = null;
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
         foreach (LocalServer server in cluster.Servers)
         {
             server.SkipCommands = "";
-            await server.StartAsync().WaitAsync(Quick.SafetyNet);
+            await server.StartAsync().WaitAsync(TestBed.Timeout);
         }
 
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await RequireSumAsync(cluster, 3);
-        await cluster.AddServerAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
         await RequireSumAsync(cluster, 3);
     }
 
@@ -51,10 +51,10 @@ public sealed class SkipCommandsTests
     [ClassData(typeof(Engines))]
     public async Task A_call_of_Wake_can_be_skipped(string engine)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         await using LocalCluster cluster =
-            await Quick.StartAsync(servers: 1, folder: folder.Path, stateMachine: _ => new Alarm(), engine: engine);
-        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(Quick.SafetyNet);
+            await TestBed.StartAsync(servers: 1, directory: directory.Path, stateMachine: _ => new Alarm(), engine: engine);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(TestBed.Timeout);
         Task<ReadOnlyMemory<byte>> wakes = SetAsync();
         await FollowErrorsAsync(cluster, () => wakes.IsCompleted);
         Assert.Equal([1], (await wakes).ToArray());
@@ -71,7 +71,7 @@ public sealed class SkipCommandsTests
     [Fact]
     public async Task A_wrong_value_changes_nothing()
     {
-        await using ServerHost server = Quick.Alone(new SumMachine(), options => options.SkipCommands = "5-00000000");
+        await using ServerHost server = TestBed.Single(new SumMachine(), options => options.SkipCommands = "5-00000000");
         Channel<string> lines = Channel.CreateUnbounded<string>();
         using IDisposable watching = server.Subscribe(raised =>
         {
@@ -80,13 +80,13 @@ public sealed class SkipCommandsTests
                 lines.Writer.TryWrite(raised.Text);
             }
         });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         for (int i = 1; i <= 6; i++)
         {
-            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(Quick.SafetyNet)));
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
         }
 
-        await server.StopAsync().WaitAsync(Quick.SafetyNet);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
         lines.Writer.Complete();
         Assert.Equal(
             ["SkipCommands=5-00000000 has no effect: s1 has no such entry to apply"],
@@ -99,19 +99,19 @@ public sealed class SkipCommandsTests
         IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection([new("Shop:Raft:Name", "s1")]).Build();
         await using ServiceProvider services = new ServiceCollection()
             .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13))
-            .AddRaftServer(settings.GetSection("Shop:Raft"), Quick.Configure, exitOnUncaughtFailure: false)
+            .AddRaftServer(settings.GetSection("Shop:Raft"), TestBed.Configure, exitOnUncaughtFailure: false)
             .BuildServiceProvider();
         ServerHost server = services.GetRequiredService<ServerHost>();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
-        await server.RequestAsync(new ProposeRequest(_fatal)).WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new ProposeRequest(_fatal)).WaitAsync(TestBed.Timeout);
         ServerFailedException failure =
-            await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(Quick.SafetyNet));
+            await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(TestBed.Timeout));
         Assert.Matches(" Shop:Raft:SkipCommands=[0-9]+-[0-9a-f]{8}$", failure.Message);
     }
 
     // Starts every server that has stopped with the value from the error.
     private static Task<LocalCluster> FollowErrorsAsync(LocalCluster cluster, Func<bool> isDone) =>
-        Quick.UntilAsync(cluster, async () =>
+        TestBed.UntilAsync(cluster, async () =>
         {
             if (cluster.Completion.Exception?.InnerException is { } failure)
             {
@@ -129,7 +129,7 @@ public sealed class SkipCommandsTests
     {
         foreach (LocalServer server in cluster.Servers)
         {
-            QueryReply reply = await Quick.UntilAsync(
+            QueryReply reply = await TestBed.UntilAsync(
                 cluster, async () => await server.RequestAsync(new QueryRequest("?"u8.ToArray())) as QueryReply);
             Assert.Equal(sum, SumMachine.SumOf(reply));
         }

@@ -19,7 +19,7 @@ public sealed class WallClockTests
             OnApply = (entry, _) => last = DateTimeOffset.UnixEpoch.AddTicks(entry.Time.UnixNanos / 100),
         };
         RaftServerOptions options = new() { Name = "s1", Address = new ServerAddress("s1:1") };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         LoopbackHub hub = new();
         options.Transport = received => hub.Connect(options.Address, received);
         await using ServerHost server = new(options, machine, clock);
@@ -31,23 +31,23 @@ public sealed class WallClockTests
                 healthChecked.TrySetResult();
             }
         });
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         await ProposeAsync(server);
         Assert.Equal(1970, last.Year);
-        await healthChecked.Task.WaitAsync(Quick.SafetyNet);
+        await healthChecked.Task.WaitAsync(TestBed.Timeout);
 
         clock.Start = _right;
         await ProposeAsync(server);
         Assert.Equal(2026, last.Year);
         AutopilotHealthReply health = Assert.IsType<AutopilotHealthReply>(
-            await server.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(Quick.SafetyNet));
+            await server.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(TestBed.Timeout));
         WallTime since = health.State!.Servers[0].Health.StableSince;
         Assert.InRange(
-            DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + Quick.SafetyNet);
+            DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + TestBed.Timeout);
     }
 
     private static async Task ProposeAsync(ServerHost server) => Assert.IsType<CommandReply>(
-        await server.RequestAsync(new ProposeRequest(new byte[1])).WaitAsync(Quick.SafetyNet));
+        await server.RequestAsync(new ProposeRequest(new byte[1])).WaitAsync(TestBed.Timeout));
 
     // The monotonic clock of the system, with an adjustable wall clock.
     private sealed class Clock : TimeProvider

@@ -15,7 +15,7 @@ public sealed class AccessLogTests : ILoggerProvider
     [Fact]
     public async Task A_denied_request_is_logged_without_secrets()
     {
-        await using GuardedApi api = await GuardedApi.AloneAsync(add: Listen);
+        await using GuardedApi api = await GuardedApi.SingleAsync(add: Listen);
         (string accessor, string secret) = await api.NewTokenAsync(name: "a\n\u001b[2J");
         (string old, string expired) = await api.NewTokenAsync(ttl: "1ns");
         await api.SendAsync("DELETE", $"token/{secret}?x={secret}", secret);

@@ -15,10 +15,10 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
     public const string Reads = "operator { policy = \"read\" }";
 
     /// <summary>Starts a server of its own, and creates the first token.</summary>
-    public static async Task<GuardedApi> AloneAsync(
+    public static async Task<GuardedApi> SingleAsync(
         Func<IOperator, IOperator>? wrap = null, Action<IServiceCollection>? add = null)
     {
-        ServerHost host = Quick.Alone(new SumMachine());
+        ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         IOperator server = wrap?.Invoke(host) ?? host;
         GuardedApi api = new(await ApiServer.StartAsync(server, options => options.Access.Enabled = true, add: add), host);
@@ -36,7 +36,7 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
     /// <summary>Sends a request. A path without a leading slash is below <c>/v1/acl/</c>.</summary>
     public Task<Reply> SendAsync(string method, string path, string secret = Manager, string? body = null) => api
         .SendAsync(method, path.StartsWith('/') ? path : "/v1/acl/" + path, body, ("X-Nomad-Token", secret))
-        .WaitAsync(Quick.SafetyNet);
+        .WaitAsync(TestBed.Timeout);
 
     public Task<Reply> GetAsync(string path, string secret = Manager) => SendAsync("GET", path, secret);
 

@@ -13,7 +13,7 @@ public sealed class TokenApiTests
     [InlineData(true)]
     public async Task A_token_is_updated_and_not_duplicated(bool isInPath)
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         await api.PutPolicyAsync("ops");
         (string accessor, string secret) = await api.NewTokenAsync(ttl: "8h");
         Assert.Equal(200, (await api.GetAsync(Configuration, secret)).Status);
@@ -40,7 +40,7 @@ public sealed class TokenApiTests
     [InlineData("\"Name\":1", "json: cannot unmarshal number into Go struct field ACLToken.Name of type string")]
     public async Task A_wrong_change_is_refused(string member, string text)
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         (string accessor, _) = await api.NewTokenAsync(ttl: "8h");
         string before = (await api.GetAsync("tokens")).Text;
         Reply reply = await api.PutAsync(
@@ -52,7 +52,7 @@ public sealed class TokenApiTests
     [Fact]
     public async Task Each_caller_can_read_its_own_token_and_policies()
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         await api.PutPolicyAsync("ops");
         await api.PutPolicyAsync("other");
         await api.PutPolicyAsync("anonymous", "");
@@ -81,7 +81,7 @@ public sealed class TokenApiTests
     [Fact]
     public async Task Lists_are_selected_and_paged()
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         string accessor = "";
         foreach (string name in (string[])["b1", "a1", "b2"])
         {
@@ -109,7 +109,7 @@ public sealed class TokenApiTests
     [InlineData(true)]
     public async Task A_list_waits_for_its_next_change(bool isWrapped)
     {
-        await using GuardedApi api = await AloneAsync(
+        await using GuardedApi api = await SingleAsync(
             isWrapped ? server => new WatchedServer(server, (_, reply) => reply) : null);
         string index = (await api.PutPolicyAsync("ops")).Header("X-Nomad-Index")!;
         Task<Reply> policies = api.GetAsync($"policies?index={index}");
@@ -125,7 +125,7 @@ public sealed class TokenApiTests
     [Fact]
     public async Task Waiting_ends_with_the_token_or_the_server()
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         (string accessor, string secret) = await api.NewTokenAsync();
         Task<Reply> revoked = api.GetAsync("policies?index=1000", secret);
         Task<Reply> stopped = api.GetAsync("tokens?index=1000");
@@ -140,7 +140,7 @@ public sealed class TokenApiTests
     public async Task The_cost_of_a_token_lookup_does_not_grow()
     {
         int records = 0;
-        await using GuardedApi api = await AloneAsync(server => new WatchedServer(server, (_, reply) =>
+        await using GuardedApi api = await SingleAsync(server => new WatchedServer(server, (_, reply) =>
         {
             Interlocked.Add(ref records, (reply as RecordsReply)?.Records?.Count ?? 0);
             return reply;
@@ -158,7 +158,7 @@ public sealed class TokenApiTests
     [Fact]
     public async Task A_full_store_refuses_in_one_line()
     {
-        await using GuardedApi api = await AloneAsync();
+        await using GuardedApi api = await SingleAsync();
         string rules = Reads.PadRight(1_000_000);
         for (int i = 0; i < 8; i++)
         {

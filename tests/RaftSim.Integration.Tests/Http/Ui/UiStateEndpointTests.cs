@@ -26,8 +26,8 @@ public sealed class UiStateEndpointTests
     [ClassData(typeof(Engines))]
     public async Task The_page_receives_the_engine(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(servers: 1, engine: engine);
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, engine: engine);
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
         Assert.Equal(engine, (string?)(await ReadAsync(api))["Now"]!["Engine"]);
     }
 
@@ -109,8 +109,8 @@ public sealed class UiStateEndpointTests
     [Fact]
     public async Task A_deleted_token_closes_its_page()
     {
-        await using ServerHost server = Quick.Alone();
-        await server.StartAsync().WaitAsync(Quick.SafetyNet);
+        await using ServerHost server = TestBed.Single();
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
         await using ApiServer api = await ApiServer.StartAsync(
             server, options => options.Access.Enabled = true, RunningTime.Clock);
         JsonNode manager = await SendAsync("POST", "/v1/acl/bootstrap");
@@ -133,9 +133,9 @@ public sealed class UiStateEndpointTests
     [ClassData(typeof(Engines))]
     public async Task The_other_servers_report_a_killed_leader(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
         LocalServer other = cluster.Servers.First(server => server != leader);
         await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, RunningTime.Clock);
         await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, RunningTime.Clock);
@@ -144,7 +144,7 @@ public sealed class UiStateEndpointTests
         await page.UntilAsync(now =>
             (string?)now["Leader"] == cluster.Leader?.Status.Id.Value && now["Servers"]!.AsArray().Count == 3);
 
-        await leader.KillAsync().WaitAsync(Quick.SafetyNet);
+        await leader.KillAsync().WaitAsync(TestBed.Timeout);
         await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
         await page.UntilAsync(now => now["Servers"]!.AsArray().Count == 2 || now["Servers"]!.AsArray()
             .Any(server => (string?)server!["Id"] == led && (bool?)server["Healthy"] == false));
@@ -156,12 +156,12 @@ public sealed class UiStateEndpointTests
     public async Task Every_page_shows_the_commits_of_the_leader(string engine)
     {
         const int Writes = 20;
-        await using LocalCluster cluster = await Quick.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
         {
             await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, RunningTime.Clock);
-            await Quick.UntilAsync(cluster, async () =>
+            await TestBed.UntilAsync(cluster, async () =>
             {
                 await Task.WhenAll(Enumerable.Range(0, Writes).Select(
                     _ => asked.RequestAsync(new SetAutopilotConfigRequest(new(), Cas: 0))));
@@ -184,11 +184,11 @@ public sealed class UiStateEndpointTests
     [InlineData(true)]
     public async Task Commits_are_shown_only_while_the_leader_reports_them(bool hasLeader)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(1);
+        await using LocalCluster cluster = await TestBed.StartAsync(1);
         PageClock clock = new();
         SwitchedOperator asked = new() { Asked = cluster.Servers[0] };
         await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, clock);
-        await Quick.UntilAsync(cluster, LookAsync);
+        await TestBed.UntilAsync(cluster, LookAsync);
         asked.Asked = new FakeOperator { Servers = 3, HasLeader = hasLeader };
         Assert.Null(await LookAsync());
 

@@ -19,7 +19,7 @@ public sealed class AddressScriptTests : FormedClusterTests
     public void All_members_move_twice_and_an_old_copy_of_one_appears(ulong seed)
     {
         Form(seed);
-        Cluster.CopyFolder(Follower, Spare);
+        Cluster.CopyDirectory(Follower, Spare);
         for (int i = 0; i < 2; i++)
         {
             MoveAll(Members);
@@ -49,7 +49,7 @@ public sealed class AddressScriptTests : FormedClusterTests
         int[] listed = [.. Members, Spare];
         Cluster.Expect(ReasonCode.CopiedFolder);
         MoveAll(Members);
-        Cluster.CopyFolder(Follower, Spare);
+        Cluster.CopyDirectory(Follower, Spare);
         HoldElections();
         StartAll(Members, listed);
         AwaitMove(Leader, Follower, Soon);

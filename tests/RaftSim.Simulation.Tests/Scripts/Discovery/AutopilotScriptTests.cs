@@ -9,10 +9,10 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class AutopilotScriptTests : FormedClusterTests
 {
-    private const int Visitor = 3;
+    private const int Joiner = 3;
     private const string Fine = "alive, in contact and up to date";
 
-    private static readonly Duration _look = Duration.Milliseconds(40);
+    private static readonly Duration _stateInterval = Duration.Milliseconds(40);
     private static readonly Duration _round = Duration.Milliseconds(400);
 
     private string Name => $"s{Follower}.global";
@@ -71,7 +71,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
                 sent with { Message = ServerMessage.Of(reply with { Stats = default }) },
             _ => sent,
         };
-        World.RunFor(_look * (Limits.AutopilotEventsMax * 2 / 3));
+        World.RunFor(_stateInterval * (Limits.AutopilotEventsMax * 2 / 3));
         IReadOnlyList<PastAutopilotEvent> kept = Cluster.Explain(Leader).Events;
         string[] raised = [.. Cluster.TextsOf(Leader, ServerEventKind.HealthChanged).TakeLast(Limits.AutopilotEventsMax)];
         Assert.True(kept.Count == Limits.AutopilotEventsMax, $"autopilot keeps {kept.Count} events");
@@ -95,16 +95,16 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         Cluster.Configure(config);
         World.Kill(Follower);
         World.RunFor(config.ServerStabilizationTime);
-        Cluster.AlterStats(Visitor, static reply => reply with { Stats = default });
-        Cluster.Start(Visitor, [Visitor], options => options with { Join = [World.AddressOf(Leader)] });
+        Cluster.AlterStats(Joiner, static reply => reply with { Stats = default });
+        Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
         World.RunFor(Soon * 2);
-        RequireOutlook(Visitor, "will be promoted once it is healthy");
+        RequireOutlook(Joiner, "will be promoted once it is healthy");
         RequireOutlook(Follower, "nothing to do");
         World.Network.Rewrite = null;
         World.RunFor(Duration.Milliseconds(1_500));
-        RequireOutlook(Visitor, "will be promoted: healthy for 1s of the required 2s");
+        RequireOutlook(Joiner, "will be promoted: healthy for 1s of the required 2s");
         World.RunFor(Cluster.FailureTimeout - config.ServerStabilizationTime);
-        RequireOutlook(Visitor, "nothing to do");
+        RequireOutlook(Joiner, "nothing to do");
         string kept = $"kept {Name}: removing it would leave 3 voters, fewer than MinQuorum 4";
         RequireOutlook(Follower, kept);
         EventCode refusal = new(EventAction.RemoveFailed, EventPhase.Refused, ReasonCode.MinQuorum);
@@ -113,13 +113,13 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         RequireOutlook(Follower, $"kept {Name}: dead server cleanup is off");
 
         // The settings change early in a round, so that the outlook is asked for before the next one.
-        World.RunFor(UntilNextRound() + _look);
+        World.RunFor(UntilNextRound() + _stateInterval);
         Cluster.Configure(config with { MinQuorum = 3 });
         RequireOutlook(Follower, $"will remove failed server {Name} in the next round: it is marked as failed");
         Cluster.Forbid(
-            () => !Cluster.IsConfigured(Follower, Leader), UntilNextRound() - _look, "the round comes before its time");
+            () => !Cluster.IsConfigured(Follower, Leader), UntilNextRound() - _stateInterval, "the round comes before its time");
         Cluster.AwaitReport(Leader, new(EventAction.RemoveFailed, EventPhase.Done, ReasonCode.Silent),
-            $"removed failed server {Name}", _look * 2);
+            $"removed failed server {Name}", _stateInterval * 2);
     }
 
     // The demotion is dropped, and the dead server is removed.
@@ -219,7 +219,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
     {
         Cluster.Transfer(Leader, Follower);
         Cluster.Start(Leader, Members, options =>
-            change(options with { AutopilotStateInterval = _look, AutopilotReconcileInterval = _round }));
+            change(options with { AutopilotStateInterval = _stateInterval, AutopilotReconcileInterval = _round }));
         World.RunFor(Soon);
         Cluster.Transfer(Follower, Leader);
     }

@@ -94,8 +94,8 @@ internal sealed class DiscoveryCluster : ScriptedCluster
         Await(() => World.At(server).IsObserved, Soon, $"server {server} does not start");
     }
 
-    /// <summary>Gives a server that is down a copy of the data folder of another one.</summary>
-    public void CopyFolder(int from, int to) => World.At(to).Disk.CopyFrom(World.At(from).Disk, Random);
+    /// <summary>Gives a server that is down a copy of the data directory of another one.</summary>
+    public void CopyDirectory(int from, int to) => World.At(to).Disk.CloneFrom(World.At(from).Disk, Random);
 
     /// <summary>Changes the settings of autopilot, through server 0.</summary>
     public void Configure(AutopilotConfig config) => Ask<SetAutopilotConfigReply>(0, new SetAutopilotConfigRequest(config, null));

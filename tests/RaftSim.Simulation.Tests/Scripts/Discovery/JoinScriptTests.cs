@@ -8,8 +8,8 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// </summary>
 public sealed class JoinScriptTests : FormedClusterTests
 {
-    private const int Visitor = 3;
-    private const int Stranger = 4;
+    private const int Joiner = 3;
+    private const int Outsider = 4;
     private const int NameLengthMax = 256;
 
     private Duration Hold => World.At(Leader).Options.RpcHoldTimeout;
@@ -20,19 +20,19 @@ public sealed class JoinScriptTests : FormedClusterTests
     public void A_server_asks_at_several_addresses_but_cannot_reach_the_leader(ulong seed)
     {
         Form(seed);
-        StartWaiting(Visitor);
-        StartWaiting(Stranger);
-        ServerAddress dead = World.Addresses.NewAddress(), own = World.AddressOf(Visitor), member = World.AddressOf(Follower);
-        JoinReply alone = Cluster.Ask<JoinReply>(Visitor, new JoinRequest([own]));
-        Assert.True(alone == new JoinReply(0, $"{own} is s{Visitor} itself", ""), $"the answer is {alone}");
-        World.Network.Block(Visitor, Leader);
-        SimRequest request = World.Request(Visitor, new JoinRequest([member, dead, own, member, World.AddressOf(Stranger)]));
+        StartWaiting(Joiner);
+        StartWaiting(Outsider);
+        ServerAddress dead = World.Addresses.NewAddress(), own = World.AddressOf(Joiner), member = World.AddressOf(Follower);
+        JoinReply alone = Cluster.Ask<JoinReply>(Joiner, new JoinRequest([own]));
+        Assert.True(alone == new JoinReply(0, $"{own} is s{Joiner} itself", ""), $"the answer is {alone}");
+        World.Network.Block(Joiner, Leader);
+        SimRequest request = World.Request(Joiner, new JoinRequest([member, dead, own, member, World.AddressOf(Outsider)]));
         Cluster.Forbid(() => request.Reply is not null, Hold - Soon, "a join gives up too soon");
         RequireReply(request, 1, $"{dead} did not respond", $"{member} has responded, and admission is in progress",
-            $"{own} is s{Visitor} itself", $"s{Stranger} at {World.AddressOf(Stranger)} does not belong to a cluster yet");
+            $"{own} is s{Joiner} itself", $"s{Outsider} at {World.AddressOf(Outsider)} does not belong to a cluster yet");
         World.Network.Heal();
         AwaitAdmission(Leader, Cluster.Interval);
-        Assert.True(Cluster.IsEmpty(Stranger), "a server that was only asked has joined");
+        Assert.True(Cluster.IsEmpty(Outsider), "a server that was only asked has joined");
     }
 
     // The server tries every DNS record. The name resolves to the server itself, to one without a cluster, to one of another
@@ -43,21 +43,21 @@ public sealed class JoinScriptTests : FormedClusterTests
     {
         Form(seed);
         Cluster.Expect(ReasonCode.OtherRegion);
-        StartWaiting(Visitor);
-        StartWaiting(Stranger);
+        StartWaiting(Joiner);
+        StartWaiting(Outsider);
         ServerAddress name = new("servers:4647");
         Queue<Action> records = new(
         [
-            () => World.Network.Move(Stranger, name, name),
-            () => Cluster.Start(Stranger, [Stranger], static options => options with { WaitToJoin = true, Region = "elsewhere" }),
+            () => World.Network.Move(Outsider, name, name),
+            () => Cluster.Start(Outsider, [Outsider], static options => options with { WaitToJoin = true, Region = "elsewhere" }),
             () => World.Network.Move(Follower, name, name),
         ]);
-        World.Network.Move(Visitor, name, name);
+        World.Network.Move(Joiner, name, name);
         World.Network.HasMoreDnsRecords = true;
-        SimRequest request = World.Request(Visitor, new JoinRequest([name]));
+        SimRequest request = World.Request(Joiner, new JoinRequest([name]));
         while (records.TryDequeue(out Action? next))
         {
-            Cluster.Await(() => Cluster.Rerouted.Contains((Visitor, name)), Cluster.Interval + Soon, "no other record is tried");
+            Cluster.Await(() => Cluster.Rerouted.Contains((Joiner, name)), Cluster.Interval + Soon, "no other record is tried");
             World.RunFor(Soon);
             Cluster.Rerouted.Clear();
             next();
@@ -77,11 +77,11 @@ public sealed class JoinScriptTests : FormedClusterTests
         Array.ForEach([Leader, 3 - Follower], World.Kill);
         Cluster.Await(() => World.Status(Follower).Leader.IsNone, Cluster.FailureTimeout, "a follower keeps a dead leader");
         StartJoining(Follower);
-        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.Unavailable),
+        Cluster.AwaitReport(Joiner, Refusal(EventAction.JoinCluster, ReasonCode.Unavailable),
             $"s{Follower} at {World.AddressOf(Follower)} has no known leader", Cluster.FailureTimeout + Cluster.Interval + Soon);
         Assert.True(Cluster.Rerouted.Count == 0, "the server gives up the only record of a member");
         World.Restart(Leader);
-        Cluster.Await(() => Cluster.IsMember(Visitor, Leader) || Cluster.IsMember(Visitor, Follower), Cluster.FailureTimeout * 4,
+        Cluster.Await(() => Cluster.IsMember(Joiner, Leader) || Cluster.IsMember(Joiner, Follower), Cluster.FailureTimeout * 4,
             "the server is not admitted");
     }
 
@@ -91,20 +91,20 @@ public sealed class JoinScriptTests : FormedClusterTests
     {
         Form(seed);
         Array.ForEach([ReasonCode.OtherProtocol, ReasonCode.None, ReasonCode.Rejected], Cluster.Expect);
-        StartWaiting(Visitor);
+        StartWaiting(Joiner);
         Cluster.AlterAnnouncements((from, to, said) =>
-            from == Visitor || to == World.AddressOf(Visitor) ? said with { RaftProtocol = 2 } : said);
-        RequireReply(World.Request(Visitor, new JoinRequest([World.AddressOf(Leader)])), 0, "uses Raft protocol version 2");
+            from == Joiner || to == World.AddressOf(Joiner) ? said with { RaftProtocol = 2 } : said);
+        RequireReply(World.Request(Joiner, new JoinRequest([World.AddressOf(Leader)])), 0, "uses Raft protocol version 2");
         Cluster.AwaitRefusal(Leader, EventAction.AddServer, ReasonCode.OtherProtocol, Soon);
 
         // A follower passes the server on to the leader, whose reason must be in the reply.
-        Cluster.AlterAnnouncements(static (from, _, said) => from == Visitor ? said with { Name = "" } : said);
-        RequireReply(World.Request(Visitor, new JoinRequest([World.AddressOf(Follower)])), 0, "must have 1 to 256 characters");
+        Cluster.AlterAnnouncements(static (from, _, said) => from == Joiner ? said with { Name = "" } : said);
+        RequireReply(World.Request(Joiner, new JoinRequest([World.AddressOf(Follower)])), 0, "must have 1 to 256 characters");
         World.Network.Rewrite = null;
         string name = new('n', NameLengthMax);
         StartJoining(Leader, name + "n");
         Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.None), name, Soon);
-        World.Kill(Visitor);
+        World.Kill(Joiner);
         World.RunFor(Soon);
         StartJoining(Leader, name);
         AwaitAdmission(Leader, default);
@@ -121,11 +121,11 @@ public sealed class JoinScriptTests : FormedClusterTests
             from == Follower ? said with { Intent = JoinIntent.Unknown, AskedAt = default, LeaderAt = default } : said);
         World.RunFor(Cluster.Interval + Soon);
         StartJoining(Follower);
-        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.OlderRelease), Why, Soon);
+        Cluster.AwaitReport(Joiner, Refusal(EventAction.JoinCluster, ReasonCode.OlderRelease), Why, Soon);
         StartJoining(Leader);
         Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.OlderRelease), $"s{Follower} {Why}", Soon);
-        Cluster.AwaitReport(Visitor, Refusal(EventAction.JoinCluster, ReasonCode.Rejected), $"s{Follower} {Why}", Soon);
-        Cluster.Forbid(() => Cluster.IsConfigured(Visitor, Leader), Cluster.Interval * 2, "the server is admitted");
+        Cluster.AwaitReport(Joiner, Refusal(EventAction.JoinCluster, ReasonCode.Rejected), $"s{Follower} {Why}", Soon);
+        Cluster.Forbid(() => Cluster.IsConfigured(Joiner, Leader), Cluster.Interval * 2, "the server is admitted");
         World.Network.Rewrite = null;
         AwaitAdmission(Leader, Cluster.Interval * 2);
     }
@@ -143,7 +143,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         Cluster.Start(leader, [0, 1, 2]);
         Cluster.Transfer(Leader, leader);
         StartJoining(leader);
-        Cluster.Forbid(() => Cluster.IsConfigured(Visitor, leader), Cluster.Interval * 2, "the server is admitted");
+        Cluster.Forbid(() => Cluster.IsConfigured(Joiner, leader), Cluster.Interval * 2, "the server is admitted");
         World.Kill(Follower);
         AwaitAdmission(leader, Cluster.FailureTimeout + Cluster.Interval);
     }
@@ -154,10 +154,10 @@ public sealed class JoinScriptTests : FormedClusterTests
         Cluster.Start(server, [server], static options => options with { WaitToJoin = true });
 
     private void StartJoining(int contact, string? name = null) => Cluster.Start(
-        Visitor, [Visitor], options => options with { Name = name ?? options.Name, Join = [World.AddressOf(contact)] });
+        Joiner, [Joiner], options => options with { Name = name ?? options.Name, Join = [World.AddressOf(contact)] });
 
     private void AwaitAdmission(int leader, Duration after) =>
-        Cluster.Await(() => Cluster.IsMember(Visitor, leader), after + Soon, "the server is not admitted");
+        Cluster.Await(() => Cluster.IsMember(Joiner, leader), after + Soon, "the server is not admitted");
 
     private void RequireReply(SimRequest request, int joined, params string[] problems)
     {

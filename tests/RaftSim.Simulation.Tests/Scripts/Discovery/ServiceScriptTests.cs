@@ -224,8 +224,8 @@ public sealed class ServiceScriptTests : FormedClusterTests
         SavedPartReply saved = Save(Member);
         ulong? checksum = Checksum(before);
         Cluster.Ask<CommandReply>(Member, Note("after"));
-        byte[] damaged = [.. saved.Content.Span, .. "}"u8];
-        Assert.True(!Restore(saved with { Content = damaged }), "a damaged state is restored");
+        byte[] corrupt = [.. saved.Content.Span, .. "}"u8];
+        Assert.True(!Restore(saved with { Content = corrupt }), "a damaged state is restored");
         Assert.True(Checksum(before + 1) != checksum, "a note does not change the checksum");
         Assert.True(Restore(saved), "a saved state is refused");
         Assert.True(Checksum(before) == checksum, "the order of notes changes the checksum");

@@ -87,7 +87,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
             campaigns += from == Copy && asks ? 1 : 0;
             return from == Copy && to != contact ? Verdict.Drop : Verdict.Keep;
         };
-        Cluster.CopyFolder(Follower, Copy);
+        Cluster.CopyDirectory(Follower, Copy);
         Cluster.Start(Copy, [Leader, 3 - Follower, Copy], options => options with { Name = Name });
         Cluster.Forbid(() => campaigns > 0, Cluster.FailureTimeout, "a single server that has moved campaigns too soon");
         Cluster.Await(() => campaigns > 0, Cluster.Interval + campaign, "a server that has moved never campaigns");
@@ -125,7 +125,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
         Cluster.Forbid(() => World.Status(Leader).ConfigurationIndex != configured, failsAt - World.Now - Soon,
             "a member is replaced too soon");
         Cluster.AwaitReport(Leader, new(EventAction.ReplaceServer, EventPhase.Issued, common),
-            common == ReasonCode.NewAddress ? "it returns as" : "with another data folder", Cluster.Interval + (Soon * 2));
+            common == ReasonCode.NewAddress ? "it returns as" : "with another data directory", Cluster.Interval + (Soon * 2));
         Cluster.Await(() => Cluster.IsMember(successor, Leader) && Cluster.IsInPlace(successor, Leader), Cluster.Interval + Soon,
             "the successor is not admitted");
         Assert.True(Cluster.HasReported(Leader, new(EventAction.AddServer, EventPhase.Issued), "is added as a non-voter"),

@@ -38,7 +38,7 @@ internal sealed class CountingMachine : SimpleStateMachine
     public static QueryRequest LateEvent => new(new byte[2]);
 
     /// <summary>Whether it is a build that accepts <see cref="Fatal"/>.</summary>
-    public bool IsMended { get; set; }
+    public bool IsPatched { get; set; }
 
     /// <summary>Whether <see cref="Save"/> throws, and with it the checksum.</summary>
     public bool CannotSave { get; set; }
@@ -64,23 +64,23 @@ internal sealed class CountingMachine : SimpleStateMachine
     public override TimeSpan? WakeAt => _alarm;
 
     /// <summary>Returns the number of notes in an answer.</summary>
-    public static int CountIn(ReadOnlyMemory<byte> answer) => BitConverter.ToInt32(answer.Span);
+    public static int CountIn(ReadOnlyMemory<byte> reply) => BitConverter.ToInt32(reply.Span);
 
     /// <inheritdoc/>
     public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         string note = Encoding.UTF8.GetString(entry.Payload.Span);
-        Add(entry, isFatal: note is Fatal && !IsMended);
+        Add(entry, isFatal: note is Fatal && !IsPatched);
         if (note is Alarm or FatalAlarm)
         {
             _alarm = entry.ClusterTime;
             _isAlarmFatal = note is FatalAlarm;
         }
 
-        byte[] answer = new byte[note switch { Large => 1 << 19, Huge => (1 << 20) + 1, _ => sizeof(long) }];
-        BitConverter.TryWriteBytes(answer, _notes);
-        answer[^1] = Flaws.Answers;
-        result.Write(answer);
+        byte[] reply = new byte[note switch { Large => 1 << 19, Huge => (1 << 20) + 1, _ => sizeof(long) }];
+        BitConverter.TryWriteBytes(reply, _notes);
+        reply[^1] = Flaws.Answers;
+        result.Write(reply);
     }
 
     /// <inheritdoc/>

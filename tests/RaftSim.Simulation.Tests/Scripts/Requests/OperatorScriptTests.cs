@@ -19,7 +19,7 @@ public sealed class OperatorScriptTests
             SnapshotBytes = 1,
             SkipCommands = "7-0000000a, 9-0000000b-5",
         }, servers: 1);
-        (string Setting, ServerOptions Options)[] invalid = MistakesIn(cluster.Options);
+        (string Setting, ServerOptions Options)[] invalid = InvalidVariantsOf(cluster.Options);
         foreach ((string setting, ServerOptions options) in invalid)
         {
             Assert.True(options.Problems().Any(problem => problem.StartsWith(setting, StringComparison.Ordinal)),
@@ -41,7 +41,7 @@ public sealed class OperatorScriptTests
         Assert.Fail($"a server starts with a wrong value of {name}");
     }
 
-    private static (string Setting, ServerOptions Options)[] MistakesIn(ServerOptions right) =>
+    private static (string Setting, ServerOptions Options)[] InvalidVariantsOf(ServerOptions right) =>
     [
         (nameof(right.Region), right with { Region = "eu west" }),
         (nameof(right.Name), right with { Name = "" }),

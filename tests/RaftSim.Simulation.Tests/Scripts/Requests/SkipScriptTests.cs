@@ -118,18 +118,18 @@ public sealed class SkipScriptTests
         for (ulong starts = 1 + cluster.Random.Below(2); starts > 0; starts--)
         {
             cluster.Restart(patched);
-            cluster.MachineOf(patched).IsMended = true;
+            cluster.MachineOf(patched).IsPatched = true;
             world.RunFor(Soon);
         }
 
         bool isKept = world.Node(patched).Raft!.Status.Snapshot.Index == world.Status(patched).LastIndex;
         cluster.Loses = null;
-        string named = SettingOf(cluster, patched);
+        string named = AwaitSkipSetting(cluster, patched);
         Assert.True(string.Equals(named, setting, StringComparison.Ordinal), $"the error names {named}, not {setting}");
         cluster.Restart(patched, setting);
         if (isKept)
         {
-            SettingOf(cluster, patched);
+            AwaitSkipSetting(cluster, patched);
         }
         else
         {
@@ -153,7 +153,7 @@ public sealed class SkipScriptTests
         if (next is [CountingMachine.Fatal])
         {
             cluster.AwaitLeader();
-            cluster.Restart(Leader, SettingOf(cluster, Leader));
+            cluster.Restart(Leader, AwaitSkipSetting(cluster, Leader));
         }
 
         int notes = next is ["note"] ? 2 : 1;
@@ -171,13 +171,13 @@ public sealed class SkipScriptTests
     {
         Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
         Array.ForEach(notes, note => cluster.Send(Leader, Note(note)));
-        string setting = SettingOf(cluster, Leader);
+        string setting = AwaitSkipSetting(cluster, Leader);
         cluster.World.RunFor(AtOnce);
         Array.ForEach(cluster.Servers, cluster.World.Kill);
         return setting;
     }
 
-    private static string SettingOf(TimedCluster cluster, int server)
+    private static string AwaitSkipSetting(TimedCluster cluster, int server)
     {
         cluster.Await(() => !cluster.World.IsUp(server), Soon, $"server {server} does not stop");
         string error = cluster.EventsOf(server)[^1].Text;

@@ -69,7 +69,7 @@ internal sealed class TimedCluster : ScriptedCluster
             TransportOf = (_, transport) => new Transport(this, transport),
         };
         Create(servers, faultFree);
-        World.Network.Rule = Judge;
+        World.Network.Rule = FilterMessage;
         AwaitLeader();
         FirstTerm = World.Status(Leader).Term;
         World.RunFor(Random.Between(Soon, Soon * 2));
@@ -153,7 +153,7 @@ internal sealed class TimedCluster : ScriptedCluster
         () => World.Leader == Candidate && World.Status(Candidate).HasCommittedThisTerm, Options.ElectionTimeout * 6,
         $"server {Candidate} does not lead");
 
-    private Verdict Judge(int from, int to, Envelope sent) =>
+    private Verdict FilterMessage(int from, int to, Envelope sent) =>
         (sent.Message.Raft.Kind == RaftMessageKind.PreVote && from != Candidate) || Loses?.Invoke(from, to, sent.Message) == true
             ? Verdict.Drop
             : Verdict.Keep;

@@ -1,5 +1,5 @@
 using RaftSim.Storage;
-using static RaftSim.Simulation.Tests.Scripts.ForgedFolder;
+using static RaftSim.Simulation.Tests.Scripts.ForgedDirectory;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
@@ -10,10 +10,10 @@ namespace RaftSim.Simulation.Tests.Scripts;
 internal static class Forgeries
 {
     private const int SecondChunk = SnapshotFormat.HeaderBytes + SnapshotFormat.ChunkHeaderBytes + ChunkBytes;
-    private const string Misfit = "the length of the batch does not match its parts";
+    private const string BadLength = "the length of the batch does not match its parts";
     private const byte Noop = 0;
 
-    private static Func<ForgedFolder, LogDamage>[] OfBatches =>
+    private static Func<ForgedDirectory, LogDamage>[] OfBatches =>
     [
         static f => f.Batch("parts that this program does not know", (byte)32),
         static f => f.Batch("term 1 comes after term 2", HasHardState, 1UL, (ushort)0),
@@ -24,13 +24,13 @@ internal static class Forgeries
         static f => f.Batch($"follows entry {f.Last.Index}", HasEntries, 1, f.Last.Index + 2, 2UL, Noop, 0),
         static f => f.Batch("has the unknown kind 3", HasEntries, 1, f.Last.Index.Next, 2UL, (byte)3, 0),
         static f => f.Batch("longer than their batch", HasEntries, 2, f.Last.Index.Next, 2UL, Noop, 1, Noop),
-        static f => f.Batch(Misfit, HasEntries, 1_000, f.Last.Index.Next),
-        static f => f.Batch(Misfit, HasEntries, 1, f.Last.Index.Next, 2UL, Noop, -1),
-        static f => f.Batch(Misfit, HasHardState, 2UL, (ushort)1),
-        static f => f.Batch(Misfit, HasHardState, 2UL, (ushort)0, Noop),
+        static f => f.Batch(BadLength, HasEntries, 1_000, f.Last.Index.Next),
+        static f => f.Batch(BadLength, HasEntries, 1, f.Last.Index.Next, 2UL, Noop, -1),
+        static f => f.Batch(BadLength, HasHardState, 2UL, (ushort)1),
+        static f => f.Batch(BadLength, HasHardState, 2UL, (ushort)0, Noop),
     ];
 
-    private static Func<ForgedFolder, LogDamage>[] OfFrames =>
+    private static Func<ForgedDirectory, LogDamage>[] OfFrames =>
     [
         static f => Proven(f, f.Frame("found frame 1 ", FrameKind.Mark, [], static head => head with { Ordinal = 1 })),
         static f => Proven(f, f.Frame("of kind 4", (FrameKind)4, [])),
@@ -42,12 +42,12 @@ internal static class Forgeries
         static f => Cut(f, "the file ends here", f.File, SegmentBytes - 1) with { Offset = SegmentBytes - 1 },
     ];
 
-    private static Func<ForgedFolder, LogDamage>[] OfSegments =>
+    private static Func<ForgedDirectory, LogDamage>[] OfSegments =>
     [
         static f => f.BeginSegment("the file was renamed", static head => head with { Number = 9 }),
         static f => f.BeginSegment("belongs to server other", static head => head with { Id = new ServerId("other") }),
         static f => f.BeginSegment("the segment belongs to", static head => head with { Disk = new(1, 1) }),
-        static f => f.BeginSegment("continues a log that ends at 0", static head => head with { Checkpoint = default }),
+        static f => f.BeginSegment("continues a log that ends at 0", static head => head with { LogCheckpoint = default }),
         static f => new LogDamage(f.File, f.At, "") with
         {
             Rule = f.BeginSegment("the frames end", static head => head with { FirstOrdinal = 99 }).Rule,
@@ -62,7 +62,7 @@ internal static class Forgeries
         LoseMiddle,
     ];
 
-    private static Func<ForgedFolder, LogDamage>[] OfSnapshots =>
+    private static Func<ForgedDirectory, LogDamage>[] OfSnapshots =>
     [
         static f => new(f.WriteSnapshot(f.Last, static head => head with { Server = new ServerId("other") }), 0, "other"),
         static f => new(f.WriteSnapshot(f.Last, static head => head with { Disk = new(1, 1) }), 0, "the snapshot belongs to"),
@@ -80,7 +80,7 @@ internal static class Forgeries
     ];
 
     // A server finds these only when it uses the content.
-    private static Func<ForgedFolder, LogDamage>[] OfContents =>
+    private static Func<ForgedDirectory, LogDamage>[] OfContents =>
     [
         static f => Followed(f, f.Append(1, EntryKind.Noop, default)),
         static f => Followed(f, f.Append(2, EntryKind.Command, new byte[] { 255 })),
@@ -88,11 +88,11 @@ internal static class Forgeries
         static f => new(f.WriteSnapshot(f.Last, [[1, 0, 0, 0]]), SnapshotFormat.HeaderBytes, "ends inside its manifest"),
         static f => new(f.WriteSnapshot(f.Last, [[255, 255, 255, 255]]), SnapshotFormat.HeaderBytes, "cannot have -1 bytes"),
         static f => new(f.WriteSnapshot(f.Last, [[1, 0, 0, 4, 0]]), SnapshotFormat.HeaderBytes, "cannot have 67108865 bytes"),
-        static f => Behead(f, "there is no snapshot", null),
-        static f => Behead(f, "the snapshot ends at index 2", new(new(2), new(2))),
+        static f => LoseLogStart(f, "there is no snapshot", null),
+        static f => LoseLogStart(f, "the snapshot ends at index 2", new(new(2), new(2))),
     ];
 
-    private static Action<ForgedFolder>[] Valid =>
+    private static Action<ForgedDirectory>[] Valid =>
     [
         static f => f.Batch("", HasEntries, 0, f.Last.Index.Next),
         static f => f.Truncate(f.Random.Within(new(2), f.Last.Index.Next)),
@@ -107,110 +107,113 @@ internal static class Forgeries
     /// <summary>Lets a server and the tool read every kind of forgery.</summary>
     public static void Run(Prng random)
     {
-        foreach (Func<ForgedFolder, LogDamage> forge in OfBatches.Concat(OfFrames).Concat(OfSegments).Concat(OfSnapshots))
+        foreach (Func<ForgedDirectory, LogDamage> forge in OfBatches.Concat(OfFrames).Concat(OfSegments).Concat(OfSnapshots))
         {
-            ForgedFolder folder = new(random);
-            new FolderVerdicts(folder).RequireRefusal(forge(folder), isAtStart: true);
+            ForgedDirectory directory = new(random);
+            new ForgeryAssertions(directory).RequireRefusal(forge(directory), isAtStart: true);
         }
 
-        foreach (Func<ForgedFolder, LogDamage> forge in OfContents)
+        foreach (Func<ForgedDirectory, LogDamage> forge in OfContents)
         {
-            ForgedFolder folder = new(random);
-            new FolderVerdicts(folder).RequireRefusal(forge(folder), isAtStart: false);
+            ForgedDirectory directory = new(random);
+            new ForgeryAssertions(directory).RequireRefusal(forge(directory), isAtStart: false);
         }
 
-        foreach (Action<ForgedFolder> forge in Valid)
+        foreach (Action<ForgedDirectory> forge in Valid)
         {
-            ForgedFolder folder = new(random);
-            forge(folder);
-            new FolderVerdicts(folder).RequireAcceptance();
+            ForgedDirectory directory = new(random);
+            forge(directory);
+            new ForgeryAssertions(directory).RequireAcceptance();
         }
 
-        new FolderVerdicts(new(random)).RequireTornEnd();
-        new FolderVerdicts(new(random)).RequireReadErrors();
-        new FolderVerdicts(new(random)).RequireOwnRecovery();
+        new ForgeryAssertions(new(random)).RequireTornEnd();
+        new ForgeryAssertions(new(random)).RequireReadErrors();
+        new ForgeryAssertions(new(random)).RequireOwnRecovery();
     }
 
     // Without a later frame, the corruption would count as a torn tail.
-    private static LogDamage Proven(ForgedFolder folder, LogDamage damage)
+    private static LogDamage Proven(ForgedDirectory directory, LogDamage corruption)
     {
-        LogDamage mark = folder.Frame("", FrameKind.Mark, []);
-        return damage with { Rule = $"{damage.Rule}…offset {mark.Offset} records that everything up to {folder.Ordinal - 2} " };
+        LogDamage mark = directory.Frame("", FrameKind.Mark, []);
+        return corruption with
+        {
+            Rule = $"{corruption.Rule}…offset {mark.Offset} records that everything up to {directory.Ordinal - 2} ",
+        };
     }
 
-    private static LogDamage Followed(ForgedFolder folder, LogDamage damage)
+    private static LogDamage Followed(ForgedDirectory directory, LogDamage corruption)
     {
-        folder.Append(0, EntryKind.Noop, default);
-        return damage;
+        directory.Append(0, EntryKind.Noop, default);
+        return corruption;
     }
 
-    private static LogDamage Cut(ForgedFolder folder, string rule, FileId file, int length)
+    private static LogDamage Cut(ForgedDirectory directory, string rule, FileId file, int length)
     {
-        folder.Files[file] = folder.Files[file][..length];
+        directory.Files[file] = directory.Files[file][..length];
         return new(file, 0, rule);
     }
 
-    private static LogDamage Lose(ForgedFolder folder, LogDamage lost)
+    private static LogDamage Lose(ForgedDirectory directory, LogDamage lost)
     {
-        folder.Files.Remove(lost.File);
+        directory.Files.Remove(lost.File);
         return lost;
     }
 
-    private static LogDamage LoseLog(ForgedFolder folder, LogDamage damage)
+    private static LogDamage LoseLog(ForgedDirectory directory, LogDamage corruption)
     {
-        folder.DropEarlierSegments();
-        folder.Files.Remove(folder.File);
-        return damage;
+        directory.DropEarlierSegments();
+        directory.Files.Remove(directory.File);
+        return corruption;
     }
 
-    private static LogDamage LoseMiddle(ForgedFolder folder)
+    private static LogDamage LoseMiddle(ForgedDirectory directory)
     {
-        LogDamage lost = folder.BeginSegment("is missing, but there is");
-        folder.BeginSegment();
-        return Lose(folder, lost);
+        LogDamage lost = directory.BeginSegment("is missing, but there is");
+        directory.BeginSegment();
+        return Lose(directory, lost);
     }
 
-    private static LogDamage Behead(ForgedFolder folder, string rule, LogPosition? snapshot)
+    private static LogDamage LoseLogStart(ForgedDirectory directory, string rule, LogPosition? snapshot)
     {
         if (snapshot is { } last)
         {
-            folder.WriteSnapshot(last);
+            directory.WriteSnapshot(last);
         }
 
-        LogDamage first = folder.BeginSegment($"the log begins after index {folder.Last.Index}, but {rule}");
-        folder.DropEarlierSegments();
+        LogDamage first = directory.BeginSegment($"the log begins after index {directory.Last.Index}, but {rule}");
+        directory.DropEarlierSegments();
         return first;
     }
 
-    private static void Replace(ForgedFolder folder, LogIndex from)
+    private static void Replace(ForgedDirectory directory, LogIndex from)
     {
-        folder.Truncate(from);
-        folder.Grow(3);
+        directory.Truncate(from);
+        directory.Grow(3);
     }
 
     // The last frame ends with the file.
-    private static void FillSegment(ForgedFolder folder)
+    private static void FillSegment(ForgedDirectory directory)
     {
         const int batchBytes = LogFormat.FrameHeaderBytes + 26;
-        folder.Append(2, EntryKind.Noop, folder.Random.Filler(SegmentBytes - folder.At - batchBytes));
+        directory.Append(2, EntryKind.Noop, directory.Random.Filler(SegmentBytes - directory.At - batchBytes));
     }
 
-    private static void Restart(ForgedFolder folder)
+    private static void Restart(ForgedDirectory directory)
     {
-        folder.Batch("", (byte)(HasRestart | HasTruncation), 20UL, 2UL, 21UL);
-        folder.StartAfter(new(new(20), new(2)));
-        folder.WriteSnapshot(folder.Start);
-        folder.Grow(3);
+        directory.Batch("", (byte)(HasRestart | HasTruncation), 20UL, 2UL, 21UL);
+        directory.StartAfter(new(new(20), new(2)));
+        directory.WriteSnapshot(directory.Start);
+        directory.Grow(3);
     }
 
     // The log then starts after the first entry that has replaced those of the deleted segment.
-    private static void ReplaceDeleted(ForgedFolder folder)
+    private static void ReplaceDeleted(ForgedDirectory directory)
     {
-        LogIndex from = folder.Random.Within(folder.Last.Index.Previous, folder.Last.Index);
-        folder.BeginSegment();
-        folder.DropEarlierSegments();
-        Replace(folder, from);
-        folder.StartAfter(new(from, new(3)));
-        folder.WriteSnapshot(folder.Start);
+        LogIndex from = directory.Random.Within(directory.Last.Index.Previous, directory.Last.Index);
+        directory.BeginSegment();
+        directory.DropEarlierSegments();
+        Replace(directory, from);
+        directory.StartAfter(new(from, new(3)));
+        directory.WriteSnapshot(directory.Start);
     }
 }

@@ -16,7 +16,7 @@ internal sealed class InterruptedSnapshots
     private static readonly ServerId _server = new ServerId("s");
 
     private readonly Prng _random;
-    private readonly BenchDisk _disk;
+    private readonly SteppedDisk _disk;
     private readonly List<SnapshotStoreEvent> _events = [];
     private SnapshotStore _store = null!;
     private StoredSnapshot _writing;
@@ -26,11 +26,11 @@ internal sealed class InterruptedSnapshots
     private InterruptedSnapshots(Prng random)
     {
         _random = random;
-        _disk = new BenchDisk(random) { Completed = Complete };
+        _disk = new SteppedDisk(random) { Completed = Complete };
         Open();
     }
 
-    private enum Mishap : byte
+    private enum Interruption : byte
     {
         FullDisk,
         Abandoned,
@@ -41,7 +41,7 @@ internal sealed class InterruptedSnapshots
 
     public static void Run(Prng random)
     {
-        foreach (Mishap fault in Enum.GetValues<Mishap>())
+        foreach (Interruption fault in Enum.GetValues<Interruption>())
         {
             for (int step = 0; step < Operations; step++)
             {
@@ -59,7 +59,7 @@ internal sealed class InterruptedSnapshots
         return chunk;
     }
 
-    private void Interrupt(Mishap fault, int step)
+    private void Interrupt(Interruption fault, int step)
     {
         Begin(1);
         _disk.Settle();
@@ -70,12 +70,12 @@ internal sealed class InterruptedSnapshots
         }
 
         _events.Clear();
-        int refusals = Strike(fault);
+        int refusals = Inject(fault);
         string when = $"after {fault} at operation {step}";
-        Assert.True(Count(SnapshotStoreEventKind.Failed) == (fault == Mishap.Failure ? 1 : 0)
+        Assert.True(Count(SnapshotStoreEventKind.Failed) == (fault == Interruption.Failure ? 1 : 0)
             && Count(SnapshotStoreEventKind.Full) == Math.Min(refusals, 1),
             $"{when}, the store reports {string.Join(", ", _events)}");
-        if (fault == Mishap.Failure)
+        if (fault == Interruption.Failure)
         {
             Assert.True(_events.Count == 1, $"{when}, the store goes on");
             Reopen();
@@ -83,7 +83,7 @@ internal sealed class InterruptedSnapshots
 
         Assert.True(!_store.IsWriting && _disk.FilesWith(".tmp") is [], $"{when}, an unfinished snapshot stays");
         RequireContent(when);
-        Begin(_random.OneOf(2UL, 4UL) + (fault == Mishap.Overtaken ? 1UL : 0));
+        Begin(_random.OneOf(2UL, 4UL) + (fault == Interruption.Overtaken ? 1UL : 0));
         _disk.Settle();
         Assert.True(_finished == _writing && Count(SnapshotStoreEventKind.Failed) == 0, $"{when}, the next snapshot fails");
         RequireAlone(when);
@@ -91,19 +91,19 @@ internal sealed class InterruptedSnapshots
     }
 
     // Returns how many operations have found no space.
-    private int Strike(Mishap fault)
+    private int Inject(Interruption fault)
     {
         int refusals = 0;
-        int left = fault == Mishap.Failure ? 1 : _random.Within(1, 3);
+        int left = fault == Interruption.Failure ? 1 : _random.Within(1, 3);
         switch (fault)
         {
-            case Mishap.Abandoned:
+            case Interruption.Abandoned:
                 _store.Abandon();
                 break;
-            case Mishap.Overtaken:
+            case Interruption.Overtaken:
                 Begin(3);
                 break;
-            case Mishap.Crash:
+            case Interruption.Crash:
                 Reopen();
                 break;
             default:
@@ -117,7 +117,7 @@ internal sealed class InterruptedSnapshots
 
         DiskCompletion? Refuse(DiskOp op)
         {
-            bool isFull = fault == Mishap.FullDisk;
+            bool isFull = fault == Interruption.FullDisk;
             if (left-- <= 0 || (isFull && op.Kind is not (DiskOpKind.Create or DiskOpKind.Write or DiskOpKind.Rename)))
             {
                 return null;

@@ -19,21 +19,21 @@ internal sealed class StateStreams(Prng random)
         byte[] saved = Save();
         Restore(saved);
         Assert.Throws<InvariantException>(() => Restore(saved[..random.Within(0, 8)]));
-        using ReplicatedRestore damaged = new ReplicatedState().BeginRestore(new(new ProbedMachine()));
-        Assert.Throws<InvariantException>(() => damaged.Write([255, 255, 255, 255]));
+        using ReplicatedRestore corrupt = new ReplicatedState().BeginRestore(new(new ProbedMachine()));
+        Assert.Throws<InvariantException>(() => corrupt.Write([255, 255, 255, 255]));
         Assert.True(new ReplicatedState().Capture(new(new ProbedMachine { TakesNone = true }), default, default) is null,
             "a state machine without snapshots is captured");
         Close(null);
         Close(random.OneOf(MachineCall.Release, MachineCall.Close));
         FailToStore(MachineCall.Persist, SnapshotOpKind.Persist);
         FailToStore(MachineCall.Commit, SnapshotOpKind.CommitRestore);
-        SyncFolder();
+        SyncDirectory();
     }
 
     private static StateMachineRunner OpenOnDisk(
-        ProbedMachine probe, TallyStateDirectory files, Action<string>? syncFolder = null)
+        ProbedMachine probe, TallyStateDirectory files, Action<string>? syncDirectory = null)
     {
-        StateMachineRunner runner = new(new(new ProbedDiskMachine(probe, files))) { SyncDirectory = syncFolder };
+        StateMachineRunner runner = new(new(new ProbedDiskMachine(probe, files))) { SyncDirectory = syncDirectory };
         runner.CarryOut(new(1, SnapshotOpKind.Open));
         return runner;
     }
@@ -89,8 +89,8 @@ internal sealed class StateStreams(Prng random)
         Assert.Throws<InvariantException>(() => runner.CarryOut(new(3, step) { Checkpoint = Checkpoint }));
     }
 
-    // A state machine may rename files, so its folder is synced whenever it may have stored a state.
-    private static void SyncFolder()
+    // A state machine may rename files, so its directory is synced whenever it may have stored a state.
+    private static void SyncDirectory()
     {
         int syncs = 0;
         TallyStateDirectory files = NewFiles();
@@ -99,7 +99,7 @@ internal sealed class StateStreams(Prng random)
         runner.CarryOut(new(3, SnapshotOpKind.CommitRestore) { Checkpoint = Checkpoint });
         runner.CarryOut(new(4, SnapshotOpKind.Persist) { Checkpoint = Checkpoint });
         OpenOnDisk(new(), files, _ => syncs++);
-        Assert.True(syncs == 3, $"a restore, a checkpoint and a start sync the folder {syncs} times");
+        Assert.True(syncs == 3, $"a restore, a checkpoint and a start sync the directory {syncs} times");
     }
 
     // The state has settings from index 1, and one command.

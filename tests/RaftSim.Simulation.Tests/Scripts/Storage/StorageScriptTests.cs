@@ -3,29 +3,29 @@ using Xunit.Sdk;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Runs the scripts for logs, snapshot files and data folders, and tests their checks.</summary>
+/// <summary>Runs the scripts for logs, snapshot files and data directories, and tests their checks.</summary>
 public sealed class StorageScriptTests
 {
-    // A server and the tool refuse each broken rule by its file and offset, and accept each valid folder.
+    // A server and the tool refuse each broken rule by its file and offset, and accept each valid directory.
     [Theory]
     [Seeds]
-    public void Folders_are_forged(ulong seed) => Forgeries.Run(new(seed));
+    public void Directories_are_forged(ulong seed) => Forgeries.Run(new(seed));
 
     // No batch is lost, or waits although it fits.
     [Theory]
     [Seeds]
     public void A_log_is_written_to_a_disk_that_is_often_full(ulong seed) =>
-        new RandomLogUse(new(seed), copiesOnWrite: false).Run();
+        new RandomLogScript(new(seed), copiesOnWrite: false).Run();
 
     // The same holds where every write needs space.
     [Theory]
     [Seeds]
-    public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogUse(new(seed), copiesOnWrite: true).Run();
+    public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogScript(new(seed), copiesOnWrite: true).Run();
 
     // Space is preallocated, and the log does not keep in memory what it has written or read.
     [Theory]
     [Seeds]
-    public void A_log_has_large_segments(ulong seed) => new LargeLogUse(new(seed)).Run();
+    public void A_log_has_large_segments(ulong seed) => new LargeLogScript(new(seed)).Run();
 
     [Theory]
     [Seeds]
@@ -40,30 +40,30 @@ public sealed class StorageScriptTests
     [Theory]
     [Seeds]
     public void A_server_starts_with_an_unusable_snapshot(ulong seed) =>
-        new UnfitStart(new(seed), null).SpoilSnapshot();
+        new UnusableStateScript(new(seed), null).SpoilSnapshot();
 
     // The same holds for a state on disk.
     [Theory]
     [Seeds]
     public void A_server_starts_with_an_unusable_state_on_disk(ulong seed) =>
-        new UnfitStart(new(seed), Duration.Zero).SpoilState();
+        new UnusableStateScript(new(seed), Duration.Zero).SpoilState();
 
     [Fact]
-    public void A_wrong_verdict_on_a_folder_is_detected()
+    public void A_wrong_verdict_on_a_directory_is_detected()
     {
-        ForgedFolder folder = new(new Prng(1));
-        LogDamage damage = folder.Batch("does not know", (byte)32);
-        FolderVerdicts verdicts = new(folder);
-        verdicts.RequireRefusal(damage, isAtStart: true);
-        Assert.Throws<TrueException>(() => verdicts.RequireRefusal(damage with { Offset = 0 }, isAtStart: true));
-        Assert.Throws<TrueException>(() => verdicts.RequireRefusal(damage with { Rule = "too long" }, isAtStart: true));
+        ForgedDirectory directory = new(new Prng(1));
+        LogDamage corruption = directory.Batch("does not know", (byte)32);
+        ForgeryAssertions verdicts = new(directory);
+        verdicts.RequireRefusal(corruption, isAtStart: true);
+        Assert.Throws<TrueException>(() => verdicts.RequireRefusal(corruption with { Offset = 0 }, isAtStart: true));
+        Assert.Throws<TrueException>(() => verdicts.RequireRefusal(corruption with { Rule = "too long" }, isAtStart: true));
         Assert.Throws<TrueException>(verdicts.RequireAcceptance);
     }
 
     [Fact]
     public void A_busy_loop_is_detected()
     {
-        BenchDisk disk = new(new Prng(1));
+        SteppedDisk disk = new(new Prng(1));
         disk.Completed = _ => disk.Submit(new(0, DiskOpKind.List));
         disk.Submit(new(0, DiskOpKind.List));
         Assert.Throws<TrueException>(disk.Settle);

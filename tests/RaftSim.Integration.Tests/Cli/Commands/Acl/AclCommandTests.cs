@@ -18,9 +18,9 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     private const string Manager = "2b778dd9-f5f1-4f29-b4b4-9a5fa948757a";
     private const string Rules = "# Sees the page.\noperator { policy = \"read\" }\n";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly FakeTimeProvider _time = new(TimeProvider.System.GetUtcNow());
-    private readonly ServerHost _host = Quick.Alone(new SumMachine());
+    private readonly ServerHost _host = TestBed.Single(new SumMachine());
     private WebApplication _api = null!;
 
     public async Task InitializeAsync()
@@ -37,7 +37,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         await _host.DisposeAsync();
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("bootstrap", false)]
@@ -45,7 +45,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     [InlineData("bootstrap secret.txt", true)]
     public async Task Bootstrap_prints_the_first_token(string command, bool isChosen)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "secret.txt"), Manager + "\r\n", Encoding.Unicode);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "secret.txt"), Manager + "\r\n", Encoding.Unicode);
 
         string output = await RunAsync(command, Manager + "\n");
 
@@ -155,7 +155,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             foreach ((string mark, string end) in ((string, string)[])[("\uFEFF", "\r\n"), ("", "\r"), ("", "\n")])
             {
                 byte[] bytes = encoding.GetBytes(mark + Rules.ReplaceLineEndings(end));
-                await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "board.hcl"), bytes);
+                await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "board.hcl"), bytes);
                 await RunAsync("policy apply board board.hcl");
                 string stored = $"{JsonNode.Parse(await RunAsync("policy info -json board"))!["Rules"]}";
                 Assert.Equal(Rules, stored.Replace("\r\n", "\n", StringComparison.Ordinal));
@@ -166,9 +166,9 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Invalid_arguments_are_refused_by_name()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "good.hcl"), Rules);
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "bad.hcl"), "operator { policy = \"reed\" }");
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "large.hcl"), new string('#', (1 << 20) + 1));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "good.hcl"), Rules);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "bad.hcl"), "operator { policy = \"reed\" }");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "large.hcl"), new string('#', (1 << 20) + 1));
         Assert.EndsWith("; the secret must be a UUID", await FailAsync("bootstrap bad.hcl"), StringComparison.Ordinal);
         await RunAsync("bootstrap -", Manager);
         (string Command, string Text)[] refusals =
@@ -213,7 +213,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     {
         await using WebApplication open = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
         await open.StartAsync();
-        string line = await InProcess.FailAsync(_folder.Path, null, $"acl {command} -address {open.Urls.Single()}".Split(' '));
+        string line = await InProcess.FailAsync(_directory.Path, null, $"acl {command} -address {open.Urls.Single()}".Split(' '));
         Assert.EndsWith(end, line, StringComparison.Ordinal);
     }
 
@@ -247,7 +247,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             ["NOMAD_ADDR"] = _api.Urls.Single(),
             ["NOMAD_TOKEN"] = Manager,
         };
-        return await InProcess.EndAsync(exit, _folder.Path, With, ["acl", .. command.Split(' ')]);
+        return await InProcess.EndAsync(exit, _directory.Path, With, ["acl", .. command.Split(' ')]);
 
         Terminal With(Terminal terminal) => terminal with { In = reader, Environment = variables, Time = _time };
     }

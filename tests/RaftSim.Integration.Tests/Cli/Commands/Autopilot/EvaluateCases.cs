@@ -35,9 +35,9 @@ internal static class EvaluateCases
     }
 
     /// <summary>Returns the error in an answer that must contain nothing else.</summary>
-    public static string ErrorOf(string answer)
+    public static string ErrorOf(string response)
     {
-        (string name, JsonNode? error) = Assert.Single(JsonNode.Parse(answer)!.AsObject());
+        (string name, JsonNode? error) = Assert.Single(JsonNode.Parse(response)!.AsObject());
         Assert.Equal("error", name);
         return error!.GetValue<string>();
     }

@@ -6,9 +6,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class EvaluateCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("failure-tolerance", "5", "5: must be a JSON object")]
@@ -65,13 +65,13 @@ public sealed class EvaluateCommandTests : IDisposable
         Assert.Equal(
             beginning + "next-state, stable-promoter, reconcile, policy, prune-dead-servers, failure-tolerance, voter-order, "
                 + "is-healthy",
-            await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
+            await InProcess.FailAsync(_directory.Path, null, command.Split(' ')));
     }
 
     [Fact]
     public async Task Help_shows_an_example()
     {
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, "autopilot", "evaluate", "--help");
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "autopilot", "evaluate", "--help");
 
         Assert.Contains(
             "echo '{\"voters\":5,\"healthy_voters\":4}' | raftsim autopilot evaluate --table failure-tolerance\n"
@@ -88,9 +88,9 @@ public sealed class EvaluateCommandTests : IDisposable
             1, "failure-tolerance", $"{Good}\n\n  \r\n{{\"voters\":-1}}\n{Good}\nnone\n{Good}\n");
 
         const string Answer = "{\"failure_tolerance\":1,\"quorum\":2}";
-        string[] answers = output.Split('\n');
-        Assert.Equal([Answer, Answer, Answer, ""], [answers[0], answers[2], answers[4], answers[5]]);
-        string[] errors = [EvaluateCases.ErrorOf(answers[1]), EvaluateCases.ErrorOf(answers[3])];
+        string[] responses = output.Split('\n');
+        Assert.Equal([Answer, Answer, Answer, ""], [responses[0], responses[2], responses[4], responses[5]]);
+        string[] errors = [EvaluateCases.ErrorOf(responses[1]), EvaluateCases.ErrorOf(responses[3])];
         Assert.Equal("line 4: voters -1: must be a whole number from 0 to 2147483647", errors[0]);
         Assert.StartsWith("line 6: \"none\": must be JSON: ", errors[1], StringComparison.Ordinal);
         Assert.Equal(string.Concat(errors.Select(one => $"error: {one}\n")), error);
@@ -99,14 +99,14 @@ public sealed class EvaluateCommandTests : IDisposable
     [Fact]
     public async Task Inputs_may_come_from_a_file()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "inputs"), "{\"voters\":1,\"healthy_voters\":1}");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "inputs"), "{\"voters\":1,\"healthy_voters\":1}");
         string[] command = ["autopilot", "evaluate", "--table", "failure-tolerance", "--input"];
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. command, "inputs"]);
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. command, "inputs"]);
 
         Assert.Equal("{\"failure_tolerance\":0,\"quorum\":1}\n", output);
         Assert.StartsWith(
             "error: --input \"others\": cannot be read: ",
-            await InProcess.FailAsync(_folder.Path, null, [.. command, "others"]),
+            await InProcess.FailAsync(_directory.Path, null, [.. command, "others"]),
             StringComparison.Ordinal);
     }
 
@@ -115,9 +115,9 @@ public sealed class EvaluateCommandTests : IDisposable
     public async Task Every_answer_is_flushed_before_the_next_line_is_read()
     {
         await using FlushCounter output = new();
-        using Questions input = new("{\"voters\":3,\"healthy_voters\":3}", 2_000, output);
+        using RepeatingReader input = new("{\"voters\":3,\"healthy_voters\":3}", 2_000, output);
         await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { In = input, Out = output },
+            0, _directory.Path, terminal => terminal with { In = input, Out = output },
             "autopilot", "evaluate", "--table", "failure-tolerance");
 
         Assert.Equal(2_000, output.Flushes);
@@ -282,7 +282,7 @@ public sealed class EvaluateCommandTests : IDisposable
         + $"{{\"a\":{{\"LastContact\":{contact},\"LastTerm\":18446744073709551615}}}}}}";
 
     private Task<(string Out, string Error)> AskAsync(int exit, string table, string lines) => InProcess.EndAsync(
-        exit, _folder.Path, terminal => terminal with { In = new StringReader(lines) },
+        exit, _directory.Path, terminal => terminal with { In = new StringReader(lines) },
         "autopilot", "evaluate", "--table", table);
 
     private sealed class FlushCounter : StringWriter
@@ -297,13 +297,13 @@ public sealed class EvaluateCommandTests : IDisposable
     }
 
     // Sends the same question repeatedly, and checks each time that all earlier ones have been answered.
-    private sealed class Questions(string question, int count, FlushCounter answers) : TextReader
+    private sealed class RepeatingReader(string question, int count, FlushCounter responses) : TextReader
     {
         private int _asked;
 
         public override Task<string?> ReadLineAsync()
         {
-            Assert.Equal(_asked, answers.Flushes);
+            Assert.Equal(_asked, responses.Flushes);
             return Task.FromResult(_asked++ < count ? question : null);
         }
     }

@@ -24,9 +24,9 @@ public sealed class EvaluateLeniencyTests
     [InlineData("voter-order", """{"servers":null}""", "order")]
     public async Task A_missing_list_is_empty(string table, string line, string member)
     {
-        JsonNode answer = await AskAsync(table, line);
+        JsonNode response = await AskAsync(table, line);
 
-        Assert.Empty(answer[member]!.AsArray());
+        Assert.Empty(response[member]!.AsArray());
     }
 
     [Theory]
@@ -57,10 +57,10 @@ public sealed class EvaluateLeniencyTests
     [Fact]
     public async Task A_server_without_a_status_is_not_alive()
     {
-        JsonNode answer = await AskAsync(
+        JsonNode response = await AskAsync(
             "is-healthy", """{"leader_last_term":1,"leader_last_index":1,"stats":{"LastTerm":1,"LastIndex":1}}""");
 
-        Assert.False(answer["healthy"]!.GetValue<bool>());
+        Assert.False(response["healthy"]!.GetValue<bool>());
     }
 
     [Theory]
@@ -74,9 +74,9 @@ public sealed class EvaluateLeniencyTests
     [InlineData("1.0", false)]
     public async Task The_case_of_a_suffrage_does_not_matter(string suffrage, bool isVoter)
     {
-        JsonNode answer = await AskAsync("prune-dead-servers", $$"""{"raft_servers":[{"ID":"a","Suffrage":{{suffrage}}}]}""");
+        JsonNode response = await AskAsync("prune-dead-servers", $$"""{"raft_servers":[{"ID":"a","Suffrage":{{suffrage}}}]}""");
 
-        JsonNode categories = answer["categories"]!;
+        JsonNode categories = response["categories"]!;
         Assert.Equal(isVoter ? 1 : 0, categories["StaleVoters"]!.AsArray().Count);
         Assert.Equal(isVoter ? 0 : 1, categories["StaleNonVoters"]!.AsArray().Count);
     }
@@ -113,14 +113,14 @@ public sealed class EvaluateLeniencyTests
     [InlineData("2e8", "9.9e1", false)]
     public async Task Durations_and_indexes_may_have_exponents(string contact, string index, bool isHealthy)
     {
-        JsonNode answer = await AskAsync(
+        JsonNode response = await AskAsync(
             "is-healthy",
             $$"""
             {"node_status":"alive","leader_last_term":1,"leader_last_index":350,
             "stats":{"LastContact":{{contact}},"LastTerm":1,"LastIndex":{{index}} } }
             """.ReplaceLineEndings(""));
 
-        Assert.Equal(isHealthy, answer["healthy"]!.GetValue<bool>());
+        Assert.Equal(isHealthy, response["healthy"]!.GetValue<bool>());
     }
 
     [Fact]
@@ -160,11 +160,11 @@ public sealed class EvaluateLeniencyTests
         process.In.Close();
         int exit = await process.EndAsync();
 
-        string[] answers = process.Out.Text.Split('\n');
+        string[] responses = process.Out.Text.Split('\n');
         const string Problem = "line 1: raft_servers[1].Suffrage \"ü\": must be voter, nonvoter, non-voter or staging";
-        Assert.Equal((1, Problem), (exit, EvaluateCases.ErrorOf(answers[0])));
+        Assert.Equal((1, Problem), (exit, EvaluateCases.ErrorOf(responses[0])));
         Assert.Equal($"error: {Problem}\n", process.Error.Text);
-        Assert.Contains("\"StaleVoters\":[\"é\",\"日本\"]", answers[1], StringComparison.Ordinal);
+        Assert.Contains("\"StaleVoters\":[\"é\",\"日本\"]", responses[1], StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> Texts(JsonNode list) => list.AsArray().Select(text => text!.GetValue<string>());

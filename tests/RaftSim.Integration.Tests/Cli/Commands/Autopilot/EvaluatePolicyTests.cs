@@ -12,7 +12,7 @@ public sealed class EvaluatePolicyTests
     [Fact]
     public async Task The_state_of_a_real_cluster_is_valid_input()
     {
-        JsonNode answer = await AskAsync(Golden.Read("tests/RaftSim.Integration.Tests/Http/Golden/autopilot-state.json"));
+        JsonNode response = await AskAsync(Golden.Read("tests/RaftSim.Integration.Tests/Http/Golden/autopilot-state.json"));
 
         Assert.Equal(
             """
@@ -21,29 +21,31 @@ public sealed class EvaluatePolicyTests
             "upgrade_status":"idle","target_version":"0.1.0","promotions":[],"demotions":[],"leader":"","reasons":[],
             "refusals":[],"calls":[],"removals":[]}
             """.ReplaceLineEndings(""),
-            answer.ToJsonString());
+            response.ToJsonString());
     }
 
     [Fact]
     public async Task A_lost_zone_gets_a_substitute_voter()
     {
-        JsonNode answer = await AskAsync(State(
+        JsonNode response = await AskAsync(State(
             Server("a1", "leader", "a"),
             Server("a2", "non-voter", "a"),
             Server("b1", "voter", "b"),
             Server("c1", "voter", "c", isDead: true)));
 
-        Assert.Equal("a1=zone-voter a2=zone-standby b1=zone-voter c1=zone-voter", Pairs(answer["node_types"]!));
-        Assert.Equal((0, 1), (Number(answer, "failure_tolerance"), Number(answer, "optimistic_failure_tolerance")));
-        Assert.Equal("""{"servers":["a1","a2"],"voters":["a1"],"failure_tolerance":1}""", answer["zones"]!["a"]!.ToJsonString());
-        Assert.Equal("""["a2"]""", answer["promotions"]!.ToJsonString());
-        Assert.Equal("""["c1"]""", answer["demotions"]!.ToJsonString());
+        Assert.Equal("a1=zone-voter a2=zone-standby b1=zone-voter c1=zone-voter", Pairs(response["node_types"]!));
+        Assert.Equal((0, 1), (Number(response, "failure_tolerance"), Number(response, "optimistic_failure_tolerance")));
         Assert.Equal(
-            """[{"op":"DemoteVoter","id":"c1"},{"op":"AddVoter","id":"a2","address":"a2:1"}]""", answer["calls"]!.ToJsonString());
-        Assert.Equal("[]", answer["removals"]!.ToJsonString());
+            """{"servers":["a1","a2"],"voters":["a1"],"failure_tolerance":1}""", response["zones"]!["a"]!.ToJsonString());
+        Assert.Equal("""["a2"]""", response["promotions"]!.ToJsonString());
+        Assert.Equal("""["c1"]""", response["demotions"]!.ToJsonString());
+        Assert.Equal(
+            """[{"op":"DemoteVoter","id":"c1"},{"op":"AddVoter","id":"a2","address":"a2:1"}]""",
+            response["calls"]!.ToJsonString());
+        Assert.Equal("[]", response["removals"]!.ToJsonString());
         Assert.Equal(
             """[{"id":"c1","text":"kept c1: it is the last server of zone c, and removing it would drop the zone"}]""",
-            answer["refusals"]!.ToJsonString());
+            response["refusals"]!.ToJsonString());
     }
 
     // Zones, versions and read replicas can also be given in Consul's fields, because Consul's tags have other names.
@@ -57,16 +59,16 @@ public sealed class EvaluatePolicyTests
         JsonObject state = State(Server("s1", "leader", ""), replica, newer);
         state["config"]!["EnableCustomUpgrades"] = true;
 
-        JsonNode answer = await AskAsync(state);
+        JsonNode response = await AskAsync(state);
 
-        Assert.Equal(("promoting", "2.0.0"), ($"{answer["upgrade_status"]}", $"{answer["target_version"]}"));
-        Assert.Equal("n1=voter r1=read-replica s1=voter", Pairs(answer["node_types"]!));
-        Assert.Equal("""["n1"]""", answer["promotions"]!.ToJsonString());
+        Assert.Equal(("promoting", "2.0.0"), ($"{response["upgrade_status"]}", $"{response["target_version"]}"));
+        Assert.Equal("n1=voter r1=read-replica s1=voter", Pairs(response["node_types"]!));
+        Assert.Equal("""["n1"]""", response["promotions"]!.ToJsonString());
         Assert.Contains(
-            """{"id":"n1","text":"healthy for 0s"}""", answer["reasons"]!.ToJsonString(), StringComparison.Ordinal);
+            """{"id":"n1","text":"healthy for 0s"}""", response["reasons"]!.ToJsonString(), StringComparison.Ordinal);
         Assert.Contains(
             "using the build version 1.0.0 of s1: it has no ap_version",
-            answer["refusals"]!.ToJsonString(),
+            response["refusals"]!.ToJsonString(),
             StringComparison.Ordinal);
     }
 
@@ -110,7 +112,7 @@ public sealed class EvaluatePolicyTests
         Assert.Equal("note: line 1: cannot reconcile: the autopilot state has no leader yet\n", error);
     }
 
-    private static int Number(JsonNode answer, string name) => answer[name]!.GetValue<int>();
+    private static int Number(JsonNode response, string name) => response[name]!.GetValue<int>();
 
     private static string Pairs(JsonNode node) => string.Join(' ', node.AsObject().Select(pair => $"{pair.Key}={pair.Value}"));
 

@@ -26,14 +26,14 @@ public sealed class EvaluateVectorTests
             table, string.Join('\n', cases.Select(one => one.Input.ToJsonString())));
 
         Assert.Equal(0, exit);
-        string[] answers = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(cases.Count, answers.Length);
-        foreach (((string name, _, JsonNode expected), string answer) in cases.Zip(answers))
+        string[] responses = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(cases.Count, responses.Length);
+        foreach (((string name, _, JsonNode expected), string response) in cases.Zip(responses))
         {
-            JsonNode given = JsonNode.Parse(answer)!;
+            JsonNode given = JsonNode.Parse(response)!;
             Sort(given["promotions"]);
             Sort(expected["promotions"]);
-            Assert.True(JsonNode.DeepEquals(expected, given), $"{name}: {answer}");
+            Assert.True(JsonNode.DeepEquals(expected, given), $"{name}: {response}");
         }
     }
 

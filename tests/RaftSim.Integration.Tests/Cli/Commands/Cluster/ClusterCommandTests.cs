@@ -16,13 +16,13 @@ public sealed partial class ClusterCommandTests : IDisposable
         "--autopilot-state-interval", "100ms", "--autopilot-reconcile-interval", "200ms",
     ];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
 
     public void Dispose()
     {
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -33,7 +33,7 @@ public sealed partial class ClusterCommandTests : IDisposable
         string[] command = ["cluster", "--engine", engine, .. Timings];
         IReadOnlyList<string> addresses;
         string configuration;
-        await using (InProcess run = InProcess.Start(_folder.Path, command))
+        await using (InProcess run = InProcess.Start(_directory.Path, command))
         {
             addresses = await AddressesAsync(run);
             Assert.Equal(3, addresses.Count);
@@ -57,7 +57,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             Assert.Equal(2, run.Out.Text.Split("autopilot configuration written").Length);
         }
 
-        await using (InProcess again = InProcess.Start(_folder.Path, command))
+        await using (InProcess again = InProcess.Start(_directory.Path, command))
         {
             Assert.Equal(addresses, await AddressesAsync(again));
             await again.Out.WaitForAsync("leads in term");
@@ -65,7 +65,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             Assert.Equal(0, await again.InterruptAsync());
         }
 
-        string line = await InProcess.FailAsync(_folder.Path, null, ["cluster", "--servers", "5"]);
+        string line = await InProcess.FailAsync(_directory.Path, null, ["cluster", "--servers", "5"]);
         Assert.Matches(
             "^error: --servers \"5\": the directory .* contains a cluster of 3; use that number, or another --data-dir$",
             line);
@@ -79,7 +79,7 @@ public sealed partial class ClusterCommandTests : IDisposable
     public async Task A_cluster_uses_long_timeouts_unless_the_user_sets_them(string threshold, params string[] given)
     {
         await using InProcess run = InProcess.Start(
-            _folder.Path, ["cluster", "--ephemeral", "--servers", "1", "--base-port", "0", .. given]);
+            _directory.Path, ["cluster", "--ephemeral", "--servers", "1", "--base-port", "0", .. given]);
         string address = (await AddressesAsync(run))[0];
         await run.Out.WaitForAsync("autopilot configuration written");
 
@@ -92,19 +92,19 @@ public sealed partial class ClusterCommandTests : IDisposable
     [Fact]
     public async Task An_ephemeral_cluster_leaves_no_files()
     {
-        await using InProcess run = InProcess.Start(_folder.Path, ["cluster", "--ephemeral", "--servers", "1", .. Timings]);
+        await using InProcess run = InProcess.Start(_directory.Path, ["cluster", "--ephemeral", "--servers", "1", .. Timings]);
         Assert.Single(await AddressesAsync(run));
         await run.Out.WaitForAsync("leads in term");
 
         Assert.Equal(0, await run.InterruptAsync());
 
-        Assert.Empty(Directory.EnumerateFileSystemEntries(_folder.Path));
+        Assert.Empty(Directory.EnumerateFileSystemEntries(_directory.Path));
     }
 
     [Fact]
     public async Task A_cluster_has_the_requested_zones_versions_and_read_replicas()
     {
-        await using InProcess run = InProcess.Start(_folder.Path,
+        await using InProcess run = InProcess.Start(_directory.Path,
         [
             "cluster", "--ephemeral", "--servers", "5", "--redundancy-zones", "a,b", "--upgrade-versions", "1.2,1.3",
             "--non-voting-servers", "1", "--enable-redundancy-zones", "--disable-upgrade-migration", .. Timings,
@@ -135,12 +135,12 @@ public sealed partial class ClusterCommandTests : IDisposable
     {
         string[] command = ["cluster", "--servers", "1", .. Timings];
         string[] addresses;
-        await using (InProcess run = InProcess.Start(_folder.Path, command))
+        await using (InProcess run = InProcess.Start(_directory.Path, command))
         {
             string first = (await AddressesAsync(run))[0];
             await run.Out.WaitForAsync("leads in term");
             using StringContent add = new("{\"Action\":\"add\"}");
-            HttpResponseMessage reply = await _client.PostAsync(first + "/ui/lab", add).WaitAsync(Quick.SafetyNet);
+            HttpResponseMessage reply = await _client.PostAsync(first + "/ui/lab", add).WaitAsync(TestBed.Timeout);
             JsonNode lab = JsonNode.Parse(await reply.Content.ReadAsStringAsync())!;
             addresses = [.. lab["Servers"]!.AsArray().Select(server => $"http://{server!["Http"]}")];
             Assert.Equal(2, addresses.Length);
@@ -149,7 +149,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             Assert.Equal(0, await run.InterruptAsync());
         }
 
-        await using (InProcess again = InProcess.Start(_folder.Path, command))
+        await using (InProcess again = InProcess.Start(_directory.Path, command))
         {
             Assert.Equal(addresses, await AddressesAsync(again));
             await again.Out.WaitForAsync("leads in term");
@@ -158,21 +158,21 @@ public sealed partial class ClusterCommandTests : IDisposable
         }
 
         Assert.Contains("contains a cluster of 2; use that number", await InProcess.FailAsync(
-            _folder.Path, null, "cluster", "--servers", "3"), StringComparison.Ordinal);
+            _directory.Path, null, "cluster", "--servers", "3"), StringComparison.Ordinal);
     }
 
-    // Two clusters must not share a folder.
+    // Two clusters must not share a directory.
     [Fact]
-    public async Task A_folder_in_use_is_reported_in_one_line()
+    public async Task A_directory_in_use_is_reported_in_one_line()
     {
-        await using InProcess run = InProcess.Start(_folder.Path, ["cluster", "--servers", "1", .. Timings]);
+        await using InProcess run = InProcess.Start(_directory.Path, ["cluster", "--servers", "1", .. Timings]);
         await AddressesAsync(run);
-        string folder = Path.Combine(_folder.Path, "raftsim-data", "s1");
+        string folder = Path.Combine(_directory.Path, "raftsim-data", "s1");
 
-        string line = await InProcess.FailAsync(_folder.Path, null,
+        string line = await InProcess.FailAsync(_directory.Path, null,
             "server", "--name", "s1", "--data-dir", folder, "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0");
 
-        Assert.Equal($"error: data folder {folder}: is in use by another server", line);
+        Assert.Equal($"error: data directory {folder}: is in use by another server", line);
     }
 
     private static async Task<IReadOnlyList<string>> AddressesAsync(InProcess run)
@@ -183,15 +183,15 @@ public sealed partial class ClusterCommandTests : IDisposable
     }
 
     private async Task<string> GetAsync(string address, string path) =>
-        await (await _client.GetAsync(address + path).WaitAsync(Quick.SafetyNet)).Content.ReadAsStringAsync();
+        await (await _client.GetAsync(address + path).WaitAsync(TestBed.Timeout)).Content.ReadAsStringAsync();
 
     private Task WaitForHealthAsync(string address) => UntilAsync(async timeout =>
         (await _client.GetAsync(address + "/v1/operator/autopilot/health", timeout)).StatusCode == HttpStatusCode.OK);
 
     private static async Task UntilAsync(Func<CancellationToken, Task<bool>> isSo)
     {
-        using PeriodicTimer states = new(Quick.StateInterval);
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using PeriodicTimer states = new(TestBed.StateInterval);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (!await isSo(timeout.Token))
         {
             await states.WaitForNextTickAsync(timeout.Token);

@@ -6,16 +6,16 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary><c>raftsim cluster</c> in a terminal: servers fail and heal by single keys.</summary>
 public sealed partial class ClusterConsoleTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Keys_act_on_the_selected_server()
     {
         await using FakeScreen screen = new();
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, screen.Connect, ["cluster", "--ephemeral", .. ClusterCommandTests.Timings]);
+            _directory.Path, screen.Connect, ["cluster", "--ephemeral", .. ClusterCommandTests.Timings]);
         string first = await screen.WaitForAsync(text => Healthy().Count(text) == 3);
         Assert.Matches("^Web UI: http://127\\.0\\.0\\.1:[0-9]+/ui/\n", first);
         string server = FollowerOf(first);
@@ -63,7 +63,7 @@ public sealed partial class ClusterConsoleTests : IDisposable
     {
         await using FakeScreen screen = new();
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, screen.Connect, ["cluster", "--ephemeral", "--servers", "8", .. ClusterCommandTests.Timings]);
+            _directory.Path, screen.Connect, ["cluster", "--ephemeral", "--servers", "8", .. ClusterCommandTests.Timings]);
         await screen.WaitForAsync(text => text.Contains("  s8  ", StringComparison.Ordinal)
             && text.EndsWith("| 1-8 select  a add  Ctrl+C stop all", StringComparison.Ordinal));
 

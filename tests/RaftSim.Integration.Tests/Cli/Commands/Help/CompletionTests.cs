@@ -7,9 +7,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class CompletionTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("raftsim op", "operator")]
@@ -25,7 +25,7 @@ public sealed class CompletionTests : IDisposable
     {
         string length = line.Length.ToString(CultureInfo.InvariantCulture);
         (string output, string error) = await InProcess.EndAsync(
-            0, _folder.Path, null, $"[suggest:{length}]", line + " what comes after the cursor");
+            0, _directory.Path, null, $"[suggest:{length}]", line + " what comes after the cursor");
         Assert.Equal((words, ""), (output.TrimEnd('\n').Replace('\n', ' '), error));
     }
 
@@ -34,7 +34,7 @@ public sealed class CompletionTests : IDisposable
     {
         foreach (string shell in (string[])["bash", "zsh", "fish", "pwsh"])
         {
-            (string script, _) = await InProcess.EndAsync(0, _folder.Path, null, "completion", shell);
+            (string script, _) = await InProcess.EndAsync(0, _directory.Path, null, "completion", shell);
             Assert.Contains("[suggest:", script, StringComparison.Ordinal);
             Assert.Contains($"raftsim completion {shell}", script, StringComparison.Ordinal);
         }

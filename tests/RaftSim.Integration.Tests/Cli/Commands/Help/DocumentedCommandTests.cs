@@ -23,7 +23,7 @@ public sealed partial class DocumentedCommandTests
                 .Where(static line => line.StartsWith("  ", StringComparison.Ordinal) && Program().IsMatch(line)),
         ];
         Assert.NotEmpty(examples);
-        Assert.Empty(examples.SelectMany(Misunderstood));
+        Assert.Empty(examples.SelectMany(UsageErrorsOf));
     }
 
     [Fact]
@@ -31,7 +31,7 @@ public sealed partial class DocumentedCommandTests
     {
         string[] commands = [.. PageBlock.Pages.SelectMany(Blocks).Where(static line => Program().IsMatch(line))];
         Assert.NotEmpty(commands);
-        Assert.Empty(commands.SelectMany(Misunderstood));
+        Assert.Empty(commands.SelectMany(UsageErrorsOf));
     }
 
     [Fact]
@@ -48,7 +48,7 @@ public sealed partial class DocumentedCommandTests
     private static IEnumerable<string> Blocks(string page) =>
         PageCode.Texts(page, "").SelectMany(static text => text.Split('\n'));
 
-    private static IEnumerable<string> Misunderstood(string line)
+    private static IEnumerable<string> UsageErrorsOf(string line)
     {
         Match program = Program().Match(line);
         string command = End().Replace(line[(program.Index + program.Length)..], "").Replace('\'', '"');

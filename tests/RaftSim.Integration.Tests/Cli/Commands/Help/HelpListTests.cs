@@ -20,7 +20,7 @@ public sealed class HelpListTests
         static string Line(string name, string comment)
         {
             string[] words = comment.Split("</summary>")[0].Split([" ", "\n", "///"], StringSplitOptions.RemoveEmptyEntries);
-            return $"{FaultCounts.Kebab(name)} {string.Join(' ', words)}\n";
+            return $"{FaultCounts.ToKebabCase(name)} {string.Join(' ', words)}\n";
         }
     }
 

@@ -11,16 +11,16 @@ public sealed class ReleaseTests : IDisposable
 {
     private static readonly string _version = typeof(CommandLine).Assembly.GetName().Version!.ToString(3);
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task The_version_names_the_commit()
     {
         bool isClone = Path.Exists(Path.Combine(AppContext.BaseDirectory, "../../../../../.git"));
 
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, "--version");
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "--version");
 
         Assert.Matches($@"^{_version}(\+[0-9a-f]{{40,}}){(isClone ? "" : "?")}\n$", output);
     }
@@ -42,12 +42,12 @@ public sealed class ReleaseTests : IDisposable
     {
         foreach (string file in Directory.GetFiles(AppContext.BaseDirectory))
         {
-            File.Copy(file, Path.Combine(_folder.Path, Path.GetFileName(file)));
+            File.Copy(file, Path.Combine(_directory.Path, Path.GetFileName(file)));
         }
 
         await using ChildServer copy = ChildServer.Start(
-            Path.Combine(_folder.Path, "raftsim.dll"),
-            _folder.Path,
+            Path.Combine(_directory.Path, "raftsim.dll"),
+            _directory.Path,
             new Dictionary<string, string>(StringComparer.Ordinal),
             "simulate", "--seed", "1", "--duration", "1s");
 

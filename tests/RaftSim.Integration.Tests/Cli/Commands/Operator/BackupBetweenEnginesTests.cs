@@ -10,9 +10,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests the commands with which docs/OPERATIONS.md moves a cluster to the other engine.</summary>
 public sealed class BackupBetweenEnginesTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext, false)]
@@ -30,9 +30,9 @@ public sealed class BackupBetweenEnginesTests : IDisposable
             {
                 // A follower applies a write later than the leader acknowledges it.
                 LogIndex written = old.Servers.Max(static server => server.Status.Commit);
-                await Quick.UntilAsync(old, () => old.Servers[0].Status.Applied >= written);
-                await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
-                await Quick.UntilAsync(old, () => old.Servers[0].Status.Leader.IsNone);
+                await TestBed.UntilAsync(old, () => old.Servers[0].Status.Applied >= written);
+                await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+                await TestBed.UntilAsync(old, () => old.Servers[0].Status.Leader.IsNone);
             }
 
             await RunAsync(api, $"operator snapshot save {(isLoneSurvivor ? "-stale " : "")}move.snap");
@@ -52,9 +52,9 @@ public sealed class BackupBetweenEnginesTests : IDisposable
 
     private static async Task<LocalCluster> StartAsync(string engine)
     {
-        LocalCluster cluster = await Quick.StartAsync(
-            stateMachine: static _ => new VariableStore(), configure: Quick.KeepDeadServers, engine: engine);
-        await Quick.SettledAsync(cluster);
+        LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: static _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
+        await TestBed.SettledAsync(cluster);
         return cluster;
     }
 
@@ -70,6 +70,6 @@ public sealed class BackupBetweenEnginesTests : IDisposable
     {
         Dictionary<string, string> variables = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = api.Urls.Single() };
         return (await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { Environment = variables }, command.Split(' '))).Out;
+            0, _directory.Path, terminal => terminal with { Environment = variables }, command.Split(' '))).Out;
     }
 }

@@ -8,9 +8,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests commands that print the same output as Nomad's, so that existing scripts keep working.</summary>
 public sealed class NomadCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("operator raft list-peers", """
@@ -61,7 +61,7 @@ public sealed class NomadCommandTests : IDisposable
     {
         await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 2 });
         (string output, string error) = await InProcess.EndAsync(
-            0, _folder.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]);
+            0, _directory.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]);
         Assert.Equal((expected, ""), (output, error));
     }
 
@@ -70,13 +70,13 @@ public sealed class NomadCommandTests : IDisposable
     {
         await using WebApplication api = await ServeAsync(new FakeOperator());
         string[] command = ["operator", "autopilot", "health", "-address", api.Urls.Single()];
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, command);
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, command);
         Assert.StartsWith(
             "Healthy: true\nFailureTolerance: 0\nLeader: e349749b-3303-3ddf-959c-000000000001\n"
             + "Voters:  \n\te349749b-3303-3ddf-959c-000000000001\nServers: \nID ",
             output, StringComparison.Ordinal);
         Assert.Contains("2017-03-06 22:07:51 +0000 UTC", output, StringComparison.Ordinal);
-        (output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. command, "-json"]);
+        (output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. command, "-json"]);
         Assert.StartsWith("{\"Healthy\":true,\"FailureTolerance\":0,\"Servers\":[{", output, StringComparison.Ordinal);
     }
 
@@ -101,7 +101,7 @@ public sealed class NomadCommandTests : IDisposable
     {
         await using WebApplication api = await ServeAsync(new FakeOperator());
         Assert.Equal(line, await InProcess.FailAsync(
-            _folder.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]));
+            _directory.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]));
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class NomadCommandTests : IDisposable
     {
         await using WebApplication api = await ServeAsync(new FakeOperator { HasLeader = false });
         (string output, string error) = await InProcess.EndAsync(
-            1, _folder.Path, null, "server", "members", "-address", api.Urls.Single());
+            1, _directory.Path, null, "server", "members", "-address", api.Urls.Single());
         Assert.Contains("s1.global  127.0.0.1  4647  alive   false ", output, StringComparison.Ordinal);
         Assert.Equal("Error determining leaders: Unexpected response code: 500 (No cluster leader)\n", error);
     }

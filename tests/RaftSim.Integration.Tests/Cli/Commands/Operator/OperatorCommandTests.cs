@@ -14,17 +14,17 @@ public sealed class OperatorCommandTests : IDisposable
 {
     private static readonly string[] Explain = ["operator", "autopilot", "explain"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Explain_prints_servers_and_events()
     {
-        FakeOperator cluster = new() { Servers = 2, Script = Sick };
+        FakeOperator cluster = new() { Servers = 2, Script = Unhealthy };
         await using WebApplication api = await ServeAsync(cluster);
 
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. Explain, "--address", api.Urls.Single()]);
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. Explain, "--address", api.Urls.Single()]);
 
         Assert.Equal(
             """
@@ -50,7 +50,7 @@ public sealed class OperatorCommandTests : IDisposable
             Script = _ => new AutopilotExplanationReply(new() { Time = new(0), Problem = "autopilot does not run" }),
         };
         await using WebApplication api = await ServeAsync(cluster);
-        (string output, _) = await InProcess.EndAsync(0, _folder.Path, null, [.. Explain, "--address", api.Urls.Single()]);
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. Explain, "--address", api.Urls.Single()]);
         Assert.StartsWith("Last health check: none yet.\nProblem: autopilot does not run.\n", output, StringComparison.Ordinal);
         Assert.EndsWith("\nNo events.\n", output, StringComparison.Ordinal);
     }
@@ -63,12 +63,12 @@ public sealed class OperatorCommandTests : IDisposable
         string expected = await client.GetStringAsync(api.Urls.Single() + "/v1/operator/autopilot/explain");
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = api.Urls.Single() + "/" };
         (string output, _) = await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { Environment = environment }, [.. Explain, "--json"]);
+            0, _directory.Path, terminal => terminal with { Environment = environment }, [.. Explain, "--json"]);
         Assert.Equal(expected + "\n", output);
 
         environment["NOMAD_ADDR"] = "http://127.0.0.1:1";
         (output, _) = await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { Environment = environment },
+            0, _directory.Path, terminal => terminal with { Environment = environment },
             [.. Explain, "--json", "--address", api.Urls.Single()]);
         Assert.Equal(expected + "\n", output);
     }
@@ -80,10 +80,10 @@ public sealed class OperatorCommandTests : IDisposable
         string address = api.Urls.Single();
         Assert.Equal(
             "error: Unexpected response code: 500 (No cluster leader)",
-            await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address]));
+            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]));
         Assert.Equal(
             "error: Unexpected response code: 404 ()",
-            await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address + "/x"]));
+            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address + "/x"]));
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class OperatorCommandTests : IDisposable
         string address = $"http://127.0.0.1:{ChildServer.FreePorts(1)[0]}";
         Assert.StartsWith(
             $"error: {address} cannot be reached: ",
-            await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address]),
+            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]),
             StringComparison.Ordinal);
     }
 
@@ -106,26 +106,26 @@ public sealed class OperatorCommandTests : IDisposable
         const string Rule = "must be a URL such as http://127.0.0.1:4646";
         Assert.Equal(
             $"error: --address \"{address}\": {Rule}",
-            await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", address]));
+            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]));
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = address };
         Assert.Equal(
-            $"error: NOMAD_ADDR \"{address}\": {Rule}", await InProcess.FailAsync(_folder.Path, environment, Explain));
+            $"error: NOMAD_ADDR \"{address}\": {Rule}", await InProcess.FailAsync(_directory.Path, environment, Explain));
     }
 
     [Theory]
     [InlineData("{}")]
     [InlineData("null")]
     [InlineData("<html>")]
-    public async Task An_unexpected_response_is_reported_in_one_line(string answer)
+    public async Task An_unexpected_response_is_reported_in_one_line(string result)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         await using WebApplication other = builder.Build();
         other.Urls.Add("http://127.0.0.1:0");
-        other.MapGet("/v1/operator/autopilot/explain", () => answer);
+        other.MapGet("/v1/operator/autopilot/explain", () => result);
         await other.StartAsync();
         Assert.StartsWith(
             $"error: {other.Urls.Single()} did not respond like a RaftSim server: ",
-            await InProcess.FailAsync(_folder.Path, null, [.. Explain, "--address", other.Urls.Single()]),
+            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", other.Urls.Single()]),
             StringComparison.Ordinal);
     }
 
@@ -133,20 +133,20 @@ public sealed class OperatorCommandTests : IDisposable
     [Vetted]
     public async Task A_follower_of_a_real_cluster_reports_why_a_dead_server_stays()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using WebApplication api = await ServeAsync(others[0]);
-        await others[1].KillAsync().WaitAsync(Quick.SafetyNet);
+        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
         string kept = $"kept {others[1].Name}.global: removing it would leave 2 voters, fewer than MinQuorum 3";
 
         // Only the leader reports this event, in the round after it has detected the failure.
-        string output = await Quick.UntilAsync(cluster, async () =>
+        string output = await TestBed.UntilAsync(cluster, async () =>
         {
             (string text, _) = await InProcess.EndAsync(
-                0, _folder.Path, null, [.. Explain, "--json", "--address", api.Urls.Single()]);
+                0, _directory.Path, null, [.. Explain, "--json", "--address", api.Urls.Single()]);
             using JsonDocument body = JsonDocument.Parse(text);
             return body.RootElement.GetProperty("Events").EnumerateArray()
                 .Any(told => told.GetProperty("Text").GetString() == kept) ? text : null;
@@ -159,7 +159,7 @@ public sealed class OperatorCommandTests : IDisposable
         Assert.Equal(kept, dead.GetProperty("Outlook").GetString());
     }
 
-    internal static AutopilotExplanationReply Sick(ServerRequest request) => new(new()
+    internal static AutopilotExplanationReply Unhealthy(ServerRequest request) => new(new()
     {
         Time = At(90_000),
         FirstStateTime = At(0),

@@ -38,7 +38,7 @@ internal sealed class RestartingServer(string name, int port)
 /// Answers the requests of a rolling restart. A server restarts when <see cref="Command"/> has written its name to a file. The
 /// clock jumps over every wait of at most a second, so no test takes real time.
 /// </summary>
-internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDisposable
+internal sealed class RestartingCluster(string directory) : TimeProvider, IAsyncDisposable
 {
     public const string Command = "echo $1 >> restarts";
 
@@ -76,7 +76,7 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
             _app.Urls.Add("http://127.0.0.1:0");
         }
 
-        _app.Run(AnswerAsync);
+        _app.Run(RespondAsync);
         await _app.StartAsync();
         Servers = [.. _app.Urls.Select(static (url, i) => new RestartingServer($"s{i + 1}", new Uri(url).Port))];
     }
@@ -99,7 +99,7 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
         return builder.Build();
     }
 
-    private Task AnswerAsync(HttpContext context)
+    private Task RespondAsync(HttpContext context)
     {
         RestartingServer asked = Servers.Single(server => server.Port == context.Connection.LocalPort);
         Requests.Enqueue((asked.Name, $"{context.Request.Path}", $"{context.Request.Headers["X-Nomad-Token"]}"));
@@ -118,7 +118,7 @@ internal sealed class RestartingCluster(string folder) : TimeProvider, IAsyncDis
         object? body;
         lock (_gate)
         {
-            string file = Path.Combine(folder, "restarts");
+            string file = Path.Combine(directory, "restarts");
 
             // On Windows, echo also writes the space after the name.
             foreach (string name in (File.Exists(file) ? File.ReadAllLines(file)[_restarts..] : []).Select(line => line.Trim()))

@@ -12,11 +12,11 @@ namespace RaftSim.Integration.Tests.Cli;
 /// </summary>
 public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly CancellationTokenSource _interruption = new();
     private readonly RestartingCluster _cluster;
 
-    public RollingRestartTests() => _cluster = new(_folder.Path);
+    public RollingRestartTests() => _cluster = new(_directory.Path);
 
     private string Steps => string.Join(' ', _cluster.Steps);
 
@@ -27,7 +27,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     public void Dispose()
     {
         _interruption.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -100,7 +100,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         int port = _cluster.Servers[1].Port;
         Assert.Equal($"s2: would run echo s2 >> restarts, and wait until it is back at http://127.0.0.1:{port}", lines[0]);
         Assert.Equal("s1: would transfer leadership to s2", lines[2]);
-        Assert.False(File.Exists(Path.Combine(_folder.Path, "restarts")));
+        Assert.False(File.Exists(Path.Combine(_directory.Path, "restarts")));
         Assert.Equal(("s2", "/v1/status/peers", ""), _cluster.Requests.First(static request => request.Server is "s2"));
         Assert.Contains(("s2", "/v1/agent/self", "hush"), _cluster.Requests);
     }
@@ -193,7 +193,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     [InlineData("./text", "COMMAND \"./text\": must be executable")]
     public async Task A_wrong_program_is_refused(string command, string reason)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "text"), "");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "text"), "");
         Assert.Contains(reason, await RunAsync(1, "", command), StringComparison.Ordinal);
     }
 
@@ -211,7 +211,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains("did not end within 1s, and still runs as process ", line, StringComparison.Ordinal);
         using Process command = Process.GetProcessById(int.Parse(line.Split("as process ")[1].Split('.')[0], provider: null));
         command.Kill(entireProcessTree: true);
-        await command.WaitForExitAsync().WaitAsync(Quick.SafetyNet);
+        await command.WaitForExitAsync().WaitAsync(TestBed.Timeout);
     }
 
     [Fact]
@@ -220,7 +220,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         HashSet<string> times = [];
         for (int starts = 1; starts <= 2; starts++)
         {
-            await using ServerHost host = Quick.Alone(new SumMachine());
+            await using ServerHost host = TestBed.Single(new SumMachine());
             await host.StartAsync();
             await using ApiServer api = await ApiServer.StartAsync(host);
             for (int i = 0; i < 2; i++)
@@ -256,7 +256,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
             .Split(' ', StringSplitOptions.RemoveEmptyEntries);
         CancellationToken interrupted = _interruption.IsCancellationRequested ? CancellationToken.None : _interruption.Token;
         (string output, string error) =
-            await InProcess.EndAsync(exit, _folder.Path, With, ["operator", "rolling-restart", command, .. words]);
+            await InProcess.EndAsync(exit, _directory.Path, With, ["operator", "rolling-restart", command, .. words]);
         return exit == 0 ? output : error;
 
         Terminal With(Terminal terminal) => terminal with { Time = _cluster, CatchInterruption = () => interrupted };

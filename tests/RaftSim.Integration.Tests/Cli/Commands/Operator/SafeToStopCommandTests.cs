@@ -13,15 +13,15 @@ public sealed class SafeToStopCommandTests
     [ClassData(typeof(Engines))]
     public async Task Servers_that_wait_for_a_migration_do_not_replace_voters(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(configure: static options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: static options =>
         {
             options.Version = options.Name is "s4" or "s5" ? "2.0.0" : "1.0.0";
             options.FailureTimeout = Duration.Seconds(3_600);
         }, engine: engine);
-        await Quick.SettledAsync(cluster);
+        await TestBed.SettledAsync(cluster);
         await cluster.AddServerAsync();
         LocalServer standby = await cluster.AddServerAsync();
-        await Quick.HealthAsync(cluster, standby, static state => state is { Healthy: true, Servers.Count: 5 });
+        await TestBed.HealthAsync(cluster, standby, static state => state is { Healthy: true, Servers.Count: 5 });
         await using WebApplication api = await ServeAsync(standby);
 
         Assert.Equal(
@@ -58,7 +58,7 @@ public sealed class SafeToStopCommandTests
 
     // Every attempt must be refused, but an election gives another reason.
     private static Task<string> RequireRefusalAsync(WebApplication api, string servers, string reason) =>
-        Quick.RetryAsync(() => RunAsync(api, 1, servers), error => !error.Contains(reason, StringComparison.Ordinal));
+        TestBed.RetryAsync(() => RunAsync(api, 1, servers), error => !error.Contains(reason, StringComparison.Ordinal));
 
     private static async Task<string> RunAsync(WebApplication api, int exit, string arguments)
     {

@@ -98,7 +98,7 @@ public sealed class ServerNameTests : IAsyncLifetime
     [Fact]
     public async Task Explain_shows_only_the_named_server()
     {
-        _cluster.Script = OperatorCommandTests.Sick;
+        _cluster.Script = OperatorCommandTests.Unhealthy;
         string text = (await RunAsync(0, "operator autopilot explain c")).Out;
         Assert.Contains("refusal  kept c", text, StringComparison.Ordinal);
         Assert.DoesNotContain("s1", text, StringComparison.Ordinal);

@@ -9,9 +9,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests <c>raftsim operator snapshot</c> with the calls of backup scripts for Nomad.</summary>
 public sealed class SnapshotCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task A_state_is_saved_inspected_and_restored()
@@ -20,7 +20,7 @@ public sealed class SnapshotCommandTests : IDisposable
         await using WebApplication api = await ServeAsync(cluster);
         string address = api.Urls.Single();
         Assert.Equal("State file written to a.snap\n", await RunAsync("save", "a.snap", "-address", address));
-        Assert.Equal(["a.snap"], Directory.EnumerateFiles(_folder.Path).Select(Path.GetFileName));
+        Assert.Equal(["a.snap"], Directory.EnumerateFiles(_directory.Path).Select(Path.GetFileName));
 
         string[] lines = (await RunAsync("inspect", "a.snap")).Split('\n');
         Assert.Matches("^Created +20..-..-..T..:..:..Z$", lines[0]);
@@ -55,11 +55,11 @@ public sealed class SnapshotCommandTests : IDisposable
     {
         FakeOperator cluster = new() { HasLeader = false };
         await using WebApplication api = await ServeAsync(cluster);
-        string file = Path.Combine(_folder.Path, "a.snap");
+        string file = Path.Combine(_directory.Path, "a.snap");
         Assert.Equal(
             "Failed to get snapshot file: Unexpected response code: 500 (No cluster leader)",
             await FailAsync("save", "a.snap", "-address", api.Urls.Single()));
-        Assert.Empty(Directory.EnumerateFiles(_folder.Path));
+        Assert.Empty(Directory.EnumerateFiles(_directory.Path));
         await File.WriteAllTextAsync(file, "mine");
         Assert.Equal(
             "Destination file already exists: \"a.snap\"", await FailAsync("save", "a.snap", "-address", api.Urls.Single()));
@@ -78,10 +78,10 @@ public sealed class SnapshotCommandTests : IDisposable
         Assert.Equal(line, await FailAsync(command.Split(' ')));
 
     private async Task<string> RunAsync(params string[] command) =>
-        (await InProcess.EndAsync(0, _folder.Path, null, ["operator", "snapshot", .. command])).Out;
+        (await InProcess.EndAsync(0, _directory.Path, null, ["operator", "snapshot", .. command])).Out;
 
     private Task<string> FailAsync(params string[] command) =>
-        InProcess.FailAsync(_folder.Path, null, ["operator", "snapshot", .. command]);
+        InProcess.FailAsync(_directory.Path, null, ["operator", "snapshot", .. command]);
 
     private static async Task<WebApplication> ServeAsync(FakeOperator cluster)
     {

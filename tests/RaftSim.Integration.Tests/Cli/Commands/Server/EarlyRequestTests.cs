@@ -12,14 +12,14 @@ public sealed class EarlyRequestTests
     [InlineData("cluster --ephemeral --servers 1 --base-port {0}")]
     public async Task The_first_request_that_a_port_accepts_is_served(string command)
     {
-        using TemporaryFolder folder = new();
+        using TempDirectory directory = new();
         int[] ports = Enumerable.Repeat(2, 100).Select(ChildServer.FreePorts).First(static two => two[1] == two[0] + 1);
-        using HttpClient http = new() { Timeout = Quick.SafetyNet };
+        using HttpClient http = new() { Timeout = TestBed.Timeout };
         await using InProcess program = InProcess.Start(
-            folder.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
+            directory.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
 
         HttpResponseMessage? first = null;
-        using CancellationTokenSource timeout = new(Quick.SafetyNet);
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
         while (first is null)
         {
             timeout.Token.ThrowIfCancellationRequested();

@@ -3,12 +3,12 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests that a data folder belongs to one engine, and how an engine is selected.</summary>
+/// <summary>Tests that a data directory belongs to one engine, and how an engine is selected.</summary>
 public sealed class EngineTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -26,7 +26,7 @@ public sealed class EngineTests : IDisposable
     {
         string[] cluster = ["cluster", "--servers", "2", .. ClusterCommandTests.Timings];
         await StartAsync(engine, engine == Engines.Builtin ? cluster : [.. cluster, "--engine", engine]);
-        string emptied = Path.Combine(_folder.Path, "raftsim-data", "s1");
+        string emptied = Path.Combine(_directory.Path, "raftsim-data", "s1");
         Directory.Delete(emptied, recursive: true);
 
         await StartAsync(engine, cluster);
@@ -38,33 +38,34 @@ public sealed class EngineTests : IDisposable
     [InlineData("--engine builtin", null)]
     [InlineData("--engine builtin", "dotnext")]
     [InlineData("", "builtin")]
-    public async Task A_folder_of_dotnext_is_rejected_by_the_built_in_engine(string option, string? variable)
+    public async Task A_directory_of_dotnext_is_rejected_by_the_built_in_engine(string option, string? variable)
     {
         string data = await MakeAsync(Engines.DotNext);
-        string before = StoredFolder.Fingerprint(data);
+        string before = StoredDirectory.Fingerprint(data);
 
         string line = await InProcess.FailAsync(
-            _folder.Path,
+            _directory.Path,
             variable is null ? null : new Dictionary<string, string>(StringComparer.Ordinal) { ["RAFTSIM_ENGINE"] = variable },
             [.. $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {option}".TrimEnd().Split(' '), "--data-dir", data]);
 
         Assert.Contains("belongs to the engine dotnext, not to the built-in one", line, StringComparison.Ordinal);
-        Assert.Equal(before, StoredFolder.Fingerprint(data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(data));
     }
 
-    // The same holds for a folder of the built-in engine.
+    // The same holds for a directory of the built-in engine.
     [Fact]
-    public async Task A_folder_of_the_built_in_engine_is_rejected_by_dotnext()
+    public async Task A_directory_of_the_built_in_engine_is_rejected_by_dotnext()
     {
         string data = await MakeAsync(Engines.Builtin);
-        string before = StoredFolder.Fingerprint(data);
+        string before = StoredDirectory.Fingerprint(data);
 
         string line = await InProcess.FailAsync(
-            _folder.Path, null, "server", "--engine", "dotnext", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0",
+            _directory.Path, null, "server", "--engine", "dotnext", "--name", "s1", "--http", "127.0.0.1:0", "--rpc",
+            "127.0.0.1:0",
             "--data-dir", data);
 
         Assert.Contains("belongs to the built-in engine, not to the engine dotnext", line, StringComparison.Ordinal);
-        Assert.Equal(before, StoredFolder.Fingerprint(data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(data));
     }
 
     [Theory]
@@ -74,23 +75,23 @@ public sealed class EngineTests : IDisposable
     public async Task A_feature_that_an_engine_lacks_is_rejected(string options, string reason)
     {
         string line = await InProcess.FailAsync(
-            _folder.Path, null, ["cluster", "--ephemeral", "--base-port", "0", .. options.Split(' ')]);
+            _directory.Path, null, ["cluster", "--ephemeral", "--base-port", "0", .. options.Split(' ')]);
         Assert.Contains(reason, line, StringComparison.Ordinal);
     }
 
     // Runs a command until its banner names the engine.
     private async Task StartAsync(string engine, string[] command)
     {
-        await using InProcess run = InProcess.Start(_folder.Path, command);
+        await using InProcess run = InProcess.Start(_directory.Path, command);
         Assert.Equal($"Engine: {engine}", (await run.Out.WaitForAsync("Engine: ")).TrimEnd('\n'));
         Assert.Equal(0, await run.InterruptAsync());
     }
 
-    // Returns the folder of a stopped server, which was the only one in its cluster.
+    // Returns the directory of a stopped server, which was the only one in its cluster.
     private async Task<string> MakeAsync(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(1, _folder.Path, new LoopbackHub(), engine: engine);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        return Path.Combine(_folder.Path, cluster.Servers[0].Name);
+        await using LocalCluster cluster = await TestBed.StartAsync(1, _directory.Path, new LoopbackHub(), engine: engine);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        return Path.Combine(_directory.Path, cluster.Servers[0].Name);
     }
 }

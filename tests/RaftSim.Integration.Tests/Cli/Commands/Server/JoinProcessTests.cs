@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.Bursty)]
 public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
     private readonly List<ChildServer> _servers = [];
     private string _engine = Engines.Builtin;
@@ -24,7 +24,7 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
         }
 
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
     public async Task A_server_listens_before_it_forms_a_cluster()
     {
         await using ChildServer server = ChildServer.Start(
-            _folder.Path, "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0",
+            _directory.Path, "server", "--name", "s1", "--ephemeral", "--http", "127.0.0.1:0",
             "--rpc", $"127.0.0.1:{ChildServer.FreePorts(1)[0]}");
         await server.Out.WaitForAsync("s1 listens for 3s before it forms a cluster");
         await server.Out.WaitForAsync("s1 forms the cluster");
@@ -65,9 +65,9 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<Running> StartAsync(string name, params string[] more)
     {
-        ChildServer server = ChildServer.Start(_folder.Path,
+        ChildServer server = ChildServer.Start(_directory.Path,
         [
-            "server", "--engine", _engine, "--name", name, "--data-dir", Path.Combine(_folder.Path, name),
+            "server", "--engine", _engine, "--name", name, "--data-dir", Path.Combine(_directory.Path, name),
             "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--rpc-hold-timeout", "60s",
             "--request-timeout", "70s", .. ChildServer.Timings, .. more,
         ]);
@@ -91,7 +91,7 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<string> PutAsync(Running server, string path)
     {
-        (bool isSuccess, string body) = await Quick.RetryAsync(
+        (bool isSuccess, string body) = await TestBed.RetryAsync(
             async () =>
             {
                 using HttpResponseMessage reply = await _client.PutAsync(new Uri($"{server.Http}/v1/agent/{path}"), null);

@@ -100,7 +100,7 @@ public sealed class ProcessTests
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task A_server_with_an_emptied_folder_returns_as_a_new_one(string engine)
+    public async Task A_server_with_an_emptied_directory_returns_as_a_new_one(string engine)
     {
         await using ProcessCluster cluster = new(engine);
         await cluster.StartAsync(All);
@@ -109,7 +109,7 @@ public sealed class ProcessTests
         int witness = (whole.Leading + 2) % 3;
 
         await cluster[victim].KillAsync();
-        Directory.Delete(cluster.FolderOf(victim), recursive: true);
+        Directory.Delete(cluster.DirectoryOf(victim), recursive: true);
         await cluster.StartAsync([victim]);
 
         Health healed = await cluster.HealthAsync(witness, health =>

@@ -112,7 +112,7 @@ public sealed class CampaignChecksTests
         FaultCounts faults = new();
         foreach (FaultKind kind in FaultCounts.Kinds)
         {
-            faults.Fired(kind);
+            faults.Increment(kind);
         }
 
         return Conclude(request, Of(worlds, _plain with { Reached = reached, Faults = faults }));

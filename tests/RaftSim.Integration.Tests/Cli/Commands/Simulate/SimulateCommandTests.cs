@@ -12,9 +12,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task A_seed_prints_the_verdict_first_and_the_hash_last_and_is_repeatable()
@@ -89,7 +89,7 @@ public sealed class SimulateCommandTests : IDisposable
     public async Task A_failure_in_a_range_is_reproduced_in_a_fresh_process()
     {
         (string text, _) = await InProcess.EndAsync(
-            1, _folder.Path, null, "simulate", "--seeds", "7..9", "--servers", "1", "--duration", "1s", "--faults", "bridge");
+            1, _directory.Path, null, "simulate", "--seeds", "7..9", "--servers", "1", "--duration", "1s", "--faults", "bridge");
 
         string[] lines = text.TrimEnd('\n').Split('\n');
         Assert.Equal("seed 7", lines[1]);
@@ -120,7 +120,7 @@ public sealed class SimulateCommandTests : IDisposable
     public async Task An_interrupted_range_reports_its_progress()
     {
         await using InProcess run = InProcess.Start(
-            _folder.Path, "simulate", "--seeds", $"0..{ulong.MaxValue}", "--duration", "1s");
+            _directory.Path, "simulate", "--seeds", $"0..{ulong.MaxValue}", "--duration", "1s");
         await run.Out.WaitForAsync("seeds 0..");
 
         Assert.Equal(1, await run.InterruptAsync());
@@ -133,7 +133,7 @@ public sealed class SimulateCommandTests : IDisposable
     public async Task The_hashes_of_a_range_are_written_to_a_file()
     {
         await SucceedAsync("simulate --seeds 5..7 --duration 1s --hashes all.txt");
-        string[] lines = await File.ReadAllLinesAsync(Path.Combine(_folder.Path, "all.txt"));
+        string[] lines = await File.ReadAllLinesAsync(Path.Combine(_directory.Path, "all.txt"));
         Assert.Equal(3, lines.Length);
         for (int i = 0; i < 3; i++)
         {
@@ -149,14 +149,14 @@ public sealed class SimulateCommandTests : IDisposable
         string free = await SucceedAsync("simulate --seed 6 --duration 5s --faults none");
         string[] met = ["simulate", "--seed", "6", "--duration", "5s", "--faults", "none", "--require", "commands max <= 10s"];
         string[] broken = [.. met[..^1], "commands p50 <= 1us"];
-        (string same, _) = await InProcess.EndAsync(0, _folder.Path, null, met);
+        (string same, _) = await InProcess.EndAsync(0, _directory.Path, null, met);
         Assert.Equal(free, same.Replace(" --require 'commands max <= 10s'", "", StringComparison.Ordinal));
-        (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, broken);
+        (string text, _) = await InProcess.EndAsync(1, _directory.Path, null, broken);
         Assert.Contains(": required: commands p50 <= 1µs is required, but the result was ", text, StringComparison.Ordinal);
         Assert.Matches(" --require 'commands p50 <= 1µs'\n[0-9]+ servers, ", text);
         string[] range = ["simulate", "--seeds", "6..9", "--duration", "5s", "--faults", "none"];
-        await InProcess.EndAsync(0, _folder.Path, null, [.. range, "--require", "commands max <= 10s"]);
-        (_, string error) = await InProcess.EndAsync(1, _folder.Path, null, [.. range, "--require", "commands p50 <= 1us"]);
+        await InProcess.EndAsync(0, _directory.Path, null, [.. range, "--require", "commands max <= 10s"]);
+        (_, string error) = await InProcess.EndAsync(1, _directory.Path, null, [.. range, "--require", "commands p50 <= 1us"]);
         Assert.Contains("FAILED: commands p50 <= 1µs is required, but the result was ", error, StringComparison.Ordinal);
     }
 
@@ -168,7 +168,7 @@ public sealed class SimulateCommandTests : IDisposable
         string told = await SucceedAsync("simulate --seed 43 --duration 2s --trace run.txt");
 
         Assert.Equal(silent, told);
-        string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "run.txt"));
+        string trace = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "run.txt"));
         Assert.Contains(" ClusterFormed: ", trace, StringComparison.Ordinal);
     }
 
@@ -206,14 +206,14 @@ public sealed class SimulateCommandTests : IDisposable
         "--duration -5s: must be a time above 0 and up to 8760h, such as 90s or 10m")]
     public async Task Invalid_input_is_reported_in_one_line(string command, string line)
     {
-        Assert.Equal($"error: {line}", await InProcess.FailAsync(_folder.Path, null, command.Split(' ')));
+        Assert.Equal($"error: {line}", await InProcess.FailAsync(_directory.Path, null, command.Split(' ')));
     }
 
     [Fact]
     public async Task An_unknown_fault_is_reported_with_the_valid_names()
     {
         string line = await InProcess.FailAsync(
-            _folder.Path, null, "simulate", "--seed", "1", "--faults", "crash,flood");
+            _directory.Path, null, "simulate", "--seed", "1", "--faults", "crash,flood");
 
         Assert.StartsWith("error: --faults crash,flood: 'flood' is not a fault: use all, none, or some of drop, ", line,
             StringComparison.Ordinal);
@@ -223,7 +223,7 @@ public sealed class SimulateCommandTests : IDisposable
     public async Task A_trace_that_cannot_be_written_is_reported_in_one_line()
     {
         string line = await InProcess.FailAsync(
-            _folder.Path, null, "simulate", "--seed", "1", "--trace", "no/such/folder/t");
+            _directory.Path, null, "simulate", "--seed", "1", "--trace", "no/such/folder/t");
 
         Assert.StartsWith("error: --trace no/such/folder/t: ", line, StringComparison.Ordinal);
     }
@@ -232,7 +232,7 @@ public sealed class SimulateCommandTests : IDisposable
     public async Task A_scenario_is_run_from_its_file()
     {
         await File.WriteAllTextAsync(
-            Path.Combine(_folder.Path, "cut.scenario"), "seed 7\nfor 5s\nat 2s isolate leader\nat 4s expect leader\n");
+            Path.Combine(_directory.Path, "cut.scenario"), "seed 7\nfor 5s\nat 2s isolate leader\nat 4s expect leader\n");
         string silent = await SucceedAsync("simulate --scenario cut.scenario");
         string told = await SucceedAsync("simulate --scenario cut.scenario --trace run.txt");
 
@@ -242,15 +242,15 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches("\ntrace [0-9a-f]{32}\n$", silent);
         Assert.Contains(
             "\n2s scenario: at 2s isolate leader\n",
-            await File.ReadAllTextAsync(Path.Combine(_folder.Path, "run.txt")),
+            await File.ReadAllTextAsync(Path.Combine(_directory.Path, "run.txt")),
             StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_scenario_that_fails_reports_why_and_how_to_repeat_it()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "s.scenario"), "at 2s expect voters 5\n");
-        (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", "s.scenario");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "s.scenario"), "at 2s expect voters 5\n");
+        (string text, _) = await InProcess.EndAsync(1, _directory.Path, null, "simulate", "--scenario", "s.scenario");
 
         Assert.Contains(
             "\nFAILED after 2s: scenario: expect voters 5: but there are 3\n", text, StringComparison.Ordinal);
@@ -264,8 +264,8 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("it's$1.scenario", "'it'\\''s$1.scenario'")]
     public async Task A_scenario_with_a_special_path_is_quoted(string path, string quoted)
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, path), "for 1s\n");
-        (string text, _) = await InProcess.EndAsync(0, _folder.Path, null, "simulate", "--scenario", path);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, path), "for 1s\n");
+        (string text, _) = await InProcess.EndAsync(0, _directory.Path, null, "simulate", "--scenario", path);
 
         // The shell of Windows knows neither single quotes nor variables with a dollar sign.
         quoted = OperatingSystem.IsWindows() ? $"\"{path}\"" : quoted;
@@ -275,13 +275,13 @@ public sealed class SimulateCommandTests : IDisposable
     [Fact]
     public async Task A_scenario_that_cannot_be_read_is_reported_in_one_line()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "s.scenario"), "seed 1\nservers 0\n");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "s.scenario"), "seed 1\nservers 0\n");
         Assert.Equal(
             "error: --scenario s.scenario: line 2, column 9: servers 0: must be a whole number from 1 to 1000",
-            await InProcess.FailAsync(_folder.Path, null, "simulate", "--scenario", "s.scenario"));
+            await InProcess.FailAsync(_directory.Path, null, "simulate", "--scenario", "s.scenario"));
         Assert.StartsWith(
             "error: --scenario none.scenario: ",
-            await InProcess.FailAsync(_folder.Path, null, "simulate", "--scenario", "none.scenario"),
+            await InProcess.FailAsync(_directory.Path, null, "simulate", "--scenario", "none.scenario"),
             StringComparison.Ordinal);
     }
 
@@ -291,43 +291,43 @@ public sealed class SimulateCommandTests : IDisposable
         string text = await SucceedAsync("simulate --seed 44 --duration 2s --shrink left");
 
         Assert.Contains("\nnothing to shrink: the run has no violation\n", text, StringComparison.Ordinal);
-        Assert.Empty(Directory.GetFiles(Path.Combine(_folder.Path, "left")));
+        Assert.Empty(Directory.GetFiles(Path.Combine(_directory.Path, "left")));
     }
 
     [Theory]
     [InlineData("--seed 7")]
     [InlineData("--seeds 7..9")]
     [Extended]
-    public async Task A_shrunk_failure_is_written_to_a_folder(string seeds)
+    public async Task A_shrunk_failure_is_written_to_a_directory(string seeds)
     {
         string[] command =
             $"simulate {seeds} --servers 1 --duration 1s --faults bridge --shrink left".Split(' ');
-        (string text, _) = await InProcess.EndAsync(1, _folder.Path, null, command);
+        (string text, _) = await InProcess.EndAsync(1, _directory.Path, null, command);
 
         string file = Path.Combine("left", "seed-7.scenario");
         string quoted = OperatingSystem.IsWindows() ? $"\"{file}\"" : file;
         Assert.Contains(
             $"\nreplay: dotnet run --project src/RaftSim.Cli -- simulate --scenario {quoted}\n", text, StringComparison.Ordinal);
-        (string again, _) = await InProcess.EndAsync(1, _folder.Path, null, "simulate", "--scenario", file);
+        (string again, _) = await InProcess.EndAsync(1, _directory.Path, null, "simulate", "--scenario", file);
         Assert.Equal(text.TrimEnd('\n').Split('\n')[^1], again.TrimEnd('\n').Split('\n')[^1]);
-        string test = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "left", "Seed7Tests.cs"));
+        string test = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "left", "Seed7Tests.cs"));
         Assert.Contains("SimWorld.Swarm(7, 1, FaultPlan.Of(FaultKind.Bridge))", test, StringComparison.Ordinal);
-        string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "left", "seed-7.trace"));
+        string trace = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "left", "seed-7.trace"));
         Assert.Contains(" FAILED never-struck: ", trace, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_folder_that_cannot_be_made_is_reported_in_one_line()
+    public async Task A_directory_that_cannot_be_made_is_reported_in_one_line()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "file"), "");
-        string line = await InProcess.FailAsync(_folder.Path, null, "simulate", "--seed", "1", "--shrink", "file/left");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "file"), "");
+        string line = await InProcess.FailAsync(_directory.Path, null, "simulate", "--seed", "1", "--shrink", "file/left");
 
         Assert.StartsWith("error: --shrink file/left: ", line, StringComparison.Ordinal);
     }
 
     private async Task<string> SucceedAsync(string command)
     {
-        await using InProcess run = InProcess.Start(_folder.Path, command.Split(' '));
+        await using InProcess run = InProcess.Start(_directory.Path, command.Split(' '));
         Assert.Equal(0, await run.EndAsync());
         return run.Out.Text;
     }

@@ -10,9 +10,9 @@ public sealed class SimulateHtmlTests : IDisposable
 {
     private const string DataBegins = "<script id=\"run\" type=\"application/json\">";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task A_seed_writes_its_page_and_is_the_same_run()
@@ -31,9 +31,9 @@ public sealed class SimulateHtmlTests : IDisposable
     public async Task A_scenario_writes_its_page(string expectation, int exit)
     {
         await File.WriteAllTextAsync(
-            Path.Combine(_folder.Path, "cut.scenario"), $"seed 7\nfor 5s\nat 2s isolate leader\nat 4s {expectation}\n");
+            Path.Combine(_directory.Path, "cut.scenario"), $"seed 7\nfor 5s\nat 2s isolate leader\nat 4s {expectation}\n");
         (string text, _) = await InProcess.EndAsync(
-            exit, _folder.Path, null, "simulate", "--scenario", "cut.scenario", "--html", "run.html", "--trace", "run.txt");
+            exit, _directory.Path, null, "simulate", "--scenario", "cut.scenario", "--html", "run.html", "--trace", "run.txt");
         JsonElement run = ReadPage("run.html");
         Assert.Contains(
             "scenario: at 2s isolate leader", run.GetProperty("texts").EnumerateArray().Select(one => one.GetString()));
@@ -48,7 +48,7 @@ public sealed class SimulateHtmlTests : IDisposable
     {
         (string text, _) = await InProcess.EndAsync(
             1,
-            _folder.Path,
+            _directory.Path,
             null,
             "simulate --seeds 7..9 --servers 1 --duration 1s --faults bridge --shrink left --html whole.html".Split(' '));
         JsonElement left = ReadPage(Path.Combine("left", "seed-7.html"));
@@ -66,7 +66,7 @@ public sealed class SimulateHtmlTests : IDisposable
         "error: --html p.html: requires --seed or --scenario, or --seeds with --shrink for the failing seed")]
     public async Task A_page_that_cannot_be_written_is_reported_in_one_line(string options, string line)
     {
-        string told = await InProcess.FailAsync(_folder.Path, null, $"simulate {options}".Split(' '));
+        string told = await InProcess.FailAsync(_directory.Path, null, $"simulate {options}".Split(' '));
         Assert.StartsWith(line, told, StringComparison.Ordinal);
     }
 
@@ -74,22 +74,22 @@ public sealed class SimulateHtmlTests : IDisposable
     public async Task A_range_in_which_nothing_fails_writes_no_page()
     {
         await SucceedAsync("simulate --seeds 43..43 --duration 1s --shrink left --html run.html");
-        Assert.False(File.Exists(Path.Combine(_folder.Path, "run.html")));
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "run.html"), "old");
+        Assert.False(File.Exists(Path.Combine(_directory.Path, "run.html")));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "run.html"), "old");
         await SucceedAsync("simulate --seeds 43..43 --duration 1s --shrink left --html run.html");
-        Assert.Equal("old", await File.ReadAllTextAsync(Path.Combine(_folder.Path, "run.html")));
+        Assert.Equal("old", await File.ReadAllTextAsync(Path.Combine(_directory.Path, "run.html")));
     }
 
     private JsonElement ReadPage(string file)
     {
-        string page = File.ReadAllText(Path.Combine(_folder.Path, file));
+        string page = File.ReadAllText(Path.Combine(_directory.Path, file));
         int start = page.IndexOf(DataBegins, StringComparison.Ordinal) + DataBegins.Length;
         return JsonDocument.Parse(page[start..page.IndexOf("</script>", start, StringComparison.Ordinal)]).RootElement;
     }
 
     private async Task<string> SucceedAsync(string command)
     {
-        await using InProcess run = InProcess.Start(_folder.Path, command.Split(' '));
+        await using InProcess run = InProcess.Start(_directory.Path, command.Split(' '));
         Assert.Equal(0, await run.EndAsync());
         return run.Out.Text;
     }

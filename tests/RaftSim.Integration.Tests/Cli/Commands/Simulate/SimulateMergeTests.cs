@@ -8,9 +8,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateMergeTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Four_merged_shards_equal_the_single_run()
@@ -34,12 +34,12 @@ public sealed class SimulateMergeTests : IDisposable
     {
         await SucceedAsync("simulate --seeds 1..2 --duration 5s --faults none --results x.json");
         string[] merge = ["simulate", "merge", "x.json", "--require"];
-        await InProcess.EndAsync(0, _folder.Path, null, [.. merge, "commands max <= 1h"]);
-        (_, string error) = await InProcess.EndAsync(1, _folder.Path, null, [.. merge, "commands p50 <= 1us"]);
+        await InProcess.EndAsync(0, _directory.Path, null, [.. merge, "commands max <= 1h"]);
+        (_, string error) = await InProcess.EndAsync(1, _directory.Path, null, [.. merge, "commands p50 <= 1us"]);
         Assert.StartsWith("FAILED: commands p50 <= 1µs is required, but the result was ", error, StringComparison.Ordinal);
         Assert.StartsWith(
             "error: --require fast: must be commands, ",
-            await InProcess.FailAsync(_folder.Path, null, [.. merge, "fast"]),
+            await InProcess.FailAsync(_directory.Path, null, [.. merge, "fast"]),
             StringComparison.Ordinal);
     }
 
@@ -50,7 +50,7 @@ public sealed class SimulateMergeTests : IDisposable
         await SucceedAsync($"{Worlds} --shard 0/4 --results 0.json");
         await SucceedAsync($"{Worlds} --shard 2/4 --results 2.json");
         (string text, string error) = await InProcess.EndAsync(
-            1, _folder.Path, null, "simulate", "merge", "0.json", "2.json", "--results", "some.json");
+            1, _directory.Path, null, "simulate", "merge", "0.json", "2.json", "--results", "some.json");
         Assert.Equal("FAILED: results of 4 of 8 seeds are missing: 3..4, 7..8\n", error);
         Assert.DoesNotContain("passed", text, StringComparison.Ordinal);
 
@@ -59,7 +59,7 @@ public sealed class SimulateMergeTests : IDisposable
         await SucceedAsync("simulate merge 3.json some.json 1.json");
         string old = new Regex("\"Requested\": \\[[^]]*\\],").Replace(Read("0.json"), "");
         Assert.NotEqual(old, Read("0.json"));
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "old.json"), old);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "old.json"), old);
         await SucceedAsync("simulate merge old.json");
     }
 
@@ -71,18 +71,18 @@ public sealed class SimulateMergeTests : IDisposable
     [InlineData("simulate merge none.json", "merge none.json: ")]
     public async Task A_wrong_argument_is_named_with_its_rule(string line, string message)
     {
-        string error = await InProcess.FailAsync(_folder.Path, null, line.Split(' '));
+        string error = await InProcess.FailAsync(_directory.Path, null, line.Split(' '));
         Assert.StartsWith($"error: {message}", error, StringComparison.Ordinal);
-        Assert.Empty(Directory.GetFileSystemEntries(_folder.Path));
+        Assert.Empty(Directory.GetFileSystemEntries(_directory.Path));
     }
 
     private static string Last(string report) => report.TrimEnd().Split('\n')[^1];
 
-    private string Read(string file) => File.ReadAllText(Path.Combine(_folder.Path, file));
+    private string Read(string file) => File.ReadAllText(Path.Combine(_directory.Path, file));
 
-    private async Task SucceedAsync(string line) => await InProcess.EndAsync(0, _folder.Path, null, line.Split(' '));
+    private async Task SucceedAsync(string line) => await InProcess.EndAsync(0, _directory.Path, null, line.Split(' '));
 
     // All these worlds fail, because a single server has no links for bridge faults.
     private async Task<string> RunAsync(string line) =>
-        (await InProcess.EndAsync(1, _folder.Path, null, line.Split(' '))).Out;
+        (await InProcess.EndAsync(1, _directory.Path, null, line.Split(' '))).Out;
 }

@@ -12,17 +12,17 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class SimulateProgressTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // A range names the seeds in progress. If the process dies, one of them is the cause.
     [Fact]
     public async Task A_range_lists_the_running_seeds()
     {
         await using InProcess run = InProcess.StartWith(
-            _folder.Path,
-            terminal => terminal with { Time = new Leaps(TimeSpan.FromSeconds(2)) },
+            _directory.Path,
+            terminal => terminal with { Time = new JumpingTime(TimeSpan.FromSeconds(2)) },
             "simulate", "--seeds", $"7..{ulong.MaxValue}", "--duration", "1s");
 
         Assert.Matches(", running: [0-9]+( [0-9]+)*$", await run.Error.WaitForAsync("running: "));
@@ -35,14 +35,14 @@ public sealed class SimulateProgressTests : IDisposable
     {
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
-        await using Lines told = new();
+        await using OutputLines told = new();
         Terminal terminal =
-            Leaping(default, told) with { Time = new Leaps(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
+            Leaping(default, told) with { Time = new JumpingTime(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
         Task<SimulationResult?> run = Task.Run(() => SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
 
         Assert.Matches("^seed 8: 0s simulated in [0-9]+ s$", await told.WaitForAsync("seed 8: "));
         isTold.Set();
-        Assert.Equal(8UL, (await run.WaitAsync(Quick.SafetyNet))!.Seed);
+        Assert.Equal(8UL, (await run.WaitAsync(TestBed.Timeout))!.Seed);
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class SimulateProgressTests : IDisposable
     {
         using ManualResetEventSlim isTold = new();
         SimWorld world = SimWorld.Swarm(8, servers: 3);
-        await using Lines told = new();
+        await using OutputLines told = new();
         Terminal terminal = Leaping(TimeSpan.FromMinutes(10), told);
 
         Assert.Null(SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
@@ -88,7 +88,7 @@ public sealed class SimulateProgressTests : IDisposable
                 ResultsFile = results,
             };
         SimulationResult failure = request.Run(request.CreateWorld(7), _ => { });
-        await using Lines told = new();
+        await using OutputLines told = new();
         SeedRangeRunner range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told), workers: 2)
         {
             RunSeed = (worker, seed) => seed == 7 ? Fail() : Hang(worker, request.CreateWorld(seed)),
@@ -101,7 +101,7 @@ public sealed class SimulateProgressTests : IDisposable
 
         SimulationResult Fail()
         {
-            hangs.Wait(Quick.SafetyNet);
+            hangs.Wait(TestBed.Timeout);
             return failure;
         }
 
@@ -118,8 +118,8 @@ public sealed class SimulateProgressTests : IDisposable
     public async Task An_interrupted_world_keeps_its_output()
     {
         await using InProcess run = InProcess.StartWith(
-            _folder.Path,
-            terminal => terminal with { Time = new Leaps(TimeSpan.FromSeconds(2)) },
+            _directory.Path,
+            terminal => terminal with { Time = new JumpingTime(TimeSpan.FromSeconds(2)) },
             "simulate", "--seed", "8", "--servers", "3", "--duration", "8760h", "--trace", "trace", "--html", "page.html");
 
         Regex hasRunLong = new("^seed 8: [0-9]+[hm][0-9]");
@@ -134,9 +134,9 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
         Assert.Contains("3 servers, ", run.Out.Text, StringComparison.Ordinal);
         Assert.DoesNotContain("\ntrace ", run.Out.Text, StringComparison.Ordinal);
-        string trace = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "trace"));
+        string trace = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "trace"));
         Assert.EndsWith("\n", trace, StringComparison.Ordinal);
-        string page = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "page.html"));
+        string page = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "page.html"));
         Assert.EndsWith("</html>\n", page, StringComparison.Ordinal);
         Assert.Contains("\"whole\":0", page, StringComparison.Ordinal);
     }
@@ -144,12 +144,12 @@ public sealed class SimulateProgressTests : IDisposable
     [Fact]
     public void A_second_run_is_watched_like_the_first()
     {
-        SeedWorker worker = new(new Leaps(TimeSpan.FromMinutes(10)));
+        SeedWorker worker = new(new JumpingTime(TimeSpan.FromMinutes(10)));
         worker.Watch(SimWorld.Swarm(8, servers: 3));
-        Assert.False(worker.IsHung());
+        Assert.False(worker.PollForHang());
         worker.Watch(SimWorld.Swarm(8, servers: 3));
-        Assert.False(worker.IsHung());
-        Assert.True(worker.IsHung());
+        Assert.False(worker.PollForHang());
+        Assert.True(worker.PollForHang());
     }
 
     // A run that hardly gets any processor time does not count as hanging. One that computes without progress
@@ -176,7 +176,7 @@ public sealed class SimulateProgressTests : IDisposable
     [Fact]
     public async Task Help_names_every_fault()
     {
-        (string text, _) = await InProcess.EndAsync(0, _folder.Path, null, "simulate", "--help");
+        (string text, _) = await InProcess.EndAsync(0, _directory.Path, null, "simulate", "--help");
         string words = string.Join(' ', text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries));
         Assert.Contains(
             $"The faults are: {string.Join(", ", FaultCounts.Kinds.ToArray().Select(FaultCounts.NameOf))}.",
@@ -187,7 +187,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     private static SimulationResult Wait(SimWorld world, ManualResetEventSlim told)
     {
-        told.Wait(Quick.SafetyNet);
+        told.Wait(TestBed.Timeout);
         return world.Result;
     }
 
@@ -195,12 +195,12 @@ public sealed class SimulateProgressTests : IDisposable
     {
         Out = told,
         Error = told,
-        CurrentDirectory = _folder.Path,
-        Time = new Leaps(leap),
+        CurrentDirectory = _directory.Path,
+        Time = new JumpingTime(leap),
     };
 
     // A clock that jumps ahead at each reading, up to an end.
-    private sealed class Leaps(TimeSpan leap, TimeSpan? end = null) : TimeProvider
+    private sealed class JumpingTime(TimeSpan leap, TimeSpan? end = null) : TimeProvider
     {
         private long _now;
 

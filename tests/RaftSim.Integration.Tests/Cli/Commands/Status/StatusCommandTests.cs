@@ -18,9 +18,9 @@ public sealed class StatusCommandTests
     [ClassData(typeof(Engines))]
     public async Task The_verdict_follows_a_cluster(string engine)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");
         await api.StartAsync();
@@ -41,7 +41,7 @@ public sealed class StatusCommandTests
         await leader.KillAsync();
         await UntilAsync(3, $"No leader: {others[0].Name} reaches 1 of 3 voters, and an election needs 2");
 
-        Task UntilAsync(int exit, params string[] parts) => Quick.UntilAsync(cluster, async () =>
+        Task UntilAsync(int exit, params string[] parts) => TestBed.UntilAsync(cluster, async () =>
         {
             await using InProcess run = InProcess.Start(".", "status", "-address", api.Urls.Single());
             return await run.Exit == exit && parts.All(part => run.Out.Text.Contains(part, StringComparison.Ordinal)) ? "" : null;

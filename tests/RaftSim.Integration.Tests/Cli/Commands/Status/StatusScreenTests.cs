@@ -43,7 +43,7 @@ public sealed class StatusScreenTests
                        Check the process, network and disk of n5.
 
             """,
-            Screen(AnswersOf(servers)));
+            Screen(ResponsesOf(servers)));
     }
 
     [Fact]
@@ -65,7 +65,7 @@ public sealed class StatusScreenTests
                     Build = $"1.{random.Next(9)}.0-a-very-long-name-of-a-build+ent",
                 }),
             ];
-            ClusterResponses responses = AnswersOf(servers);
+            ClusterResponses responses = ResponsesOf(servers);
             string[] lines =
                 Screen(run % 4 > 0 ? responses : responses with { Leader = "", Health = null }).TrimEnd().Split('\n');
             Assert.InRange(lines.Length, 4, 23);
@@ -77,9 +77,9 @@ public sealed class StatusScreenTests
     public void The_long_forms_list_every_server()
     {
         FakeServer[] servers = [.. Enumerable.Range(1, 30).Select(static i => new FakeServer($"n{i}"))];
-        string whole = Screen(AnswersOf(servers), isWhole: true);
+        string whole = Screen(ResponsesOf(servers), isWhole: true);
         Assert.All(servers, server => Assert.Contains($"  {server.Id}\n", whole, StringComparison.Ordinal));
-        JsonNode json = JsonNode.Parse(StatusJson.Of(new(AnswersOf(servers))))!;
+        JsonNode json = JsonNode.Parse(StatusJson.Of(new(ResponsesOf(servers))))!;
         Assert.Equal(
             ("healthy", 14, 30), ($"{json["Verdict"]}", (int)json["FailureTolerance"]!, json["Servers"]!.AsArray().Count));
     }
@@ -87,7 +87,7 @@ public sealed class StatusScreenTests
     [Fact]
     public void The_health_report_is_enough()
     {
-        ClusterResponses responses = AnswersOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
+        ClusterResponses responses = ResponsesOf(new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false });
         Assert.Equal(Screen(responses), Screen(responses with { Raft = null, Members = null }));
     }
 
@@ -95,13 +95,13 @@ public sealed class StatusScreenTests
     [Fact]
     public void A_replaced_server_is_named_by_its_address() => Assert.Contains(
         "raftsim server force-leave old:1\n",
-        Screen(AnswersOf(new("n1"), new("n2"), new("n2") { Id = "old", Status = "failed", IsHealthy = false })),
+        Screen(ResponsesOf(new("n1"), new("n2"), new("n2") { Id = "old", Status = "failed", IsHealthy = false })),
         StringComparison.Ordinal);
 
     [Fact]
     public void A_removed_server_is_not_forgotten()
     {
-        string screen = Screen(AnswersOf(new("n1"), new("n2"), new("n3") { IsInRaft = false, Status = "left" }));
+        string screen = Screen(ResponsesOf(new("n1"), new("n2"), new("n3") { IsInRaft = false, Status = "left" }));
         Assert.StartsWith("Healthy: 2 servers, 2 voters, but no voter may fail\n", screen, StringComparison.Ordinal);
         Assert.Contains("To survive a failure, start n3 again", screen, StringComparison.Ordinal);
     }
@@ -109,7 +109,7 @@ public sealed class StatusScreenTests
     [Fact]
     public void Equal_plans_share_a_line()
     {
-        ClusterResponses responses = AnswersOf(new("n1"), new("n2"), new("n3")) with
+        ClusterResponses responses = ResponsesOf(new("n1"), new("n2"), new("n3")) with
         {
             Explanation = JsonFields.Parse("""
                 {"Problem":"","Servers":[
@@ -129,7 +129,7 @@ public sealed class StatusScreenTests
     public void Malformed_responses_do_no_harm()
     {
         FakeServer[] servers = [new("n1"), new("n2") { Status = "failed", IsHealthy = false }];
-        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([RepliesOf(servers)], text =>
+        new Fuzz(BytesPerByte: 1_000, FixedBytes: 2 << 20) { Count = 300 }.Json([JsonOf(servers)], text =>
         {
             ClusterResponses responses = Read(servers, Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)));
             _ = Screen(responses);
@@ -145,7 +145,7 @@ public sealed class StatusScreenTests
     }
 
     // The first server leads.
-    private static ClusterResponses AnswersOf(params FakeServer[] servers) => Read(servers, RepliesOf(servers));
+    private static ClusterResponses ResponsesOf(params FakeServer[] servers) => Read(servers, JsonOf(servers));
 
     private static ClusterResponses Read(FakeServer[] servers, string replies)
     {
@@ -161,7 +161,7 @@ public sealed class StatusScreenTests
         };
     }
 
-    private static string RepliesOf(FakeServer[] servers)
+    private static string JsonOf(FakeServer[] servers)
     {
         FakeServer[] peers = [.. servers.Where(static server => server.IsInRaft)];
         return new JsonObject

@@ -16,24 +16,24 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
     private static readonly string[] _addresses = ["127.0.0.1:24101", "127.0.0.1:24111", "127.0.0.1:24121"];
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly LoopbackHub _hub = new();
     private ServerHost[] _servers = [];
     private JsonNode _before = null!;
 
-    private string Data => Path.Combine(_folder.Path, "s1");
+    private string Data => Path.Combine(_directory.Path, "s1");
 
     private long Last => (long)_before["LastIndex"]!;
 
     public async Task InitializeAsync()
     {
-        await Archives.ExtractStoredAsync("release-0.3.0-dotnext.tar.gz", _folder.Path);
+        await Archives.ExtractStoredAsync("release-0.3.0-dotnext.tar.gz", _directory.Path);
         _before = await InspectAsync();
     }
 
     public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task The_JSON_has_the_fields_of_the_built_in_engine()
@@ -73,7 +73,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Without_the_confirmation_nothing_changes()
     {
-        string before = StoredFolder.Fingerprint(Data);
+        string before = StoredDirectory.Fingerprint(Data);
 
         (string text, string error) = await InProcess.EndAsync(
             1, Data, static terminal => terminal with { In = new StringReader("yes\n") },
@@ -82,7 +82,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         Assert.Contains("note: these servers are a majority of the voters: ", text, StringComparison.Ordinal);
         Assert.Contains("note: the engine dotnext never replaces entries", text, StringComparison.Ordinal);
         Assert.Equal($"error: the answer is not {_before["Server"]}: nothing was changed\n", error);
-        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(Data));
     }
 
     // Entries count only up to the checkpoint, so restoring it and the members gives the state after each step.
@@ -133,7 +133,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         SaveMembers("s2", Last, _addresses[1..]);
         Assert.EndsWith(
             $"with the engine dotnext, must list at most two servers, because server {_before["Server"]} is not a voter; "
-            + "the others can join afterwards with empty folders",
+            + "the others can join afterwards with empty directories",
             await RefuseAsync(_addresses),
             StringComparison.Ordinal);
 
@@ -163,8 +163,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync(_addresses[..survivors]);
         for (int i = 0; i < survivors; i++)
         {
-            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(Quick.SafetyNet);
-            using MemberFile file = new(Path.Combine(_folder.Path, $"s{i + 1}", "dotnext", "members"));
+            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(TestBed.Timeout);
+            using MemberFile file = new(Path.Combine(_directory.Path, $"s{i + 1}", "dotnext", "members"));
             Assert.Equal((Last + 1, true), (file.Version, file.List.HasExactly(_addresses[..survivors])));
         }
     }
@@ -222,7 +222,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     {
         string log = At("dotnext", "log");
         string page = Path.Combine("metadata", $"{Last / StoredEntries.EntriesPerPage}");
-        StoredFolder.Flip(log, page, Last % StoredEntries.EntriesPerPage * 64);
+        StoredDirectory.Flip(log, page, Last % StoredEntries.EntriesPerPage * 64);
         await RequireAsync(Data, $"--data-dir \"{Data}\": entry {Last} of the log in {log} is corrupt. ");
 
         File.Delete(At("dotnext", "members"));
@@ -231,15 +231,15 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         using FileDisk running = new(At("server"), _ => { });
         Assert.Equal(
-            $"error: data folder {At("server")}: is in use by a running server; stop it first",
+            $"error: data directory {At("server")}: is in use by a running server; stop it first",
             await InProcess.FailAsync(Data, null, ["storage", .. command.Split(' '), "--data-dir", Data]));
 
         async Task RequireAsync(string directory, string problem)
         {
-            string before = StoredFolder.Fingerprint(Data);
+            string before = StoredDirectory.Fingerprint(Data);
             string line = await InProcess.FailAsync(Data, null, ["storage", .. command.Split(' '), "--data-dir", directory]);
             Assert.StartsWith("error: " + problem, line, StringComparison.Ordinal);
-            Assert.Equal(before, StoredFolder.Fingerprint(Data));
+            Assert.Equal(before, StoredDirectory.Fingerprint(Data));
         }
     }
 
@@ -248,13 +248,13 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     {
         await RecoverAsync(_addresses[0]);
         await File.WriteAllBytesAsync(At("dotnext", "log", "replacing"), BitConverter.GetBytes(Last + 1));
-        string before = StoredFolder.Fingerprint(Data);
+        string before = StoredDirectory.Fingerprint(Data);
 
         (string text, _) = await InProcess.EndAsync(0, Data, null, "storage", "verify", "--data-dir", Data);
 
         Assert.StartsWith($"note: entries {Last + 1} to {Last + 2}: a crash interrupted", text, StringComparison.Ordinal);
         Assert.Equal(Last, (long)(await InspectAsync())["LastIndex"]!);
-        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(Data));
     }
 
     private string At(params string[] names) => Path.Combine([Data, .. names]);
@@ -267,16 +267,16 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
     private async Task<string> RefuseAsync(params string[] peers)
     {
-        string before = StoredFolder.Fingerprint(Data);
+        string before = StoredDirectory.Fingerprint(Data);
         string line = await InProcess.FailAsync(
             Data, null, "storage", "recover", "--data-dir", Data, "--yes", "--peers", string.Join(',', peers));
-        Assert.Equal(before, StoredFolder.Fingerprint(Data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(Data));
         return line;
     }
 
     private void SaveMembers(string server, long version, string[] names)
     {
-        using MemberFile file = new(Path.Combine(_folder.Path, server, "dotnext", "members"));
+        using MemberFile file = new(Path.Combine(_directory.Path, server, "dotnext", "members"));
         Assert.True(file.Save(MemberList.Of(names), version));
     }
 
@@ -290,8 +290,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     private async Task RequireClusterAsync(params string[] addresses)
     {
         _servers = [.. addresses.Select((address, i) => Open($"s{i + 1}", new(address)))];
-        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
-        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await Quick.RetryAsync(
+        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
             () => _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
         Assert.Equal((ulong)_before["AutopilotIfAllApplied"]!["ModifyIndex"]!, settings.ModifyIndex.Value);
         Assert.Equal(
@@ -306,11 +306,11 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         {
             Name = name,
             Address = address,
-            DataFolder = Path.Combine(_folder.Path, name),
+            DataFolder = Path.Combine(_directory.Path, name),
             Engine = new DotNextEngine(),
             Transport = received => _hub.Connect(address, received),
         };
-        Quick.Configure(options);
+        TestBed.Configure(options);
         return new ServerHost(options, new VariableStore());
     }
 }

@@ -5,32 +5,32 @@ using RaftSim.Runtime;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>
-/// Tests <c>raftsim storage inspect</c>, which shows the content of a stopped server's folder and writes nothing.
+/// Tests <c>raftsim storage inspect</c>, which shows the content of a stopped server's directory and writes nothing.
 /// </summary>
 [Deterministic]
 public sealed class StorageInspectTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly string _data;
 
     public StorageInspectTests()
     {
-        _data = Path.Combine(_folder.Path, "s1");
-        StoredFolder.Make(_data);
+        _data = Path.Combine(_directory.Path, "s1");
+        StoredDirectory.Make(_data);
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public async Task A_folder_is_described_and_not_modified()
+    public async Task A_directory_is_described_and_not_modified()
     {
-        string before = StoredFolder.Fingerprint(_data);
+        string before = StoredDirectory.Fingerprint(_data);
 
         string text = await InspectAsync();
 
         Assert.Equal(
             $"""
-            Folder       {_data}
+            Directory    {_data}
             Server       server-1
             Disk         00000000000000010000000000000002
             Cluster      00000000000000070000000000000008
@@ -68,7 +68,7 @@ public sealed class StorageInspectTests : IDisposable
 
             """,
             text);
-        Assert.Equal(before, StoredFolder.Fingerprint(_data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(_data));
     }
 
     [Fact]
@@ -121,17 +121,17 @@ public sealed class StorageInspectTests : IDisposable
     [Fact]
     public async Task A_log_without_entries_is_described()
     {
-        string empty = Path.Combine(_folder.Path, "empty");
-        StoredFolder.Write(empty, []);
+        string empty = Path.Combine(_directory.Path, "empty");
+        StoredDirectory.Write(empty, []);
 
-        (string text, _) = await InProcess.EndAsync(0, _folder.Path, null, "storage", "inspect", "--data-dir", empty);
+        (string text, _) = await InProcess.EndAsync(0, _directory.Path, null, "storage", "inspect", "--data-dir", empty);
 
         Assert.Contains("Cluster      none yet\n", text, StringComparison.Ordinal);
         Assert.Contains("Last entry   none\n", text, StringComparison.Ordinal);
         Assert.Contains("Latest configuration: none\n", text, StringComparison.Ordinal);
         Assert.Contains("Autopilot configuration: none\n", text, StringComparison.Ordinal);
         Assert.Equal("error: --entries \"1..5\": the log has no entries", await InProcess.FailAsync(
-            _folder.Path, null, "storage", "inspect", "--data-dir", empty, "--entries", "1..5"));
+            _directory.Path, null, "storage", "inspect", "--data-dir", empty, "--entries", "1..5"));
     }
 
     [Fact]
@@ -145,17 +145,17 @@ public sealed class StorageInspectTests : IDisposable
         Assert.False(File.Exists(Path.Combine(_data, ".lock")));
     }
 
-    // Nothing is shown while a server uses the folder, because the output could mix old and new data.
+    // Nothing is shown while a server uses the directory, because the output could mix old and new data.
     [Fact]
-    public async Task A_folder_in_use_is_reported_in_one_line()
+    public async Task A_directory_in_use_is_reported_in_one_line()
     {
         using FileDisk server = new(_data, _ => { });
 
         foreach (string tool in new[] { "inspect", "verify" })
         {
             Assert.Equal(
-                $"error: data folder {_data}: is in use by a running server; stop it first",
-                await InProcess.FailAsync(_folder.Path, null, "storage", tool, "--data-dir", _data));
+                $"error: data directory {_data}: is in use by a running server; stop it first",
+                await InProcess.FailAsync(_directory.Path, null, "storage", tool, "--data-dir", _data));
         }
     }
 
@@ -168,12 +168,12 @@ public sealed class StorageInspectTests : IDisposable
     public async Task A_wrong_range_is_reported_in_one_line(string entries, string rule) => Assert.Equal(
         $"error: --entries \"{entries}\": {rule}",
         await InProcess.FailAsync(
-            _folder.Path, null, "storage", "inspect", "--data-dir", _data, "--entries", entries));
+            _directory.Path, null, "storage", "inspect", "--data-dir", _data, "--entries", entries));
 
     private async Task<string> InspectAsync(params string[] args)
     {
         (string text, string error) =
-            await InProcess.EndAsync(0, _folder.Path, null, ["storage", "inspect", "--data-dir", _data, .. args]);
+            await InProcess.EndAsync(0, _directory.Path, null, ["storage", "inspect", "--data-dir", _data, .. args]);
         Assert.Equal("", error);
         return text;
     }

@@ -15,12 +15,12 @@ public sealed class StorageRecoverClusterTests : IDisposable
     // Enough for a snapshot with entries after it.
     private const int Writes = 30;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // Two servers, one dead for good: the other is stuck, is recovered, leads, and has its settings with their
-    // indexes. The dead one, with an empty folder, joins as a new server and is promoted.
+    // indexes. The dead one, with an empty directory, joins as a new server and is promoted.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task The_survivor_of_two_continues_and_a_new_server_joins_it(string engine)
@@ -28,27 +28,27 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await using LocalCluster cluster = await StartAsync(2, engine);
         LocalServer survivor = cluster.Servers[0];
         LocalServer dead = cluster.Servers[1];
-        await Quick.HealthAsync(cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
+        await TestBed.HealthAsync(cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
         await WriteAsync(survivor, 4_711);
-        await Quick.AddAsync(survivor, Writes);
+        await TestBed.AddAsync(survivor, Writes);
         AutopilotConfigReply before = await ConfigurationAsync(cluster, survivor);
         ServerId old = dead.Status.Id;
 
-        await dead.KillAsync().WaitAsync(Quick.SafetyNet);
-        Directory.Delete(FolderOf(dead), recursive: true);
+        await dead.KillAsync().WaitAsync(TestBed.Timeout);
+        Directory.Delete(DirectoryOf(dead), recursive: true);
         await StuckAsync(cluster, survivor);
-        await survivor.StopAsync().WaitAsync(Quick.SafetyNet);
+        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
         await RecoverAsync(survivor, survivor);
 
-        await survivor.StartAsync().WaitAsync(Quick.SafetyNet);
-        Assert.Same(survivor, await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet));
+        await survivor.StartAsync().WaitAsync(TestBed.Timeout);
+        Assert.Same(survivor, await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
         Assert.Equal(before, await ConfigurationAsync(cluster, survivor));
-        AutopilotState alone = await Quick.HealthAsync(
+        AutopilotState alone = await TestBed.HealthAsync(
             cluster, survivor, state => state is { Healthy: true, Voters.Count: 1 });
         Assert.Equal([survivor.Status.Id], alone.Voters);
 
-        await dead.StartAsync().WaitAsync(Quick.SafetyNet);
-        AutopilotState whole = await Quick.HealthAsync(
+        await dead.StartAsync().WaitAsync(TestBed.Timeout);
+        AutopilotState whole = await TestBed.HealthAsync(
             cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
         Assert.DoesNotContain(old, whole.Voters);
         Assert.Equal(before, await ConfigurationAsync(cluster, dead));
@@ -64,11 +64,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task The_survivors_of_five_continue_and_three_new_servers_join_them(string engine)
     {
         await using LocalCluster cluster = await StartAsync(5, engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
         await WriteAsync(leader, 4_711);
-        await Quick.AddAsync(leader, Writes);
-        leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        await TestBed.AddAsync(leader, Writes);
+        leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         LocalServer other = cluster.Servers.First(server => server != leader);
         LocalServer[] dead = [.. cluster.Servers.Where(server => server != leader && server != other)];
         await RequireWritesAsync(cluster, [leader]);
@@ -77,11 +77,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Array.ForEach(dead, static server => server.CutOff());
         AutopilotConfig late = AutopilotConfig.Default with { MaxTrailingLogs = 99 };
         Assert.IsType<ErrorReply>(
-            await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).WaitAsync(Quick.SafetyNet));
-        await Task.WhenAll(dead.Select(server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
-        Array.ForEach(dead, server => Directory.Delete(FolderOf(server), recursive: true));
+            await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).WaitAsync(TestBed.Timeout));
+        await Task.WhenAll(dead.Select(server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+        Array.ForEach(dead, server => Directory.Delete(DirectoryOf(server), recursive: true));
         await StuckAsync(cluster, other);
-        await Task.WhenAll(leader.StopAsync(), other.StopAsync()).WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(leader.StopAsync(), other.StopAsync()).WaitAsync(TestBed.Timeout);
         LocalServer longest = await EndOfLogAsync(leader) is var mine && mine.CompareTo(await EndOfLogAsync(other)) >= 0
             ? leader : other;
 
@@ -91,16 +91,16 @@ public sealed class StorageRecoverClusterTests : IDisposable
             : (await InspectAsync(longest)).GetProperty("AutopilotIfAllApplied").GetProperty("MaxTrailingLogs").GetUInt64();
         await RecoverAsync(longest, leader, other);
 
-        await Task.WhenAll(leader.StartAsync(), other.StartAsync()).WaitAsync(Quick.SafetyNet);
-        AutopilotState both = await Quick.HealthAsync(
+        await Task.WhenAll(leader.StartAsync(), other.StartAsync()).WaitAsync(TestBed.Timeout);
+        AutopilotState both = await TestBed.HealthAsync(
             cluster, leader, state => state is { Healthy: true, Voters.Count: 2 });
         Assert.Equal(
             new[] { leader.Status.Id, other.Status.Id }.Order(), both.Voters.Order());
         AutopilotConfigReply after = await ConfigurationAsync(cluster, other);
         Assert.Equal(trailing, after.Config.MaxTrailingLogs);
 
-        await Task.WhenAll(dead.Select(server => server.StartAsync())).WaitAsync(Quick.SafetyNet);
-        AutopilotState whole = await Quick.HealthAsync(
+        await Task.WhenAll(dead.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        AutopilotState whole = await TestBed.HealthAsync(
             cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
         Assert.Equal(2, whole.FailureTolerance);
         Assert.Equal(after, await ConfigurationAsync(cluster, dead[0]));
@@ -113,19 +113,19 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task Three_survivors_of_six_continue(string engine)
     {
         await using LocalCluster cluster = await StartAsync(6, engine);
-        await Quick.SettledAsync(cluster);
-        await Quick.AddAsync(cluster.Servers[0], Writes);
-        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(Quick.SafetyNet);
+        await TestBed.SettledAsync(cluster);
+        await TestBed.AddAsync(cluster.Servers[0], Writes);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
         (ulong, ulong)[] ends = await Task.WhenAll(cluster.Servers.Take(3).Select(EndOfLogAsync));
         LocalServer[] survivors =
             [.. cluster.Servers.Zip(ends).OrderByDescending(static one => one.Second).Select(static one => one.First)];
         await RecoverAsync(survivors[0], survivors);
 
-        await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).WaitAsync(Quick.SafetyNet);
-        await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
-        await survivors[2].StartAsync().WaitAsync(Quick.SafetyNet);
-        await Quick.HealthAsync(cluster, survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
-        await survivors[0].KillAsync().WaitAsync(Quick.SafetyNet);
+        await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await survivors[2].StartAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
+        await survivors[0].KillAsync().WaitAsync(TestBed.Timeout);
 
         await WriteAsync(survivors[2], 12);
         await RequireWritesAsync(cluster, survivors[1..]);
@@ -135,7 +135,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     {
         foreach (LocalServer server in servers)
         {
-            await Quick.UntilAsync(cluster, async () =>
+            await TestBed.UntilAsync(cluster, async () =>
                 await server.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
                 && SumMachine.SumOf(reply) == Writes ? reply : null);
         }
@@ -146,45 +146,45 @@ public sealed class StorageRecoverClusterTests : IDisposable
         LocalCluster cluster = new(new LocalClusterOptions
         {
             Servers = servers,
-            DataFolder = _folder.Path,
+            DataFolder = _directory.Path,
             StateMachine = static _ => new SumMachine(),
             Configure = options =>
             {
-                Quick.Configure(options);
+                TestBed.Configure(options);
                 options.Engine = Engines.Of(engine);
                 options.SnapshotEntries = 20;
                 options.RpcHoldTimeout = Duration.Milliseconds(300);
                 options.RequestTimeout = Duration.Seconds(2);
 
                 // A busy machine must not make servers look dead: if servers were pruned, the majority would not be lost.
-                Quick.KeepDeadServers(options);
+                TestBed.KeepDeadServers(options);
             },
         });
-        await cluster.StartAsync().WaitAsync(Quick.SafetyNet);
+        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
         return cluster;
     }
 
-    private string FolderOf(LocalServer server) => Path.Combine(_folder.Path, server.Name);
+    private string DirectoryOf(LocalServer server) => Path.Combine(_directory.Path, server.Name);
 
     private static async Task WriteAsync(LocalServer through, ulong trailing)
     {
-        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await Quick.RetryAsync(
+        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
             () => through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
         AutopilotConfig config = now.Config with { MaxTrailingLogs = trailing };
-        ServerReply written = await Quick.RetryAsync(
+        ServerReply written = await TestBed.RetryAsync(
             () => through.RequestAsync(new SetAutopilotConfigRequest(config, null)), static reply => reply is ErrorReply);
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(written).Applied);
     }
 
     private static Task<AutopilotConfigReply> ConfigurationAsync(LocalCluster cluster, LocalServer through) =>
-        Quick.UntilAsync(cluster, async () =>
+        TestBed.UntilAsync(cluster, async () =>
             await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
 
     private static async Task StuckAsync(LocalCluster cluster, LocalServer survivor)
     {
-        await Quick.UntilAsync(cluster, () => Task.FromResult(cluster.Leader is null ? cluster : null));
+        await TestBed.UntilAsync(cluster, () => Task.FromResult(cluster.Leader is null ? cluster : null));
         Assert.IsType<ErrorReply>(await survivor
-            .RequestAsync(new GetAutopilotConfigRequest(Stale: false)).WaitAsync(Quick.SafetyNet));
+            .RequestAsync(new GetAutopilotConfigRequest(Stale: false)).WaitAsync(TestBed.Timeout));
     }
 
     // Highest last term first, then the highest last index: as `inspect` shows them.
@@ -197,7 +197,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     private async Task<JsonElement> InspectAsync(LocalServer server)
     {
         (string text, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, "storage", "inspect", "--json", "--data-dir", FolderOf(server));
+            0, _directory.Path, null, "storage", "inspect", "--json", "--data-dir", DirectoryOf(server));
         return JsonSerializer.Deserialize<JsonElement>(text);
     }
 
@@ -205,8 +205,8 @@ public sealed class StorageRecoverClusterTests : IDisposable
     {
         string list = string.Join(',', peers.Select(peer => $"{peer.Name}={peer.Address}"));
         await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { In = new StringReader(on.Status.Id.Value + "\n") },
-            "storage", "recover", "--data-dir", FolderOf(on), "--peers", list);
-        await InProcess.EndAsync(0, _folder.Path, null, "storage", "verify", "--data-dir", FolderOf(on));
+            0, _directory.Path, terminal => terminal with { In = new StringReader(on.Status.Id.Value + "\n") },
+            "storage", "recover", "--data-dir", DirectoryOf(on), "--peers", list);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", DirectoryOf(on));
     }
 }

@@ -11,16 +11,16 @@ namespace RaftSim.Integration.Tests.Cli;
 [Deterministic]
 public sealed class StorageRecoverTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly string _data;
 
     public StorageRecoverTests()
     {
-        _data = Path.Combine(_folder.Path, "s1");
-        StoredFolder.Make(_data);
+        _data = Path.Combine(_directory.Path, "s1");
+        StoredDirectory.Make(_data);
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task The_right_confirmation_performs_the_recovery()
@@ -48,7 +48,7 @@ public sealed class StorageRecoverTests : IDisposable
             + "\"AddedAt\":1}]",
             after.GetProperty("Configuration").GetProperty("Servers").GetRawText());
         Assert.Equal(4, after.GetProperty("AutopilotIfAllApplied").GetProperty("ModifyIndex").GetInt32());
-        await InProcess.EndAsync(0, _folder.Path, null, "storage", "verify", "--data-dir", _data);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", _data);
     }
 
     [Theory]
@@ -56,26 +56,26 @@ public sealed class StorageRecoverTests : IDisposable
     [InlineData("\n")]
     [InlineData("SERVER-1\n")]
     [InlineData("")]
-    public async Task Any_other_answer_changes_nothing(string answer)
+    public async Task Any_other_answer_changes_nothing(string response)
     {
-        string before = StoredFolder.Fingerprint(_data);
+        string before = StoredDirectory.Fingerprint(_data);
 
-        (string text, string error) = await RecoverAsync(1, answer, "10.0.0.1:1");
+        (string text, string error) = await RecoverAsync(1, response, "10.0.0.1:1");
 
         Assert.Contains("Risks:", text, StringComparison.Ordinal);
         Assert.Equal("error: the answer is not server-1: nothing was changed\n", error);
-        Assert.Equal(before, StoredFolder.Fingerprint(_data));
+        Assert.Equal(before, StoredDirectory.Fingerprint(_data));
     }
 
     [Fact]
     public async Task The_yes_option_skips_only_the_confirmation()
     {
-        StoredFolder.Overwrite(_data, StoredFolder.Third, 21_184, "RSF1 torn"u8);
+        StoredDirectory.Overwrite(_data, StoredDirectory.Third, 21_184, "RSF1 torn"u8);
 
         (string text, _) = await RecoverAsync(0, "", "10.0.0.1:1,x=10.0.0.3:1", "--yes");
 
         Assert.Contains("Risks:", text, StringComparison.Ordinal);
-        Assert.Contains($"note: {StoredFolder.Third}, offset 21184: ", text, StringComparison.Ordinal);
+        Assert.Contains($"note: {StoredDirectory.Third}, offset 21184: ", text, StringComparison.Ordinal);
         Assert.DoesNotContain("Type the server's id", text, StringComparison.Ordinal);
         JsonElement servers = (await InspectAsync()).GetProperty("Configuration").GetProperty("Servers");
         Assert.Equal(
@@ -104,21 +104,21 @@ public sealed class StorageRecoverTests : IDisposable
     [Theory]
     [InlineData("10.0.0.1:1,10.0.0.9:1",
         "10.0.0.9:1 is not in the latest configuration in its log, at index 5; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1")]
-    [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this folder belongs to")]
+    [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this directory belongs to")]
     [InlineData("a=10.0.0.1:1,b=10.0.0.1:1", "must not list b=10.0.0.1:1 twice")]
     [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
     [InlineData("a=server-1", "\"a=server-1\" must be NAME=IP:PORT or IP:PORT")]
-    [InlineData("server-2", "must include 10.0.0.1:1, the server that this folder belongs to")]
+    [InlineData("server-2", "must include 10.0.0.1:1, the server that this directory belongs to")]
     [InlineData("s1,s2", "\"s2\": no such server; the servers are server-1 at 10.0.0.1:1, server-2 at 10.0.0.2:1, "
         + "server-3 at 10.0.0.3:1; the log does not have all names, but NAME=IP:PORT always works")]
     [InlineData("10.0.0.1:1,", "\"\" must be NAME=IP:PORT or IP:PORT")]
     public async Task A_wrong_list_of_peers_is_reported_in_one_line(string peers, string rule)
     {
-        string before = StoredFolder.Fingerprint(_data);
+        string before = StoredDirectory.Fingerprint(_data);
 
         Assert.Equal($"error: --peers \"{peers}\": {rule}", await InProcess.FailAsync(
-            _folder.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", peers));
-        Assert.Equal(before, StoredFolder.Fingerprint(_data));
+            _directory.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", peers));
+        Assert.Equal(before, StoredDirectory.Fingerprint(_data));
     }
 
     [Fact]
@@ -130,53 +130,53 @@ public sealed class StorageRecoverTests : IDisposable
             "error: --peers \"10.0.0.1:1\": these are already the voters of the latest configuration in its log, at index 13: "
             + "there is nothing to recover",
             await InProcess.FailAsync(
-                _folder.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
+                _directory.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
     }
 
     [Fact]
     public async Task A_missing_option_is_reported_in_one_line()
     {
-        string empty = Directory.CreateDirectory(Path.Combine(_folder.Path, "empty")).FullName;
+        string empty = Directory.CreateDirectory(Path.Combine(_directory.Path, "empty")).FullName;
 
         Assert.Equal("error: --peers: must be given", await InProcess.FailAsync(
-            _folder.Path, null, "storage", "recover", "--data-dir", _data));
+            _directory.Path, null, "storage", "recover", "--data-dir", _data));
         Assert.Equal("error: --data-dir \"empty\": is empty: it contains no log", await InProcess.FailAsync(
-            _folder.Path, null, "storage", "recover", "--data-dir", "empty", "--peers", "10.0.0.1:1"));
+            _directory.Path, null, "storage", "recover", "--data-dir", "empty", "--peers", "10.0.0.1:1"));
         Assert.Empty(Directory.EnumerateFileSystemEntries(empty));
         using FileDisk server = new(_data, _ => { });
         Assert.Equal(
-            $"error: data folder {_data}: is in use by a running server; stop it first",
+            $"error: data directory {_data}: is in use by a running server; stop it first",
             await InProcess.FailAsync(
-                _folder.Path, null, "storage", "recover", "--data-dir", _data, "--peers", "10.0.0.1:1"));
+                _directory.Path, null, "storage", "recover", "--data-dir", _data, "--peers", "10.0.0.1:1"));
     }
 
-    // While the program waits for the operator's answer, no server can start in the folder and change what was shown.
+    // While the program waits for the operator's answer, no server can start in the directory and change what was shown.
     [Fact]
-    public async Task The_folder_stays_locked_during_the_confirmation()
+    public async Task The_directory_stays_locked_during_the_confirmation()
     {
-        Thinking operatorInput = new(_data);
+        ServerStartingReader operatorInput = new(_data);
         await InProcess.EndAsync(
-            1, _folder.Path, terminal => terminal with { In = operatorInput },
+            1, _directory.Path, terminal => terminal with { In = operatorInput },
             "storage", "recover", "--data-dir", _data, "--peers", "10.0.0.1:1");
 
-        Assert.Equal($"data folder {_data}: is in use by another server", operatorInput.Refusal);
+        Assert.Equal($"data directory {_data}: is in use by another server", operatorInput.Refusal);
     }
 
     private Task<(string Out, string Error)> RecoverAsync(
-        int exit, string answer, string peers, params string[] more) =>
+        int exit, string response, string peers, params string[] more) =>
         InProcess.EndAsync(
-            exit, _folder.Path, terminal => terminal with { In = new StringReader(answer) },
+            exit, _directory.Path, terminal => terminal with { In = new StringReader(response) },
             ["storage", "recover", "--data-dir", _data, "--peers", peers, .. more]);
 
     private async Task<JsonElement> InspectAsync()
     {
         (string text, _) =
-            await InProcess.EndAsync(0, _folder.Path, null, "storage", "inspect", "--json", "--data-dir", _data);
+            await InProcess.EndAsync(0, _directory.Path, null, "storage", "inspect", "--json", "--data-dir", _data);
         return JsonSerializer.Deserialize<JsonElement>(text);
     }
 
     // Tries to start a server before it answers.
-    private sealed class Thinking(string folder) : TextReader
+    private sealed class ServerStartingReader(string folder) : TextReader
     {
         public string Refusal { get; private set; } = "";
 

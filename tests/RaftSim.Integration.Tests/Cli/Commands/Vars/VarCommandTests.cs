@@ -8,14 +8,14 @@ public sealed class VarCommandTests : IDisposable
 {
     private const string Value = "é\e[31m\r\0\u2028";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
     private string _address = "";
 
     public void Dispose()
     {
         _client.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Fact]
@@ -29,10 +29,10 @@ public sealed class VarCommandTests : IDisposable
         await RunAsync(0, "put", "app/web", "k=v");
         Assert.Equal(Value, await RunAsync(0, "get", "-item", "k", "app/db"));
         (string shown, _) = await InProcess.EndAsync(
-            0, _folder.Path, terminal => screen.Connect(terminal) with { Out = terminal.Out }, Line("get", "app/db"));
+            0, _directory.Path, terminal => screen.Connect(terminal) with { Out = terminal.Out }, Line("get", "app/db"));
         Assert.EndsWith("\n\nItems\nk = é\\u001b[31m\\u000d\\u0000\n", shown, StringComparison.Ordinal);
 
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "db.hcl"), await RunAsync(0, "get", "-out=hcl", "app/db"));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "db.hcl"), await RunAsync(0, "get", "-out=hcl", "app/db"));
         Assert.Equal(Value, (string?)JsonNode.Parse(await RunAsync(0, "put", "@db.hcl", "more=1"))!["Items"]!["k"]);
         Assert.StartsWith("Check-and-Set conflict: ", await RunAsync(1, "put", "@db.hcl"), StringComparison.Ordinal);
 
@@ -50,13 +50,14 @@ public sealed class VarCommandTests : IDisposable
         await using InProcess cluster = await StartAsync(engine);
         await RunAsync(0, "put", "a", "k=before");
         await RunAsync(0, "put", "job", "k=kept");
-        await using InProcess watch = InProcess.Start(_folder.Path, Line("watch", "-item=k", "a"));
+        await using InProcess watch = InProcess.Start(_directory.Path, Line("watch", "-item=k", "a"));
         await using InProcess first = InProcess.Start(
-            _folder.Path, Line("lock", "-verbose", "-ttl=1h", "job", ShellLines.ThenCreate(ShellLines.WaitFor("end"), "ended")));
+            _directory.Path,
+            Line("lock", "-verbose", "-ttl=1h", "job", ShellLines.ThenCreate(ShellLines.WaitFor("end"), "ended")));
         await watch.Out.WaitForAsync("before");
         await first.Error.WaitForAsync("Holding the lock");
         await using InProcess second = InProcess.Start(
-            _folder.Path, Line("lock", "-verbose", "job", ShellLines.Require("ended")));
+            _directory.Path, Line("lock", "-verbose", "job", ShellLines.Require("ended")));
         await second.Error.WaitForAsync("is locked; waiting");
         await RunAsync(0, "lock", "-early-return", "job", "exit 1");
 
@@ -66,7 +67,7 @@ public sealed class VarCommandTests : IDisposable
         Assert.Equal("before", await RunAsync(0, "get", "-item=k", "a"));
         await RunAsync(0, "put", "-force", "a", "k=after");
         await watch.Out.WaitForAsync("after");
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "end"), "");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "end"), "");
         Assert.Equal((0, 0), (await first.EndAsync(), await second.EndAsync()));
         Assert.Equal("kept", await RunAsync(0, "get", "-item=k", "job"));
         Assert.Equal((0, "before\nafter\n"), (await watch.InterruptAsync(), watch.Out.Text));
@@ -75,7 +76,7 @@ public sealed class VarCommandTests : IDisposable
     private async Task<InProcess> StartAsync(string engine)
     {
         InProcess cluster = InProcess.Start(
-            _folder.Path, ["cluster", "--ephemeral", "--engine", engine, .. ClusterCommandTests.Timings]);
+            _directory.Path, ["cluster", "--ephemeral", "--engine", engine, .. ClusterCommandTests.Timings]);
         _address = (await cluster.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
         return cluster;
     }
@@ -93,7 +94,7 @@ public sealed class VarCommandTests : IDisposable
     // Returns the output of a success, or the error of a failure.
     private async Task<string> RunAsync(int exit, params string[] words)
     {
-        (string output, string error) = await InProcess.EndAsync(exit, _folder.Path, null, Line(words));
+        (string output, string error) = await InProcess.EndAsync(exit, _directory.Path, null, Line(words));
         return exit == 0 ? output : error;
     }
 }

@@ -12,19 +12,19 @@ public sealed class VarInputTests : IDisposable
 {
     private const string Hcl = "path = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
     public VarInputTests()
     {
-        File.WriteAllText(Path.Combine(_folder.Path, "a.hcl"), Hcl);
-        File.WriteAllText(Path.Combine(_folder.Path, "WIDE.HCL"), Hcl.ReplaceLineEndings("\r\n"), Encoding.Unicode);
-        File.WriteAllText(Path.Combine(_folder.Path, "a.txt"), Hcl, Encoding.UTF8);
-        File.WriteAllText(Path.Combine(_folder.Path, "a.json"), """{"path":"a","Items":{"k":"v"}}""", Encoding.UTF8);
-        File.WriteAllText(Path.Combine(_folder.Path, "value"), "x\r\n", Encoding.UTF8);
-        File.WriteAllBytes(Path.Combine(_folder.Path, "large"), new byte[2 << 20]);
+        File.WriteAllText(Path.Combine(_directory.Path, "a.hcl"), Hcl);
+        File.WriteAllText(Path.Combine(_directory.Path, "WIDE.HCL"), Hcl.ReplaceLineEndings("\r\n"), Encoding.Unicode);
+        File.WriteAllText(Path.Combine(_directory.Path, "a.txt"), Hcl, Encoding.UTF8);
+        File.WriteAllText(Path.Combine(_directory.Path, "a.json"), """{"path":"a","Items":{"k":"v"}}""", Encoding.UTF8);
+        File.WriteAllText(Path.Combine(_directory.Path, "value"), "x\r\n", Encoding.UTF8);
+        File.WriteAllBytes(Path.Combine(_directory.Path, "large"), new byte[2 << 20]);
     }
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("/a/ k=v=w e= at=\\@x", "a?cas=0", "k=v=w at=@x")]
@@ -40,7 +40,7 @@ public sealed class VarInputTests : IDisposable
         using StringReader input = new("""{"Items":{"s":"t"}}""");
 
         await InProcess.EndAsync(
-            0, _folder.Path, terminal => terminal with { In = input }, ["var", "put", server.Option, .. arguments.Split(' ')]);
+            0, _directory.Path, terminal => terminal with { In = input }, ["var", "put", server.Option, .. arguments.Split(' ')]);
 
         string[] request = Assert.Single(server.Requests).Split(' ', 3);
         Assert.Equal("/v1/var/" + target, request[1]);
@@ -73,7 +73,7 @@ public sealed class VarInputTests : IDisposable
         await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
         string[] words = command.Split(' ');
 
-        string line = await InProcess.FailAsync(_folder.Path, null, ["var", words[0], server.Option, .. words[1..]]);
+        string line = await InProcess.FailAsync(_directory.Path, null, ["var", words[0], server.Option, .. words[1..]]);
 
         Assert.Contains(expected, line, StringComparison.Ordinal);
         Assert.Empty(server.Requests);
@@ -83,7 +83,7 @@ public sealed class VarInputTests : IDisposable
     [InlineData("var lock -h")]
     [InlineData("server force-leave --help")]
     public async Task Help_needs_no_arguments(string command) => Assert.Contains(
-        "Usage: ", (await InProcess.EndAsync(0, _folder.Path, null, command.Split(' '))).Out, StringComparison.Ordinal);
+        "Usage: ", (await InProcess.EndAsync(0, _directory.Path, null, command.Split(' '))).Out, StringComparison.Ordinal);
 
     [Theory]
     [InlineData(true, Hcl, "items = { \"a b\" = \"\\xc3\\xa9\\U0001F600\\101 ${ \"\\n\" } \\x24{\", \"true\" = 1 }")]

@@ -15,7 +15,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         while kill -0 $worker; do wait; done
         """;
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
     private ScriptedServer _server = null!;
 
     private string Lock => $"dotnet \"$PROGRAM\" var lock {_server.Option} -ttl=1h a";
@@ -23,12 +23,12 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         _server = await ScriptedServer.StartAsync(_ => "200 {}");
-        await File.WriteAllTextAsync(Path.Combine(_folder.Path, "job"), Command);
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "job"), Command);
     }
 
     public async Task DisposeAsync() => await _server.DisposeAsync();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [FactOn(Systems.Linux)]
     public async Task Signals_reach_only_the_command()
@@ -67,7 +67,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     public async Task An_interrupt_aborts_the_script()
     {
         await using ChildServer script = ChildServer.Run(
-            _folder.Path, "setsid", "bash", "-c", $"{Lock} 'echo ready; exec sleep 600'; exit 5");
+            _directory.Path, "setsid", "bash", "-c", $"{Lock} 'echo ready; exec sleep 600'; exit 5");
         await script.Out.WaitForAsync("ready");
 
         await ChildServer.SignalAsync($"-- -{script.Id}", "INT");
@@ -84,7 +84,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     public async Task A_job_stops_and_continues(string target)
     {
         await using ChildServer shell = ChildServer.Run(
-            _folder.Path, "bash", "-c", $"set -m; {Lock} sh job & wait $!; echo stopped; read -r; wait -f $!");
+            _directory.Path, "bash", "-c", $"set -m; {Lock} sh job & wait $!; echo stopped; read -r; wait -f $!");
         string[] ids = (await shell.Out.WaitForAsync("ready")).Split(' ');
 
         await ChildServer.SignalAsync(target + ids[2], "TSTP");
@@ -106,5 +106,5 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         Assert.Equal(3, await run.EndAsync());
     }
 
-    private ChildServer Start(string line) => ChildServer.Run(_folder.Path, "sh", "-c", line);
+    private ChildServer Start(string line) => ChildServer.Run(_directory.Path, "sh", "-c", line);
 }

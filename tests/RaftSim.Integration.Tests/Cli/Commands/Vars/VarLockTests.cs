@@ -10,9 +10,9 @@ public sealed class VarLockTests : IDisposable
     // Prints the ids of a shell that ignores SIGTERM, and of a process whose parent has ended and which left the session.
     private const string Stubborn = "trap '' TERM; (setsid sh -c 'echo orphan $$; exec sleep 600' &); echo shell $$; sleep 600";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     // Without an answer, the command is stopped at 80% of the TTL. That counts from the sending of the last renewal,
     // not from its answer.
@@ -37,10 +37,10 @@ public sealed class VarLockTests : IDisposable
             return "200 {}";
         });
         await using InProcess run = InProcess.StartWith(
-            _folder.Path, terminal => terminal with { Time = time },
+            _directory.Path, terminal => terminal with { Time = time },
             "var", "lock", server.Option, "-ttl=50s", "a", ShellLines.Forever);
 
-        await unanswered.Task.WaitAsync(Quick.SafetyNet);
+        await unanswered.Task.WaitAsync(TestBed.Timeout);
         time.Advance(TimeSpan.FromSeconds(29));
 
         Assert.Equal(1, await run.EndAsync());
@@ -55,7 +55,7 @@ public sealed class VarLockTests : IDisposable
         TaskCompletionSource lost = new();
         await using ScriptedServer server = await ScriptedServer.StartAsync(
             request => Is(request, "renew") && lost.Task.IsCompleted ? "409 variable doesn't hold a lock" : "200 {}");
-        await using ChildServer run = ChildServer.Start(_folder.Path, "var", "lock", server.Option, "-ttl=6s", "a", Stubborn);
+        await using ChildServer run = ChildServer.Start(_directory.Path, "var", "lock", server.Option, "-ttl=6s", "a", Stubborn);
         string[] ids = [(await run.Out.WaitForAsync(" ")).Split(' ')[1], (await run.Out.WaitForAsync(" ")).Split(' ')[1]];
 
         lost.SetResult();
@@ -68,7 +68,7 @@ public sealed class VarLockTests : IDisposable
     [FactOn(Systems.Linux)]
     public async Task A_signal_goes_to_the_command()
     {
-        string done = Path.Combine(_folder.Path, "done");
+        string done = Path.Combine(_directory.Path, "done");
         bool wasDone = false;
         await using ScriptedServer server = await ScriptedServer.StartAsync(request =>
         {
@@ -77,7 +77,7 @@ public sealed class VarLockTests : IDisposable
         });
         const string Worker = "trap 'sleep 0.2; touch done; exit' TERM; echo ready; while :; do sleep 0.1; done";
         await using ChildServer run = ChildServer.Start(
-            _folder.Path, "var", "lock", server.Option, "-ttl=1h", "-shell=false", "a", "sh", "-c",
+            _directory.Path, "var", "lock", server.Option, "-ttl=1h", "-shell=false", "a", "sh", "-c",
             $"trap 'exit 7' TERM; ({Worker}) & wait");
         await run.Out.WaitForAsync("ready");
 
@@ -91,7 +91,7 @@ public sealed class VarLockTests : IDisposable
         await using ScriptedServer server = await ScriptedServer.StartAsync(
             "404 variable not found", "500 outcome unknown", "404 variable not found", "200 {}", "200 {}", "200 {}");
 
-        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
+        await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
         Assert.Equal(server.Requests[1], server.Requests[3]);
         Assert.True(Is(server.Requests[^1], "release"));
@@ -104,7 +104,7 @@ public sealed class VarLockTests : IDisposable
             """200 {"Items":{"k":"old"}}""", "500 No cluster leader", """200 {"Items":{"k":"new"}}""", "200 {}", "200 {}",
             "200 {}");
 
-        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
+        await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
         Assert.Matches("lock-acquire&keep-items .*\"k\":\"new\"", server.Requests[3]);
     }
@@ -116,7 +116,7 @@ public sealed class VarLockTests : IDisposable
             request => request.StartsWith("GET", StringComparison.Ordinal) ? "403 Permission denied" : "200 {}");
 
         (_, string error) =
-            await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
+            await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 
         Assert.StartsWith("warning: the token may not read \"a\"", error, StringComparison.Ordinal);
     }
@@ -127,7 +127,7 @@ public sealed class VarLockTests : IDisposable
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(_ => """200 {"ModifyIndex":5,"Items":{"k":"old"}}""");
 
-        await InProcess.EndAsync(3, _folder.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
+        await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 
         Assert.Matches("lock-acquire&keep-items .*\"k\":\"old\"", server.Requests[1]);
         Assert.All(server.Requests[1..], static request => Assert.True(Is(request, "")));

@@ -25,7 +25,7 @@ public sealed class ClusterReadingTests
             Settings = """{"MinQuorum":3}""",
         }).ReadAsync();
 
-        HasLines(
+        AssertLines(
             read, "product nomad", "servers n1 n2 n3 n10", "leads n2", "waiting n10 healthy 4s", "version 1.11.3 n10",
             "timing raft_multiplier=5 leave_on_terminate=true");
         Assert.Equal(
@@ -50,8 +50,8 @@ public sealed class ClusterReadingTests
     {
         WhatIfCluster read = await FakeNomad.With(new("n4") { IsVoter = false }, new("n5") { IsVoter = false }).ReadAsync();
 
-        Assert.True(SimScenario.TryRead("at 10s kill n1 n3\nexpect no-leader", read.Cluster, out SimScenario question, out _));
-        Assert.Empty(question.Tell(1).Broken);
+        Assert.True(SimScenario.TryRead("at 10s kill n1 n3\nexpect no-leader", read.Cluster, out SimScenario scenario, out _));
+        Assert.Empty(scenario.Tell(1).Broken);
     }
 
     [Theory]
@@ -63,8 +63,8 @@ public sealed class ClusterReadingTests
     {
         WhatIfCluster read = await new FakeNomad(new("n1") { Build = follower }, new("n2") { Build = leader }).ReadAsync();
 
-        HasLines(read, $"product {product}", $"version {follower} n1", "timing raft_multiplier=1 leave_on_terminate=false");
-        Assumes(read, assumed);
+        AssertLines(read, $"product {product}", $"version {follower} n1", "timing raft_multiplier=1 leave_on_terminate=false");
+        AssertAssumptions(read, assumed);
     }
 
     // Only Enterprise has read replicas. The community edition's waits for a vote, and its zones are said to be ignored.
@@ -79,9 +79,9 @@ public sealed class ClusterReadingTests
 
         WhatIfCluster read = await (nomad with { Settings = Zones }).ReadAsync();
 
-        HasLines(read, line, "zone a n2");
+        AssertLines(read, line, "zone a n2");
         Assert.Contains("Zones: a (n1, n2).", read.Findings);
-        Assumes(read, assumed);
+        AssertAssumptions(read, assumed);
     }
 
     [Theory]
@@ -98,7 +98,7 @@ public sealed class ClusterReadingTests
             new FakeServer("n4") { Status = status, IsHealthy = false, LastTerm = term, LastContact = contact }).ReadAsync();
 
         Assert.Equal(isDown, LinesOf(read).Any(static line => line is "down n4" or "just-died n4"));
-        HasLines(read, "version 1.11.3 n4");
+        AssertLines(read, "version 1.11.3 n4");
         Assert.Contains(read.Findings.Concat(read.Assumptions), line => line.Contains(said, StringComparison.Ordinal));
     }
 
@@ -112,7 +112,7 @@ public sealed class ClusterReadingTests
 
         WhatIfCluster read = await nomad.ReadAsync();
 
-        HasLines(read, "waiting n4 healthy 10s");
+        AssertLines(read, "waiting n4 healthy 10s");
         Assert.Equal(isOverdue, read.Assumptions.Any(static line => line.StartsWith("n4 should have", StringComparison.Ordinal)));
     }
 
@@ -124,12 +124,12 @@ public sealed class ClusterReadingTests
 
         WhatIfCluster read = await nomad.ReadAsync();
 
-        HasLines(read, "down n2", "down n3");
+        AssertLines(read, "down n2", "down n3");
         Assert.Contains("There is no leader.", read.Findings[0], StringComparison.Ordinal);
-        Assumes(read, "Without a leader");
+        AssertAssumptions(read, "Without a leader");
         const string Lines = "at 5s expect no-leader\nat 10s restart n2\nexpect leader";
-        Assert.True(SimScenario.TryRead(Lines, read.Cluster, out SimScenario question, out _));
-        Assert.Empty(question.Tell(1).Broken);
+        Assert.True(SimScenario.TryRead(Lines, read.Cluster, out SimScenario scenario, out _));
+        Assert.Empty(scenario.Tell(1).Broken);
     }
 
     [Fact]
@@ -146,8 +146,8 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await (FakeNomad.With() with { Denied = ["/v1/agent/self", "/v1/operator/raft/configuration"] })
             .ReadAsync();
 
-        HasLines(read, "product nomad", "servers n1 n2 n3", "leads n2");
-        Assumes(read, "The token may not read /v1/agent/self, so all servers are assumed to have raft_multiplier=1");
+        AssertLines(read, "product nomad", "servers n1 n2 n3", "leads n2");
+        AssertAssumptions(read, "The token may not read /v1/agent/self, so all servers are assumed to have raft_multiplier=1");
     }
 
     [Fact]
@@ -158,9 +158,10 @@ public sealed class ClusterReadingTests
 
         WhatIfCluster read = await nomad.ReadAsync();
 
-        HasLines(read, "servers 1");
+        AssertLines(read, "servers 1");
         Assert.DoesNotContain(LinesOf(read), static line => line.StartsWith("timing", StringComparison.Ordinal));
-        Assumes(read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these");
+        AssertAssumptions(
+            read, "eu is another region", "n5 is alive but not in the Raft configuration", "agent is not one of these");
     }
 
     [Fact]
@@ -170,8 +171,8 @@ public sealed class ClusterReadingTests
             new("n1") { Id = "old", Status = null }, new("Leader") { Zone = "s9" }, new("a b#\nservers 9") { Zone = "all" },
             new("db.example.org") { Zone = "n2" }).ReadAsync();
 
-        HasLines(read, "down n1-2", "zone s9-2 Leader-2", "zone all-2 a-b--servers-9", "zone n2-2 db.example.org");
-        Assumes(read, "n1-2 for \"n1\"", "all-2 for \"all\"");
+        AssertLines(read, "down n1-2", "zone s9-2 Leader-2", "zone all-2 a-b--servers-9", "zone n2-2 db.example.org");
+        AssertAssumptions(read, "n1-2 for \"n1\"", "all-2 for \"all\"");
         Assert.Equal(read.Cluster.ToString(), SimScenario.Parse(read.Cluster.ToString()).ToString());
     }
 
@@ -181,7 +182,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await (FakeNomad.With() with { IsRaftSim = true, Config = "{}" }).ReadAsync();
 
         Assert.StartsWith("RaftSim 1.11.3, 3 servers.", read.Findings[0], StringComparison.Ordinal);
-        Assumes(read, "n1 does not report its timing", "assumed to have the default timing and the built-in engine");
+        AssertAssumptions(read, "n1 does not report its timing", "assumed to have the default timing and the built-in engine");
     }
 
     [Theory]
@@ -189,28 +190,28 @@ public sealed class ClusterReadingTests
     [InlineData("dotnext", "With dotnext, an election takes")]
     public async Task A_RaftSim_server_reports_its_timing_and_its_engine(string engine, string assumed)
     {
-        await using LocalCluster cluster = await Quick.StartAsync(configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
         {
             options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
             options.ReconciliationEnabled = false;
         });
-        (LocalServer leader, _) = await Quick.SettledAsync(cluster);
+        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
         await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
         await api.StartAsync();
 
         WhatIfCluster read = await FakeNomad.ReadAsync(api.Urls.Single());
 
-        HasLines(read, "timing ElectionTimeout=1s HeartbeatInterval=50ms FailureTimeout=1s AutopilotStateInterval=100ms "
+        AssertLines(read, "timing ElectionTimeout=1s HeartbeatInterval=50ms FailureTimeout=1s AutopilotStateInterval=100ms "
             + "AutopilotReconcileInterval=200ms");
         Assert.Contains($", engine {engine}, 3 servers.", read.Findings[0], StringComparison.Ordinal);
-        Assumes(read, assumed);
+        AssertAssumptions(read, assumed);
     }
 
     private static string[] LinesOf(WhatIfCluster read) => read.Cluster.ToString().Split('\n');
 
-    private static void HasLines(WhatIfCluster read, params string[] lines) =>
+    private static void AssertLines(WhatIfCluster read, params string[] lines) =>
         Assert.All(lines, line => Assert.Contains(line, LinesOf(read), StringComparer.Ordinal));
 
-    private static void Assumes(WhatIfCluster read, params string[] parts) =>
+    private static void AssertAssumptions(WhatIfCluster read, params string[] parts) =>
         Assert.All(parts, part => Assert.Contains(part, string.Join('\n', read.Assumptions), StringComparison.Ordinal));
 }

@@ -33,9 +33,9 @@ public sealed class RecordedResponseTests : IDisposable
         });
         await File.WriteAllTextAsync(Path.Combine(_shell.Folder, "q.txt"), $"{recording["question"]}");
 
-        JsonNode answer = await _shell.JsonAsync($"what-if q.txt --from {nomad.Url} --seeds 1..5 --no-advice");
+        JsonNode result = await _shell.JsonAsync($"what-if q.txt --from {nomad.Url} --seeds 1..5 --no-advice");
 
-        Assert.Equal((grade, ""), ($"{answer["Grade"]}", $"{answer["Caveat"]}"));
-        Assert.Contains("retry_join=n1,n2,n3", answer["Found"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Equal((grade, ""), ($"{result["Grade"]}", $"{result["Caveat"]}"));
+        Assert.Contains("retry_join=n1,n2,n3", result["Found"]!.ToJsonString(), StringComparison.Ordinal);
     }
 }

@@ -25,9 +25,9 @@ public sealed class WhatIfAdviceTests : IDisposable
     [InlineData(
         "product nomad;autopilot CleanupDeadServers=false;for 30s;at 1s add 3;at 3s kill s0 s1 s2", 0,
         "--one-at-a-time --spacing 2m0s --cleanup-dead-servers true")]
-    public async Task A_remedy_is_printed_with_the_command_that_shows_it(string question, int exit, string option)
+    public async Task A_remedy_is_printed_with_the_command_that_shows_it(string scenario, int exit, string option)
     {
-        await _shell.WriteAsync(question);
+        await _shell.WriteAsync(scenario);
         JsonArray remedies = (await _shell.JsonAsync("what-if q.txt --seeds 1..2", exit))["Advice"]!["Remedies"]!.AsArray();
         Assert.Contains(remedies, remedy => ((string)remedy!["Command"]!).Contains(option, StringComparison.Ordinal));
         foreach (JsonNode? remedy in remedies)
@@ -71,9 +71,9 @@ public sealed class WhatIfAdviceTests : IDisposable
         "--server-stabilization-time 1s")]
     [InlineData("servers 2;for 9s;at 1s kill s0", "--more-servers 2")]
     [InlineData("servers 5;for 40s;at 1s kill s0 s1;at 26s kill s2", "--one-at-a-time --spacing 2m0s")]
-    public async Task A_poor_remedy_is_left_out(string question, string poor)
+    public async Task A_poor_remedy_is_left_out(string scenario, string poor)
     {
-        await _shell.WriteAsync($"product nomad;{question}");
+        await _shell.WriteAsync($"product nomad;{scenario}");
         Assert.True((bool)(await _shell.JsonAsync($"what-if q.txt --seeds 1..3 {poor}"))["Survives"]!);
 
         JsonArray remedies = (await _shell.JsonAsync("what-if q.txt --seeds 1..3"))["Advice"]!["Remedies"]!.AsArray();
@@ -96,9 +96,9 @@ public sealed class WhatIfAdviceTests : IDisposable
     [Theory]
     [InlineData("for 5s;at 1s kill any 1")]
     [InlineData("for 5s;at 1s kill any 2;expect no-leader")]
-    public async Task An_expected_outcome_gets_no_advice(string question)
+    public async Task An_expected_outcome_gets_no_advice(string scenario)
     {
-        await _shell.WriteAsync(question);
+        await _shell.WriteAsync(scenario);
         Assert.Null((await _shell.JsonAsync("what-if q.txt --seed 1"))["Advice"]);
     }
 }

@@ -95,9 +95,9 @@ public sealed class WhatIfCheckUpTests : IDisposable
     [Fact]
     public async Task A_running_cluster_gets_a_check_up_without_a_scenario()
     {
-        await using LocalCluster cluster = await Quick.StartAsync();
+        await using LocalCluster cluster = await TestBed.StartAsync();
         await using WebApplication api =
-            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet), "127.0.0.1:0");
+            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout), "127.0.0.1:0");
         await api.StartAsync();
         string text =
             await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt --no-advice");

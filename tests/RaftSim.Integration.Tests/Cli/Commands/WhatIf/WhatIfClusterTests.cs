@@ -20,9 +20,9 @@ public sealed class WhatIfClusterTests : IDisposable
         + "\"MaxTrailingLogs\":250,\"MinQuorum\":3,\"EnableRedundancyZones\":false,\"DisableUpgradeMigration\":false,"
         + "\"EnableCustomUpgrades\":false,\"CreateIndex\":4,\"ModifyIndex\":4}";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_and_not_changed()
@@ -30,14 +30,14 @@ public sealed class WhatIfClusterTests : IDisposable
         ConcurrentQueue<string> asked = [];
         await using WebApplication nomad = await ServeAsync(asked, Members("alive"));
         (string text, _) = await InProcess.EndAsync(
-            0, _folder.Path, null,
+            0, _directory.Path, null,
             "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seeds", "1..2", "--save", "q.txt");
         Assert.Contains("nomad-b stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps nomad-b: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
         Assert.Equal(5, asked.Distinct(StringComparer.Ordinal).Count());
         Assert.All(asked, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
-        string saved = await File.ReadAllTextAsync(Path.Combine(_folder.Path, "q.txt"));
+        string saved = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "q.txt"));
         Assert.Contains("\nversion 1.9.3+ent nomad-d\n", saved, StringComparison.Ordinal);
         Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);
     }
@@ -48,7 +48,7 @@ public sealed class WhatIfClusterTests : IDisposable
     {
         await using WebApplication nomad = await ServeAsync([], Members("failed"));
         (string text, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seed", "1");
+            0, _directory.Path, null, "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seed", "1");
         Assert.Contains("There is no leader.", text, StringComparison.Ordinal);
     }
 
@@ -56,14 +56,14 @@ public sealed class WhatIfClusterTests : IDisposable
     [Fact]
     public async Task A_RaftSim_cluster_is_read()
     {
-        await using LocalCluster cluster = await Quick.StartAsync(
+        await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Quick.SafetyNet);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
         await api.StartAsync();
         (string text, _) = await InProcess.EndAsync(
-            0, _folder.Path, null, "what-if", "--from", api.Urls.Single(), "--stop", "s3", "--seed", "1");
+            0, _directory.Path, null, "what-if", "--from", api.Urls.Single(), "--stop", "s3", "--seed", "1");
         Assert.Contains("s3 stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps s3: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
@@ -82,7 +82,7 @@ public sealed class WhatIfClusterTests : IDisposable
             context.Response.StatusCode = status;
             return context.Response.WriteAsync(body);
         }));
-        string line = await InProcess.FailAsync(_folder.Path, null, "what-if", "--from", other.Urls.Single());
+        string line = await InProcess.FailAsync(_directory.Path, null, "what-if", "--from", other.Urls.Single());
         Assert.Contains(told, line, StringComparison.Ordinal);
     }
 

@@ -10,12 +10,12 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class WhatIfCommandTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
     /// <summary>Every example.</summary>
     public static TheoryData<string> Examples => new(WhatIfExamples.Names);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [MemberData(nameof(Examples))]
@@ -42,7 +42,7 @@ public sealed class WhatIfCommandTests : IDisposable
         string again = await SucceedAsync(replay);
         string seed = replay.Split("--seed ")[1].Split(' ')[0];
         Assert.Contains($"\nSeed {seed}\n", again, StringComparison.Ordinal);
-        Assert.Contains("<script id=\"run\"", await File.ReadAllTextAsync(Path.Combine(_folder.Path, "worst.html")),
+        Assert.Contains("<script id=\"run\"", await File.ReadAllTextAsync(Path.Combine(_directory.Path, "worst.html")),
             StringComparison.Ordinal);
     }
 
@@ -57,13 +57,13 @@ public sealed class WhatIfCommandTests : IDisposable
     [Fact]
     public async Task The_report_is_available_as_JSON()
     {
-        using JsonDocument answer = JsonDocument.Parse(await SucceedAsync("what-if --stop leader --seeds 7..9 --json"));
-        Assert.Equal(3, answer.RootElement.GetProperty("Runs").GetInt32());
-        JsonElement line = answer.RootElement.GetProperty("Worst").GetProperty("Lines")[0];
+        using JsonDocument result = JsonDocument.Parse(await SucceedAsync("what-if --stop leader --seeds 7..9 --json"));
+        Assert.Equal(3, result.RootElement.GetProperty("Runs").GetInt32());
+        JsonElement line = result.RootElement.GetProperty("Worst").GetProperty("Lines")[0];
         Assert.Equal("10s", line.GetProperty("At").GetString());
         Assert.Equal(JsonValueKind.Number, line.GetProperty("FailureTolerance").ValueKind);
-        Assert.Equal(3, answer.RootElement.GetProperty("SurvivedRuns").GetInt32());
-        JsonElement end = answer.RootElement.GetProperty("Usual").GetProperty("Lines").EnumerateArray().Last();
+        Assert.Equal(3, result.RootElement.GetProperty("SurvivedRuns").GetInt32());
+        JsonElement end = result.RootElement.GetProperty("Usual").GetProperty("Lines").EnumerateArray().Last();
         Assert.Equal("1m0s", end.GetProperty("Range").GetProperty("Max").GetString());
     }
 
@@ -75,7 +75,7 @@ public sealed class WhatIfCommandTests : IDisposable
         Assert.Contains("\nProduct: Nomad\n", text, StringComparison.Ordinal);
         Assert.Matches(
             "(?s)The cluster is lost.* are killed.*Run 2 more servers",
-            await File.ReadAllTextAsync(Path.Combine(_folder.Path, "p.html")));
+            await File.ReadAllTextAsync(Path.Combine(_directory.Path, "p.html")));
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class WhatIfCommandTests : IDisposable
     public async Task An_expectation_that_is_not_met_is_an_error()
     {
         await WriteAsync("q.txt", "at 10s stop any 2\nexpect healthy\n");
-        (string text, string error) = await InProcess.EndAsync(1, _folder.Path, null, "what-if", "q.txt", "--seeds", "1..2");
+        (string text, string error) = await InProcess.EndAsync(1, _directory.Path, null, "what-if", "q.txt", "--seeds", "1..2");
         Assert.Contains(
             "Not as expected in 2 of 2 runs: expect healthy: but there is no leader.\n", text, StringComparison.Ordinal);
         Assert.Equal("error: 2 of 2 runs did not go as expected\n", error);
@@ -114,7 +114,7 @@ public sealed class WhatIfCommandTests : IDisposable
     {
         string expected = await SucceedAsync("what-if --stop s1 --seed 3 --duration 20s");
         await File.WriteAllTextAsync(
-            Path.Combine(_folder.Path, "q.txt"), $"servers 3\r\n{line}\r\nfor 20s\r\n", Encoding.GetEncoding(encoding));
+            Path.Combine(_directory.Path, "q.txt"), $"servers 3\r\n{line}\r\nfor 20s\r\n", Encoding.GetEncoding(encoding));
         string text = await SucceedAsync("what-if q.txt --seed 3");
         Assert.Equal(expected.Split('\n')[1..], text.Split('\n')[1..]);
     }
@@ -151,21 +151,21 @@ public sealed class WhatIfCommandTests : IDisposable
     {
         await WriteAsync("empty.txt", "# What if?\n");
         await WriteAsync("bad.txt", "\nat 10s sotp s1\n");
-        await File.WriteAllBytesAsync(Path.Combine(_folder.Path, "old.txt"), Encoding.Unicode.GetBytes("seed 1\n"));
-        string told = await InProcess.FailAsync(_folder.Path, null, $"what-if {arguments}".Split(' '));
+        await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "old.txt"), Encoding.Unicode.GetBytes("seed 1\n"));
+        string told = await InProcess.FailAsync(_directory.Path, null, $"what-if {arguments}".Split(' '));
         Assert.StartsWith("error: " + line, told, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task An_interruption_ends_the_runs()
     {
-        await using InProcess run = InProcess.Start(_folder.Path, "what-if", "--seeds", "1..100000", "--duration", "8760h");
+        await using InProcess run = InProcess.Start(_directory.Path, "what-if", "--seeds", "1..100000", "--duration", "8760h");
         Assert.Equal(1, await run.InterruptAsync());
         Assert.Contains("error: interrupted after 0 of 100000 runs\n", run.Error.Text, StringComparison.Ordinal);
     }
 
-    private Task WriteAsync(string file, string text) => File.WriteAllTextAsync(Path.Combine(_folder.Path, file), text);
+    private Task WriteAsync(string file, string text) => File.WriteAllTextAsync(Path.Combine(_directory.Path, file), text);
 
     private async Task<string> SucceedAsync(string command) =>
-        (await InProcess.EndAsync(0, _folder.Path, null, command.Split(' '))).Out;
+        (await InProcess.EndAsync(0, _directory.Path, null, command.Split(' '))).Out;
 }

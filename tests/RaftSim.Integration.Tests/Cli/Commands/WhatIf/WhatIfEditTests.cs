@@ -37,9 +37,9 @@ public sealed class WhatIfEditTests
     [InlineData(
         "zones 2;replica s2;autopilot ServerStabilizationTime=20s", "--rolling replace",
         "10s add 1 zone z0;50s stop s0;1m20s add 1 zone z1;2m0s stop s1;2m30s")]
-    public void An_option_changes_the_steps(string question, string options, string expected)
+    public void An_option_changes_the_steps(string scenario, string options, string expected)
     {
-        WhatIfScenario asked = Ask(question, options);
+        WhatIfScenario asked = Ask(scenario, options);
         string steps = string.Concat(asked.Lines.Select(static line => $"{line.At} {line.Text};"));
         Assert.Equal(expected, $"{steps}{asked.Scenario.Duration}");
     }
@@ -59,11 +59,11 @@ public sealed class WhatIfEditTests
             "--product nomad-enterprise --timing raft_multiplier=5 --timing leave_on_terminate=true").Scenario.ToString(),
         StringComparison.Ordinal);
 
-    private static WhatIfScenario Ask(string question, string options)
+    private static WhatIfScenario Ask(string scenario, string options)
     {
         RootCommand root =
             CommandLine.CreateRoot(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
-        return new WhatIfInput("q.txt", question.Replace(';', '\n'))
+        return new WhatIfInput("q.txt", scenario.Replace(';', '\n'))
             .BuildScenario(WhatIfArguments.Of(root.Parse($"what-if {options}")));
     }
 }

@@ -42,19 +42,19 @@ public sealed class WhatIfInterruptionTests
     private static async Task<string> InterruptAsync(string line, string command)
     {
         using CancellationTokenSource interruption = new();
-        await using Watcher output = new(line, interruption);
+        await using InterruptingWriter output = new(line, interruption);
         await InProcess.EndAsync(
             1, ".",
             terminal => terminal with
             {
-                Out = output, Error = output, CatchInterruption = () => interruption.Token, Time = new HurriedTime(),
+                Out = output, Error = output, CatchInterruption = () => interruption.Token, Time = new JumpingTime(),
             },
             command.Split(' '));
         return output.ToString();
     }
 
     // Presses Ctrl+C at a line.
-    private sealed class Watcher(string line, CancellationTokenSource interruption)
+    private sealed class InterruptingWriter(string line, CancellationTokenSource interruption)
         : StringWriter(new StringBuilder(), null)
     {
         public override void WriteLine(string? value)
@@ -68,7 +68,7 @@ public sealed class WhatIfInterruptionTests
     }
 
     // Advances so fast that a progress line is due at every reading.
-    private sealed class HurriedTime : TimeProvider
+    private sealed class JumpingTime : TimeProvider
     {
         private long _minutes;
 

@@ -4,12 +4,12 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Runs commands of what-if in a folder of their own, as a shell would after they were pasted.</summary>
+/// <summary>Runs commands of what-if in a directory of their own, as a shell would after they were pasted.</summary>
 internal sealed partial class WhatIfShell : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempDirectory _directory = new();
 
-    public string Folder => _folder.Path;
+    public string Folder => _directory.Path;
 
     /// <summary>Splits a command into the arguments of the program.</summary>
     public static string[] Split(string command) =>
@@ -18,10 +18,10 @@ internal sealed partial class WhatIfShell : IDisposable
             .Select(static word => word.Value.Trim('"')),
     ];
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     /// <summary>Writes q.txt, with a line for each part between semicolons.</summary>
-    public Task WriteAsync(string question) => File.WriteAllTextAsync(Path.Combine(Folder, "q.txt"), question.Replace(';', '\n'));
+    public Task WriteAsync(string scenario) => File.WriteAllTextAsync(Path.Combine(Folder, "q.txt"), scenario.Replace(';', '\n'));
 
     public Task<string> ReadAsync(string file) => File.ReadAllTextAsync(Path.Combine(Folder, file));
 

@@ -24,10 +24,10 @@ public sealed class WhatIfVerdictTests : IDisposable
     [Fact]
     public async Task The_worst_run_is_the_one_that_the_grade_describes()
     {
-        JsonNode answer = await _shell.JsonAsync(Nomad + "--servers 5 --kill 1 --restart-after 40s --duration 60s --seeds 1..20");
+        JsonNode result = await _shell.JsonAsync(Nomad + "--servers 5 --kill 1 --restart-after 40s --duration 60s --seeds 1..20");
 
-        int voters = answer["Worst"]!["Voters"]!.AsArray().Count;
-        Assert.Contains($"at worst, {voters} working voters (was 5)", $"{answer["Headline"]}", StringComparison.Ordinal);
+        int voters = result["Worst"]!["Voters"]!.AsArray().Count;
+        Assert.Contains($"at worst, {voters} working voters (was 5)", $"{result["Headline"]}", StringComparison.Ordinal);
     }
 
     // The replacement must vote within 32 s of its start.

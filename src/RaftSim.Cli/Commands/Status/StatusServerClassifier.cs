@@ -1,0 +1,92 @@
+using RaftSim.Autopilot;
+using RaftSim.Cli.Api;
+using RaftSim.Client;
+using RaftSim.Server;
+
+namespace RaftSim.Cli.Commands.Status;
+
+/// <summary>Derives each server's role and health from the responses, any of which may be missing.</summary>
+internal sealed class StatusServerClassifier(ClusterResponses responses)
+{
+    private readonly IReadOnlyList<PeerHealth> _health = responses.Health?.Servers ?? [];
+
+    /// <summary>Returns the servers: failing ones, then those outside the configuration, the leader, and the rest.</summary>
+    public StatusServer[] List()
+    {
+        ObservedPeer[] peers = responses.JoinPeers();
+
+        // Nomad lists the members of all regions.
+        string region = peers.Select(static peer => peer.Label.Region)
+            .FirstOrDefault(static region => region.Length > 0, responses.Members?.ServerRegion ?? "");
+        StatusServer[] all =
+        [
+            .. peers.Select(Describe),
+            .. responses.AllMembers.Where(member => member.Tag("region").Equals(region, StringComparison.Ordinal)
+                && !peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal)))
+                .Select(DescribeNonPeer),
+        ];
+        ServerLabel[] labels = [.. all.Select(static server => server.Label)];
+        return
+        [
+            .. all.Select(server => server with
+                {
+                    Name = ServerSelector.HasUniqueName(server.Label, labels) ? server.Label.Name : server.Label.Address,
+                })
+                .OrderBy(static server => (!server.IsDown, !server.IsFailing, server.IsPeer, server.Role is not "leader"))
+                .ThenBy(static server => server.Name.TrimEnd("0123456789".ToCharArray()), StringComparer.Ordinal)
+                .ThenBy(static server => server.Name.Length).ThenBy(static server => server.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    private static StatusServer DescribeNonPeer(ClusterMember member) =>
+        new(KnownServers.LabelOf(member), "none", member.Status is "alive" ? "joining" : "removed")
+        {
+            Version = member.Tag("build"),
+        };
+
+    private StatusServer Describe(ObservedPeer observed)
+    {
+        (RaftPeer peer, ServerLabel label, ClusterMember? member, PeerHealth? health) = observed;
+        bool isReplica = ServerTraits.MarksReadReplica(member?.Tag(ServerTraits.NonVoterTag))
+            || responses.Health?.Json["ReadReplicas"].Strings.Contains(label.Id) == true;
+        string role = peer switch
+        {
+            _ when label.HasAddress(responses.Leader) => "leader",
+            { Id: "" } => "unknown",
+            { IsVoter: true } => "voter",
+            _ => isReplica ? "replica" : "non-voter",
+        };
+
+        // A server that has never reported has no term.
+        PeerHealth? stats = health?.LastTerm > 0 ? health : null;
+        Int128? lag = (Int128?)_health.FirstOrDefault(static one => one.Peer.IsLeader)?.LastIndex - stats?.LastIndex;
+        StatusServer server = new(label, role, "")
+        {
+            Version = member?.Tag("build") is { Length: > 0 } build ? build : health?.Version ?? "",
+            Lag = lag is { } entries ? (long)Int128.Clamp(entries, 0, long.MaxValue) : null,
+            LastContact = stats?.LastContact,
+        };
+        server = server with { Health = HealthOf(server, health, member?.Status) };
+
+        // Nomad, and releases up to 0.4.0, report a stale last contact for a server that is down.
+        return server.IsDown ? server with { LastContact = null } : server;
+    }
+
+    private string HealthOf(StatusServer server, PeerHealth? health, string? localStatus)
+    {
+        // The leader's view takes precedence, because the queried server may be the one with the bad connection.
+        string? status = health?.Status ?? localStatus;
+        return (status, health?.IsHealthy) switch
+        {
+            ("failed" or "leaving" or "left", _) when responses.Leader.Length == 0 => "unreachable",
+            ("failed", _) => "failed",
+            ("leaving" or "left" or "none", _) => "left",
+            (_, true) => "healthy",
+            (_, false) when server.LastContact is null || health!.LastContact > responses.Settings?.LastContactThreshold =>
+                "no-contact",
+            (_, false) => (ulong?)server.Lag > responses.Settings?.MaxTrailingLogs ? "lagging" : "unhealthy",
+            _ when _health.Count > 0 => "unchecked",
+            _ => status is "alive" ? "alive" : "unknown",
+        };
+    }
+}

@@ -1,0 +1,18 @@
+using System.Collections.Immutable;
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>A view of the raw, undecoded ACL records. The simulated API does not read their values.</summary>
+/// <param name="Records">The records by their names.</param>
+internal sealed record AclRecordSet(ImmutableSortedDictionary<string, ClusterRecord> Records) : IAclRecordView<AclRecordSet>
+{
+    /// <summary>No records.</summary>
+    public static AclRecordSet None => new(ImmutableSortedDictionary.Create<string, ClusterRecord>(StringComparer.Ordinal));
+
+    /// <inheritdoc/>
+    public AclRecordSet With(ClusterRecord record, ulong restoreIndexOffset) => new(Records.SetItem(record.Name, record));
+
+    /// <inheritdoc/>
+    public AclRecordSet Without(string name) => new(Records.Remove(name));
+}

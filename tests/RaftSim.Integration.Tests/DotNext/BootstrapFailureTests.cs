@@ -1,0 +1,133 @@
+using System.Collections.Concurrent;
+using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Faults;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests servers on DotNext when the first server fails while it forms the cluster.</summary>
+public sealed class BootstrapFailureTests
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(4)]
+    [InlineData(8)]
+    public async Task The_others_continue_when_the_first_server_fails_after_some_calls(int calls)
+    {
+        NumberedNetwork network = new();
+        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        network.Sent = (from, envelope) =>
+        {
+            if (from == 0 && envelope.Message.Kind == ServerMessageKind.Raft && --calls == 0)
+            {
+                network.Isolate(0);
+                gone.SetResult();
+            }
+        };
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new SumMachine(), configure: network.Attach, engine: Engines.DotNext);
+        await gone.Task.WaitAsync(TestBed.Timeout);
+        LocalServer first = cluster.Servers[0];
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
+
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+
+        network.Heal();
+        await first.StartAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+    }
+
+    // A cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
+    // second server has not heard that the third one is a member.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
+    {
+        NumberedNetwork network = new();
+        ConcurrentQueue<GatedLog> logs = [];
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            servers: 1,
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                options.Engine = new DotNextEngine { NodeOpened = node => logs.Enqueue(node.Log) };
+            });
+        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
+
+        // The next entries are the configuration with the third server, and the members.
+        GatedLog log = logs.First();
+        Term term = first.Status.Term;
+        long members = log.LastEntryIndex + 2;
+        Func<long?> majority = log.Majority;
+        log.Majority = () =>
+        {
+            long? stored = majority();
+            if (!secondHasHeard && stored >= members && log.ElectedTerm == (long)term.Value)
+            {
+                network[0, 1].Block();
+            }
+
+            return stored;
+        };
+        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.UntilAsync(cluster, async () =>
+        {
+            // After an election, the members may have a later index, and the next leader may need the blocked link.
+            if (first.Status is var status && (status.Role, status.Term) != (RaftRole.Leader, term))
+            {
+                network.Heal();
+            }
+
+            return await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
+                && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null;
+        });
+
+        network.Isolate(0);
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
+
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+    }
+
+    [Fact]
+    public async Task A_first_server_that_has_called_no_other_continues_when_it_returns()
+    {
+        NumberedNetwork network = new();
+        TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                Func<Action<Envelope>, ITransport> connect = options.Transport!;
+                options.Transport = received => connect(envelope =>
+                {
+                    if (envelope.Message.Kind != ServerMessageKind.Raft || gone.Task.IsCompleted)
+                    {
+                        received(envelope);
+                    }
+                });
+            },
+            engine: Engines.DotNext);
+        LocalServer first = cluster.Servers[0];
+        await TestBed.UntilAsync(cluster, () => Task.FromResult(first.Status.Cluster.IsNone ? null : first));
+        ClusterId formed = first.Status.Cluster;
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        gone.SetResult();
+
+        await first.StartAsync().WaitAsync(TestBed.Timeout);
+
+        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.All(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
+    }
+}

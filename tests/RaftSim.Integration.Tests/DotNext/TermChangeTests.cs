@@ -1,0 +1,106 @@
+using RaftSim.Integration.Tests.Faults;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.DotNext;
+
+/// <summary>Tests that nothing of one term disturbs a later one.</summary>
+public sealed class TermChangeTests
+{
+    private static readonly QueryRequest _read = new(new byte[] { 1 });
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_leader_that_was_deposed_during_reads_answers_reads_when_it_leads_again(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
+        (LocalServer first, _) = await TestBed.SettledAsync(cluster);
+        Assert.IsType<CommandReply>(await first.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout));
+
+        first.CutOff();
+        List<Task<ServerReply>> reads = [];
+        await TestBed.UntilAsync(cluster, () =>
+        {
+            reads.Add(first.RequestAsync(_read));
+            return Task.FromResult(cluster.Leader);
+        });
+        first.Reconnect();
+        await Task.WhenAll(reads).WaitAsync(TestBed.Timeout);
+        await TestBed.LeadAsync(cluster, first);
+
+        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).WaitAsync(TestBed.Timeout)));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Writes_that_wait_for_an_election_are_answered(string engine)
+    {
+        NumberedNetwork network = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                options.RpcHoldTimeout = options.RequestTimeout = Duration.Seconds(30);
+            },
+            engine: engine);
+        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+
+        // The new leader hears late that its first entry is stored.
+        for (int link = 0; link < 9; link++)
+        {
+            network[link / 3, link % 3].Latency = TimeSpan.FromMilliseconds(60);
+        }
+
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.UntilAsync(cluster, () => others.Any(server => server.Status.Leader != first.Status.Id));
+
+        ServerReply[] replies =
+            await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
+        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+    }
+
+    [Fact]
+    public async Task A_late_standby_request_does_not_depose_a_later_leader()
+    {
+        NumberedNetwork network = new();
+        ITransport?[] transports = new ITransport?[3];
+        TaskCompletionSource<(int From, Envelope Envelope)> standBy = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        network.Sent = (from, envelope) =>
+        {
+            if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.StandBy })
+            {
+                standBy.TrySetResult((from, envelope));
+            }
+        };
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new SumMachine(),
+            configure: options =>
+            {
+                network.Attach(options);
+                Func<Action<Envelope>, ITransport> connect = options.Transport!;
+                options.Transport = received => transports[options.Name[1] - '1'] = connect(received);
+            },
+            engine: Engines.DotNext);
+        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        await TestBed.UntilAsync(cluster, async () =>
+            await others[0].RequestAsync(new TransferLeadershipRequest(null, null)) is not null && standBy.Task.IsCompleted
+                ? standBy
+                : null);
+        (int sender, Envelope late) = await standBy.Task;
+        LocalServer last = cluster.Servers.Single(server => server.Address == late.ToAddress);
+
+        // A leader that obeyed the copy would never keep its term through this.
+        await TestBed.UntilAsync(cluster, async () =>
+        {
+            await TestBed.LeadAsync(cluster, last);
+            Term term = last.Status.Term;
+            transports[sender]!.TrySend(late);
+            await TestBed.AddAsync(first, times: 10);
+            return (cluster.Leader, last.Status.Term) == (last, term) ? last : null;
+        });
+    }
+}

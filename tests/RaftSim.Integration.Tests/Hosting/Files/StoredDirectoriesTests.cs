@@ -1,0 +1,286 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Variables;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>
+/// Tests that the data of earlier releases can be opened completely. Each file of tests/data/Stored has the directories of a
+/// cluster, or an archive, or both. Never change these files: add new ones.
+/// </summary>
+public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
+{
+    private const string Manager = "5d1f6c0e-7a52-4c1b-9e43-0b6f2a8d7c11";
+    private const string Settings = "/v1/operator/autopilot/configuration";
+
+    private static readonly string[] _addresses = ["127.0.0.1:24101", "127.0.0.1:24111", "127.0.0.1:24121"];
+
+    private static readonly AutopilotConfig _stored = new()
+    {
+        LastContactThreshold = Duration.Milliseconds(321),
+        ServerStabilizationTime = Duration.Seconds(7),
+        MaxTrailingLogs = 1_129,
+        MinQuorum = 3,
+        DisableUpgradeMigration = true,
+    };
+
+    private readonly TempDirectory _directory = new();
+    private ServerHost[] _servers = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
+
+    public void Dispose() => _directory.Dispose();
+
+    [Theory]
+    [InlineData("release-0.1.0", Engines.Builtin, 3, 133, "aea8e009 bdabfa38 e683736c")]
+    [InlineData("access-builtin", Engines.Builtin, 4, 137, "bf3d5818 caaf8dd0 f6467e11")]
+    [InlineData("access-dotnext", Engines.DotNext, 8, 141, "942e3daa a5a23611 f31f4c96")]
+    public async Task The_cluster_of_an_earlier_release_continues(
+        string name, string engine, ulong created, ulong modified, string ids)
+    {
+        AutopilotConfigReply stored = await StartAsync(name, engine);
+        Assert.Equal((_stored, created, modified), (stored.Config, stored.CreateIndex.Value, stored.ModifyIndex.Value));
+        Assert.Equal(
+            new SetAutopilotConfigReply(true),
+            await _servers[1].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, modified))
+                .WaitAsync(TestBed.Timeout));
+        Assert.Equal(ids.Split(' '), _servers.Select(static server => server.Status.Id.Value[..8]).Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("access-builtin", Engines.Builtin, "6c516032-0bb7-4995-b2f8-915550b796ca")]
+    [InlineData("access-dotnext", Engines.DotNext, "1a885511-8531-4c48-9798-21a3b282e4e0")]
+    public async Task Tokens_policies_and_archives_of_an_earlier_release_work(string name, string engine, string reader)
+    {
+        await StartAsync(name, engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
+        await RequireAccessAsync(api, reader, trailingLogs: 1_129);
+        await RestoreAsync(api, await File.ReadAllBytesAsync(Path.Combine(_directory.Path, "backup.snap")));
+        await RequireAccessAsync(api, reader, trailingLogs: 1_099);
+    }
+
+    // An archive of format 2 brings its settings, tokens and policies into another cluster.
+    [Fact]
+    public async Task An_archive_of_format_2_is_restored()
+    {
+        await StartAsync("access-dotnext", Engines.DotNext);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
+        await RestoreAsync(api, Archives.Stored("archive-format-2.tar.gz"));
+        await RequireAccessAsync(api, "6c516032-0bb7-4995-b2f8-915550b796ca", trailingLogs: 1_129);
+    }
+
+    // Variables and a held lock come back from a snapshot with the log after it, and from an archive. An archive without a
+    // state machine leaves none.
+    [Theory]
+    [InlineData(Engines.Builtin, 5)]
+    [InlineData(Engines.DotNext, 8)]
+    public async Task Stored_variables_and_locks_work(string engine, ulong index)
+    {
+        await StartAsync($"variables-{engine}", engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+        await RequireVariablesAsync(api, index, "app/count", "app/db", "app/late", "locks/job");
+
+        await RestoreAsync(api, Archives.Stored("archive-format-2.tar.gz"));
+        Assert.Empty(await PathsAsync(api));
+
+        await RestoreAsync(api, await File.ReadAllBytesAsync(Path.Combine(_directory.Path, "backup.snap")));
+        await RequireVariablesAsync(api, index, "app/count", "app/db", "app/gone", "locks/job");
+    }
+
+    [Theory]
+    [InlineData("release-0.1.0", Engines.Builtin)]
+    [InlineData("access-dotnext", Engines.DotNext)]
+    public async Task An_earlier_cluster_gains_variables(string name, string engine)
+    {
+        await StartAsync(name, engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+        Assert.Empty(await PathsAsync(api));
+        Reply written = await api.SendAsync("PUT", "/v1/var/first", """{"Items":{"a":"b"}}""");
+        Assert.True(written.Status == 200, written.Text);
+        Assert.Equal(["first"], await PathsAsync(api));
+    }
+
+    // The JSON file beside each archive records what that release had stored.
+    [Theory]
+    [InlineData("release-0.2.0", Engines.Builtin)]
+    [InlineData("release-0.2.0", Engines.DotNext)]
+    [InlineData("release-0.3.0", Engines.Builtin)]
+    [InlineData("release-0.3.0", Engines.DotNext)]
+    [InlineData("release-0.4.0", Engines.Builtin)]
+    [InlineData("release-0.4.0", Engines.DotNext)]
+    [InlineData("format-2", Engines.DotNext)]
+    [Vetted]
+    public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
+    {
+        string name = $"{origin}-{engine}";
+        JsonNode expected = JsonNode.Parse(Archives.Stored(name + ".json"))!;
+        string reader = $"{expected["reader"]}";
+        await StartAsync(name, engine);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0], options => options.Access.Enabled = true);
+
+        Assert.Equal(Strings(expected["ids"]), _servers.Select(static server => server.Status.Id.Value).Order());
+        AssertFields(expected["configuration"], await GetAsync(Settings, reader));
+        Assert.Equal(Strings(expected["policies"]), Strings(await GetAsync("/v1/acl/policies"), "Name"));
+        Assert.Equal(403, (await api.SendAsync("GET", "/v1/acl/tokens", null, ("X-Nomad-Token", reader))).Status);
+        await RequireAsync("app/db", "app/large", "app/late");
+
+        await RestoreAsync(api, await File.ReadAllBytesAsync(Path.Combine(_directory.Path, "backup.snap")));
+        AssertFields(expected["backup"], await GetAsync(Settings, reader));
+        await RequireAsync("app/db", "app/large");
+
+        async Task RequireAsync(params string[] paths)
+        {
+            Assert.Equal([.. paths, "jobs/nightly"], Strings(await GetAsync("/v1/vars"), "Path"));
+            Assert.Equal($"{expected["lock"]}", $"{(await GetAsync("/v1/var/jobs/nightly"))["Lock"]!["ID"]}");
+            foreach (string path in paths)
+            {
+                JsonNode variable = await GetAsync($"/v1/var/{path}");
+                if (variable["Items"]!["text"] is { } text)
+                {
+                    // Only the length of the large item is recorded.
+                    variable["Items"]!["text"] = $"{text}".Count('x');
+                }
+
+                AssertFields(expected["variables"]![path], variable);
+            }
+        }
+
+        async Task<JsonNode> GetAsync(string path, string token = Manager)
+        {
+            Reply reply = await api.SendAsync("GET", path, null, ("X-Nomad-Token", token));
+            Assert.True(reply.Status == 200, reply.Text);
+            return JsonNode.Parse(reply.Text)!;
+        }
+    }
+
+    [Theory]
+    [InlineData("release-0.1.0", Engines.Builtin)]
+    [InlineData("release-0.3.0-builtin", Engines.Builtin)]
+    [InlineData("release-0.4.0-builtin", Engines.Builtin)]
+    [InlineData("access-dotnext", Engines.DotNext)]
+    [InlineData("variables-dotnext", Engines.DotNext)]
+    [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.3.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
+    [InlineData("format-2-dotnext", Engines.DotNext)]
+    public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
+    {
+        await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);
+        string before = StoredDirectory.Fingerprint(_directory.Path);
+        await RunAsync("verify", "s2");
+        await RunAsync("verify", "s3");
+        JsonNode log = JsonNode.Parse(await RunAsync("inspect", "s1", "--json"))!;
+        Assert.Equal(_addresses, Strings(log["Configuration"]!["Servers"], "Address").Order(StringComparer.Ordinal));
+        Assert.Equal(before, StoredDirectory.Fingerprint(_directory.Path));
+
+        await RunAsync("recover", "s1", "--peers", "s1", "--yes");
+
+        AutopilotConfigReply stored = await StartAsync(engine, servers: 1);
+        JsonNode shown = log["AutopilotIfAllApplied"]!;
+        Assert.Equal(
+            ((ulong)shown["MaxTrailingLogs"]!, (ulong)shown["ModifyIndex"]!),
+            (stored.Config.MaxTrailingLogs, stored.ModifyIndex.Value));
+        Assert.Equal($"{log["Server"]}", Assert.Single(_servers[0].Status.Configuration.Servers.ToArray()).Id.Value);
+
+        async Task<string> RunAsync(string command, string server, params string[] more) =>
+            (await InProcess.EndAsync(0, _directory.Path, null, ["storage", command, "--data-dir", server, .. more])).Out;
+    }
+
+    private static IEnumerable<string> Strings(JsonNode? array, string? field = null) =>
+        array!.AsArray().Select(item => $"{(field is null ? item : item![field])}");
+
+    private static void AssertFields(JsonNode? expected, JsonNode actual) => Assert.All(
+        expected!.AsObject(),
+        field => Assert.True(JsonNode.DeepEquals(field.Value, actual[field.Key]), $"{field.Key} is {actual[field.Key]}"));
+
+    private static async Task<string[]> PathsAsync(ApiServer api) =>
+    [
+        .. JsonElement.Parse((await api.SendAsync("GET", "/v1/vars")).Text).EnumerateArray()
+            .Select(static variable => variable.GetProperty("Path").GetString()!),
+    ];
+
+    private static async Task RequireVariablesAsync(ApiServer api, ulong index, params string[] paths)
+    {
+        Assert.Equal(paths, await PathsAsync(api));
+        JsonElement found = JsonElement.Parse((await api.SendAsync("GET", "/v1/var/app/db")).Text);
+        Assert.Equal("hünter2", found.GetProperty("Items").GetProperty("password").GetString());
+        Assert.Equal(index, found.GetProperty("ModifyIndex").GetUInt64());
+        Assert.Equal(409, (await api.SendAsync("PUT", "/v1/var/locks/job?lock-acquire", "{}")).Status);
+        Reply renewed = await api.SendAsync("PUT", "/v1/var/locks/job?lock-renew", """{"Lock":{"ID":"stored-lock"}}""");
+        Assert.Contains("\"TTL\":\"24h0m0s\"", renewed.Text, StringComparison.Ordinal);
+    }
+
+    private static async Task RestoreAsync(ApiServer api, byte[] archive)
+    {
+        using HttpRequestMessage request = new(HttpMethod.Put, "/v1/operator/snapshot")
+        {
+            Headers = { { "X-Nomad-Token", Manager } },
+            Content = new ByteArrayContent(archive),
+        };
+        Reply reply = await api.SendAsync(request);
+        Assert.Equal((200, ""), (reply.Status, reply.Text));
+    }
+
+    private static async Task RequireAccessAsync(ApiServer api, string reader, int trailingLogs)
+    {
+        Reply policies = await api.SendAsync("GET", "/v1/acl/policies", null, ("X-Nomad-Token", Manager));
+        Assert.Equal(
+            ["board", "twice"],
+            JsonElement.Parse(policies.Text).EnumerateArray().Select(static policy => policy.GetProperty("Name").GetString()));
+        Reply settings = await api.SendAsync("GET", Settings, null, ("X-Nomad-Token", reader));
+        Assert.Contains($"\"MaxTrailingLogs\":{trailingLogs}", settings.Text, StringComparison.Ordinal);
+        Assert.Equal(403, (await api.SendAsync("GET", "/v1/acl/tokens", null, ("X-Nomad-Token", reader))).Status);
+        Assert.Equal(403, (await api.SendAsync("GET", Settings)).Status);
+    }
+
+    // Returns the settings, when there is a leader.
+    private async Task<AutopilotConfigReply> StartAsync(string name, string engine)
+    {
+        await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);
+        return await StartAsync(engine, servers: 3);
+    }
+
+    private async Task<AutopilotConfigReply> StartAsync(string engine, int servers)
+    {
+        LoopbackHub hub = new();
+        _servers = [.. Enumerable.Range(0, servers).Select(i => Open(i, engine, hub))];
+        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+
+        // Each request waits for a leader for some seconds.
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        ServerReply reply;
+        do
+        {
+            reply = await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false), timeout.Token);
+        }
+        while (reply is ErrorReply { Kind: ServerErrorKind.NoLeader });
+        return Assert.IsType<AutopilotConfigReply>(reply);
+    }
+
+    private ServerHost Open(int position, string engine, LoopbackHub hub)
+    {
+        ServerAddress address = new(_addresses[position]);
+        RaftServerOptions options = new()
+        {
+            Name = $"s{position + 1}",
+            Address = address,
+            DataFolder = Path.Combine(_directory.Path, $"s{position + 1}"),
+            Engine = Engines.Of(engine),
+            Transport = received => hub.Connect(address, received),
+        };
+        TestBed.Configure(options);
+        for (int i = 0; i < _addresses.Length; i++)
+        {
+            options.Peers.Add(new ListedPeer($"s{i + 1}", new ServerAddress(_addresses[i])));
+        }
+
+        return new ServerHost(options, new VariableStore());
+    }
+}

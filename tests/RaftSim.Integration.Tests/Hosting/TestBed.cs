@@ -1,0 +1,184 @@
+using System.Threading.Channels;
+using RaftSim.Autopilot;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Starts servers and clusters with short timings, and waits for their events instead of sleeping.</summary>
+internal static class TestBed
+{
+    /// <summary>Much longer than any operation takes. It only prevents a broken test from hanging.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
+
+    /// <summary>The time between two autopilot states.</summary>
+    public static readonly TimeSpan StateInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// Configures a cluster to run in <see cref="RunningTime"/>, and ten times as fast as by default, apart from its elections.
+    /// DotNext times those by the real clock, so a test with that engine must hold whichever server leads.
+    /// </summary>
+    public static void Configure(RaftServerOptions options)
+    {
+        options.SystemTime = RunningTime.Clock;
+        options.ElectionTimeout = Duration.Seconds(1);
+        options.HeartbeatInterval = Duration.Milliseconds(50);
+        options.AnnounceInterval = Duration.Milliseconds(100);
+        options.FailureTimeout = Duration.Milliseconds(1_000);
+        options.AutopilotStateInterval = Duration.Milliseconds((long)StateInterval.TotalMilliseconds);
+        options.AutopilotReconcileInterval = Duration.Milliseconds(200);
+        options.InitialAutopilot = AutopilotConfig.Default with
+        {
+            LastContactThreshold = Duration.Milliseconds(500),
+            ServerStabilizationTime = Duration.Milliseconds(200),
+        };
+    }
+
+    /// <summary>Returns what gives a server an engine and <see cref="RunningTime"/>, and leaves the default timings.</summary>
+    public static Action<RaftServerOptions> Defaults(string engine) => options =>
+    {
+        options.Engine = Engines.Of(engine);
+        options.SystemTime = RunningTime.Clock;
+    };
+
+    /// <summary>Keeps autopilot from removing a server that a test has stopped, however long the test takes to go on.</summary>
+    public static void KeepDeadServers(RaftServerOptions options) =>
+        options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
+
+    /// <summary>For tests that queue so many requests that the last one could time out on a slow machine.</summary>
+    public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
+
+    /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
+    public static async Task<LocalCluster> StartAsync(
+        int servers = 3,
+        string? directory = null,
+        LoopbackHub? hub = null,
+        Func<string, IStateMachine>? stateMachine = null,
+        Action<RaftServerOptions>? configure = null,
+        string engine = Engines.Builtin)
+    {
+        LocalCluster cluster = new(new LocalClusterOptions
+        {
+            Servers = servers,
+            DataFolder = directory,
+            StateMachine = stateMachine,
+            Configure = options =>
+            {
+                Configure(options);
+                options.Engine = Engines.Of(engine);
+                configure?.Invoke(options);
+                if (hub is not null)
+                {
+                    ServerAddress address = new($"{options.Name}:1");
+                    options.Address = address;
+                    options.Transport = received => hub.Connect(address, received);
+                }
+            },
+        });
+        await cluster.StartAsync().WaitAsync(Timeout);
+        return cluster;
+    }
+
+    /// <summary>Creates a single server in memory, without a network.</summary>
+    public static ServerHost Single(IStateMachine? stateMachine = null, Action<RaftServerOptions>? configure = null)
+    {
+        RaftServerOptions options = new() { Name = "s1", Address = new ServerAddress("s1:1") };
+        Configure(options);
+        LoopbackHub hub = new();
+        options.Transport = received => hub.Connect(options.Address, received);
+        configure?.Invoke(options);
+        return new ServerHost(options, stateMachine);
+    }
+
+    /// <summary>
+    /// Adds 1 to a <see cref="SumMachine"/> several times, each exactly once whichever server leads, and returns the index of the
+    /// last command. The session stays open, so that no entry follows.
+    /// </summary>
+    public static async Task<LogIndex> AddAsync(IOperator through, int times)
+    {
+        ClientSession session = await ClientSession
+            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).WaitAsync(Timeout);
+        LogIndex last = LogIndex.Zero;
+        for (int i = 0; i < times; i++)
+        {
+            last = (await session.ApplyWithIndexAsync(SumMachine.Add(1).Payload).WaitAsync(Timeout)).Index;
+        }
+
+        return last;
+    }
+
+    /// <summary>Runs code that blocks or computes on a thread of its own, without a time limit.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public static Task<T> OnThreadAsync<T>(Func<T> work) => Task.Factory
+        .StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    /// <summary>Retries an attempt, which must wait by itself, for as long as it has a transient result.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    public static async Task<T> RetryAsync<T>(Func<Task<T>> attempt, Func<T, bool> isTransient)
+    {
+        using CancellationTokenSource timeout = new(Timeout);
+        while (true)
+        {
+            T result = await attempt();
+            if (!isTransient(result) || timeout.IsCancellationRequested)
+            {
+                return result;
+            }
+        }
+    }
+
+    // Checks after every event of the cluster until the result is there. Also checks as often as autopilot computes a
+    // state, because that raises no event.
+    public static async Task<T> UntilAsync<T>(LocalCluster cluster, Func<Task<T?>> look)
+        where T : class
+    {
+        Channel<bool> events = Channel.CreateUnbounded<bool>();
+        using IDisposable subscription = cluster.Subscribe((_, _) => events.Writer.TryWrite(true));
+        await using Timer states = new(_ => events.Writer.TryWrite(true), null, StateInterval, StateInterval);
+        using CancellationTokenSource timeout = new(Timeout);
+        while (true)
+        {
+            if (await look() is { } found)
+            {
+                return found;
+            }
+
+            await events.Reader.ReadAsync(timeout.Token);
+        }
+    }
+
+    /// <summary>Waits until a condition holds that raises no event.</summary>
+    public static async Task UntilAsync(Func<bool> holds)
+    {
+        using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(10));
+        using CancellationTokenSource timeout = new(Timeout);
+        while (!holds())
+        {
+            await poll.WaitForNextTickAsync(timeout.Token);
+        }
+    }
+
+    /// <summary>Waits until a condition holds.</summary>
+    public static Task UntilAsync(LocalCluster cluster, Func<bool> holds) =>
+        UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
+
+    /// <summary>Waits until all servers are healthy voters, and returns the one that leads then, and the others.</summary>
+    public static async Task<(LocalServer Leader, LocalServer[] Others)> SettledAsync(LocalCluster cluster)
+    {
+        await HealthAsync(cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == cluster.Servers.Count);
+        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Timeout);
+        return (leader, [.. cluster.Servers.Where(server => server != leader)]);
+    }
+
+    /// <summary>Asks for a transfer until a server leads.</summary>
+    public static Task LeadAsync(LocalCluster cluster, LocalServer server) => UntilAsync(cluster, async () =>
+        await server.RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null)) is TransferLeadershipReply
+        && cluster.Leader == server ? server : null);
+
+    /// <summary>Requests the health until it meets the condition.</summary>
+    public static Task<AutopilotState> HealthAsync(
+        LocalCluster cluster, IOperator through, Func<AutopilotState, bool> condition) =>
+        UntilAsync(cluster, async () =>
+            await through.RequestAsync(new GetAutopilotHealthRequest()) is AutopilotHealthReply { State: { } state }
+            && condition(state) ? state : null);
+}

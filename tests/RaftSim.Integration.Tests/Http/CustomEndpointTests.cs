@@ -1,0 +1,47 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.TestHost;
+using RaftSim.Http;
+
+namespace RaftSim.Integration.Tests.Http;
+
+/// <summary>Paths that a program adds beside the operator API.</summary>
+public sealed class CustomEndpointTests
+{
+    [Theory]
+    [InlineData("/api/own/a/b", null, 202, "\"a/b\"")]
+    [InlineData("/api/own/a", "http://other.example", 403, "origin")]
+    [InlineData("/api/own/malformed", null, 400, "a line\\nof its own")]
+    [InlineData("/api/own/denied", null, 403, "Permission denied")]
+    [InlineData("/api/own/unauthorized", null, 500, nameof(InvalidOperationException))]
+    public async Task A_handler_gets_the_guards_of_the_API(string path, string? origin, int status, string text)
+    {
+        FakeOperator server = new();
+        await using WebApplication app = OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
+        {
+            builder.WebHost.UseTestServer();
+            ApiServer.StopClock(builder);
+        });
+        app.MapGroup("/api").MapApiPaths([("/own/", RespondAsync)], server);
+        await app.StartAsync();
+        using HttpClient client = app.GetTestClient();
+        using HttpRequestMessage request = new(HttpMethod.Get, path);
+        request.Headers.Add("Origin", origin is null ? [] : [origin]);
+
+        using HttpResponseMessage reply = await client.SendAsync(request);
+
+        Assert.Equal(status, (int)reply.StatusCode);
+        Assert.Contains(text, await reply.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    private static async Task<IResult> RespondAsync(ApiCall call)
+    {
+        if (call.Name is "unauthorized")
+        {
+            await call.QueryAsync("all"u8.ToArray());
+        }
+
+        await call.AuthorizeAsync(_ => call.Name is not "denied");
+        return call.Name is "malformed" ? throw new FormatException("a line\nof its own") : Results.Accepted(value: call.Name);
+    }
+}

@@ -1,0 +1,122 @@
+using System.Globalization;
+using RaftSim.Grpc;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.Grpc;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Integration.Tests.Http.Access;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using RaftSim.Variables;
+using static RaftSim.Integration.Tests.Http.Access.GuardedApi;
+
+namespace RaftSim.Integration.Tests.Variables;
+
+/// <summary>Tests variables without a leader, after a restore into another cluster, and over gRPC.</summary>
+public sealed class VariableEdgeCaseTests
+{
+    private const string Blue = """{"Items":{"sky":"blue"}}""";
+    private const string Settings = "/v1/operator/autopilot/configuration";
+
+    [Theory]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.DotNext, true)]
+    [InlineData(Engines.DotNext, false)]
+    public async Task A_wait_fails_without_a_leader(string engine, bool isLeader)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        LocalServer alone = isLeader ? leader : others[0];
+        WaitingServer waiting = new(alone);
+        await using GuardedApi guarded = await OfAsync(alone);
+        await using ApiServer api = await ApiServer.StartAsync(waiting), other = await ApiServer.StartAsync(others[1]);
+        await TestBed.UntilAsync(cluster, async () => (await guarded.BootstrapAsync()).Status < 500 ? api : null);
+
+        // A follower that is cut off before it has the token would deny it.
+        await TestBed.UntilAsync(cluster, async () => (await guarded.GetAsync("tokens")).Status is 200 ? api : null);
+        Task<Reply> read = api.SendAsync("GET", "/v1/var/a?index=1"), stale = api.SendAsync("GET", "/v1/var/a?index=1&stale");
+        Task<Reply> tokens = guarded.GetAsync("tokens?index=999");
+        Task watch = new RaftClient(alone).WatchAsync(LogIndex.Zero).AnyAsync().AsTask();
+        await Task.WhenAll(waiting.NextWaitAsync(), waiting.NextWaitAsync());
+
+        alone.CutOff();
+
+        Assert.All(
+            await Task.WhenAll(read, tokens).WaitAsync(TestBed.Timeout),
+            static reply => Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text)));
+        Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.WaitAsync(TestBed.Timeout))).IsTransient);
+        await TestBed.UntilAsync(
+            cluster, async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
+        alone.Reconnect();
+        Assert.Equal(200, (await stale.WaitAsync(TestBed.Timeout)).Status);
+    }
+
+    // After a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
+    // A reader that comes from the old cluster learns that it cannot resume from its index.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Indexes_grow_across_clusters(string engine)
+    {
+        await using ServerHost old = await VariableApiTests.SingleAsync();
+        await using GuardedApi before = await OfAsync(old);
+        await before.BootstrapAsync();
+        await before.PutPolicyAsync("ops");
+        (string accessor, _) = await before.NewTokenAsync();
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => before.PutAsync("/v1/var/a", Blue)));
+        await using MemoryStream archive = new();
+        await new RaftClient(old).SaveAsync(archive);
+        await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => before.PutAsync("/v1/var/a", Blue)));
+        ulong last = IndexOf(await before.GetAsync("/v1/var/a"));
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            hub: new LoopbackHub { EncodesMessages = true }, stateMachine: _ => new VariableStore(), engine: engine);
+        LocalServer follower = (await TestBed.SettledAsync(cluster)).Others[0];
+
+        await new RaftClient(follower).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+
+        await using GuardedApi api = await OfAsync(follower);
+        Reply settings = await api.GetAsync(Settings);
+        Reply[] shown =
+        [
+            settings, await api.GetAsync("policy/ops"), await api.GetAsync("token/" + accessor),
+            await api.PutAsync("token/" + accessor, new { AccessorID = accessor, Type = "client", Policies = (string[])["new"] }),
+            await api.PutAsync("/v1/var/a", Blue),
+        ];
+        Assert.All(shown, reply => Assert.True(IndexOf(reply) > last, reply.Text));
+        Assert.Equal(TextOf(shown[3], "ModifyIndex"), (await api.GetAsync("tokens")).Header("X-Nomad-Index"));
+        Assert.Equal("true", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
+        Assert.Equal("false", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
+        RaftRequestException lost = await Assert.ThrowsAsync<RaftRequestException>(
+            () => new RaftClient(follower).WatchAsync(new(last)).AnyAsync().AsTask().WaitAsync(TestBed.Timeout));
+        Assert.Equal(RaftRequestError.EventsLost, lost.Error);
+
+        static ulong IndexOf(Reply reply) => ulong.Parse(TextOf(reply, "ModifyIndex"), CultureInfo.InvariantCulture);
+    }
+
+    // gRPC knows no rules for paths, so only a management token reaches variables there.
+    [Fact]
+    public async Task Raw_calls_need_a_management_token()
+    {
+        const string Client = "a-client-with-more-than-16-characters";
+        await using ServerHost host = await VariableApiTests.SingleAsync();
+        await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
+        {
+            options.Access.Enabled = true;
+            options.Access.Policies["ops"] = """operator { policy = "write" }""";
+            options.Access.Tokens.Add(new AccessToken { Secret = Client, Policies = { "ops" } });
+            options.Access.Tokens.Add(new AccessToken { Secret = Manager, IsManagement = true });
+        });
+        await using RemoteServer client = new(port.Url) { Token = Client }, manager = new(port.Url) { Token = Manager };
+        QueryRequest query = new(VariableJson.Serializer.ToBytes<VariableQuery>(new ListVariables("")));
+        ProposeRequest command = new(VariableJson.Serializer.ToBytes<VariableCommand>(new DeleteVariable("a")));
+
+        foreach (ServerRequest request in (ServerRequest[])[query, command])
+        {
+            Assert.Equal(ReasonCode.NotPermitted, Assert.IsType<ErrorReply>(await client.RequestAsync(request)).Reason);
+        }
+
+        await Assert.ThrowsAsync<RaftRequestException>(() => new RaftClient(client).WatchAsync(default).AnyAsync().AsTask());
+        Assert.IsType<QueryReply>(await manager.RequestAsync(query));
+    }
+}

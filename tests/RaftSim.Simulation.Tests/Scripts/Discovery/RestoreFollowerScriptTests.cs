@@ -1,0 +1,84 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation.Tests.Scripts;
+
+/// <summary>Tests how a restore depends on followers that differ from the leader.</summary>
+public sealed class RestoreFollowerScriptTests : FormedClusterTests
+{
+    private static RestoreSnapshotRequest Begin => new(new(RestoreVerb.Begin) { Bytes = 1_000 }, "NotesMachine"u8.ToArray());
+
+    [Theory]
+    [Seeds]
+    public void A_new_leader_checks_the_disks_of_its_followers(ulong seed)
+    {
+        Form(seed);
+        int next = 3 - Follower;
+        World.At(Follower).Disk.ReportedFreeBytes = 100;
+        World.Request(Leader, new TransferLeadershipRequest(World.Status(next).Self.Value, null));
+        Cluster.Await(() => World.Status(next).Role == Raft.RaftRole.Leader, Soon, "the transfer does not end");
+        DiscoveryCluster.RequireError(Cluster.ReplyTo(World.Request(next, Begin), Soon), $"s{Follower} has 100");
+    }
+
+    [Theory]
+    [Seeds]
+    public void The_commit_waits_for_the_rejection_by_a_slow_follower(ulong seed)
+    {
+        Form(seed);
+        AlterStatus(static status => status with { IsApplying = true, VerifiedParts = 0 });
+        SimRequest commit = RequestCommit();
+        Cluster.Forbid(() => commit.IsOver, SnapshotExports.IdleTimeout + Cluster.Interval, "the commit does not wait");
+        AlterStatus(static status => status with { VerifiedParts = 0, Error = "too large" });
+        Assert.Equal($"s{Follower} cannot restore the state: too large", Cluster.ReplyTo<ErrorReply>(commit, Soon).Text);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_follower_of_an_older_release_is_not_awaited(ulong seed)
+    {
+        Form(seed);
+        AlterStatus(static _ => null);
+        Cluster.ReplyTo<CommandReply>(RequestCommit(), Soon);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_stalled_follower_only_delays_the_commit(ulong seed)
+    {
+        Form(seed);
+        AlterStatus(static _ => new(default, default));
+        Cluster.ReplyTo<CommandReply>(RequestCommit(), Cluster.FailureTimeout + Soon);
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_majority_must_verify_the_state(ulong seed)
+    {
+        Form(seed);
+        World.Kill(3 - Follower);
+        AlterStatus(static _ => new(default, default));
+        DiscoveryCluster.RequireError(Cluster.ReplyTo(RequestCommit(), Cluster.FailureTimeout + Soon), "a majority of");
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_follower_that_replays_again_and_again_only_delays_the_commit(ulong seed)
+    {
+        Form(seed);
+        ulong responses = 0;
+        AlterStatus(_ => new(default, new(responses++ % 2)));
+        Cluster.ReplyTo<CommandReply>(RequestCommit(), Cluster.FailureTimeout + Cluster.Interval);
+    }
+
+    private void AlterStatus(Func<RestoreStatus, RestoreStatus?> change) =>
+        Cluster.AlterStats(Follower, reply => reply.Restore is { } status ? reply with { Restore = change(status) } : reply);
+
+    private SimRequest RequestCommit()
+    {
+        Cluster.Ask<CommandReply>(Leader, ScriptedCluster.Note("saved"));
+        SavedPartReply saved = Cluster.Ask<SavedPartReply>(Leader, new SaveSnapshotRequest(Stale: false));
+        LogIndex restore = Cluster.Ask<CommandReply>(Leader, Begin).Index;
+        Cluster.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        Cluster.Ask<CommandReply>(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+        return World.Request(Leader, new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+    }
+}
