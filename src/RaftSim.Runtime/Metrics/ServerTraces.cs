@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The traces of one server: activities of the source <see cref="ServerHost.ActivitySourceName"/>. docs/HTTP_API.md lists
+/// The traces of one server: activities of the source <see cref="ServerHost.ActivitySourceName"/>. docs/METRICS.md lists
 /// them. Thread-safe.
 /// </summary>
 /// <param name="server">The server's name.</param>

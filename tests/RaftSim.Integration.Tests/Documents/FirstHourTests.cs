@@ -54,17 +54,18 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(Page, "## Serving the API")]
-    [InlineData("docs/SIMULATION.md", "`CrashEnumeration`")]
-    public async Task The_examples_run(string page, string end)
+    [InlineData(Page, 1, null)]
+    [InlineData("docs/LOCK_SERVICE.md", 0, null)]
+    [InlineData("docs/SIMULATION.md", 1, "`CrashEnumeration`")]
+    public async Task The_examples_run(string page, int firstBlock, string? end)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());
         GivenValues.raft = new RaftClient(cluster.Servers[0]);
         GivenValues.command = SumMachine.Add(1).Payload;
         GivenValues.query = new byte[] { 1 };
         PageCode code = new(page);
-        int count = PageBlock.Read(page).Split(end)[0].AsSpan().Count("```csharp");
-        for (int block = 1; block < count; block++)
+        int count = end is null ? code.Count : PageBlock.Read(page).Split(end)[0].AsSpan().Count("```csharp");
+        for (int block = firstBlock; block < count; block++)
         {
             // A simulation ends without help, but how soon depends on the machine.
             await code.RunAsync(block);

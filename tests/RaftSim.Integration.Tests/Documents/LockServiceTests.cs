@@ -9,11 +9,11 @@ namespace RaftSim.Integration.Tests.Documents;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class LockServiceTests
 {
-    private const string Page = "docs/LIBRARY.md";
+    private const string Page = "docs/LOCK_SERVICE.md";
     private const string Machine = "Locks";
 
     [Fact]
-    public void The_lock_service_keeps_its_promises()
+    public void The_lock_service_keeps_its_invariants()
     {
         Campaign campaign = new(new PageCode(Page).Load(Machine));
         campaign.Run(Repeats.Of(2, 2_000));
@@ -23,7 +23,7 @@ public sealed class LockServiceTests
 
     // The campaign finds a service that renews a lease for a caller without its fencing token.
     [Fact]
-    public void A_renewal_that_ignores_the_number_is_found()
+    public void A_renewal_that_ignores_the_fencing_token_is_found()
     {
         PageCode code = new(Page, static text => text.Replace(
             "held?.Fence != (command as Renew)?.Fence", "(held is null) == (command is Renew)", StringComparison.Ordinal));

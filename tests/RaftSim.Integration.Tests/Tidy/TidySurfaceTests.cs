@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace RaftSim.Integration.Tests.Tidy;
 
-/// <summary>Tests that completion offers exactly the types that the section "Types" of LIBRARY.md lists.</summary>
+/// <summary>Tests that completion offers exactly the types that docs/TYPES.md lists.</summary>
 [Deterministic]
 public sealed class TidySurfaceTests
 {
@@ -37,18 +37,14 @@ public sealed class TidySurfaceTests
 
     private static IEnumerable<string> Problems(PublicType[] types, string[] listed) => types
         .Where(type => !(type.IsHidden && type.IsShipped) && !listed.Contains(type.Name, StringComparer.Ordinal))
-        .Select(static type => $"{type.Name} is public: make it internal, or list it under \"Types\" in LIBRARY.md")
+        .Select(static type => $"{type.Name} is public: make it internal, or list it in TYPES.md")
         .Concat(listed
             .Except(types.Where(static type => !type.IsHidden).Select(static type => type.Name), StringComparer.Ordinal)
-            .Select(static name => $"{name} is listed under \"Types\" in LIBRARY.md, but is hidden or not public"));
+            .Select(static name => $"{name} is listed in TYPES.md, but is hidden or not public"));
 
-    // Returns the words in backticks of the section.
+    // Returns the words in backticks.
     private static string[] ListedTypes() =>
-    [
-        .. Golden.Read("docs/LIBRARY.md").Split("\n## ")
-            .Single(static section => section.StartsWith("Types\n", StringComparison.Ordinal))
-            .Split('`').Where(static (_, index) => index % 2 == 1),
-    ];
+        [.. Golden.Read("docs/TYPES.md").Split('`').Where(static (_, index) => index % 2 == 1)];
 
     private static PublicType[] PublicTypes() =>
     [

@@ -9,8 +9,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-PROGRAM, PAGE, ENGINE, NETWORK, PART = sys.argv[1:]
-MANUAL = " ".join(Path(PAGE).read_text().split())
+PROGRAM, DOCS, ENGINE, NETWORK, PART = sys.argv[1:]
+MANUAL = " ".join(word for page in ("OPERATIONS.md", "UPGRADING.md") for word in Path(DOCS, page).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 running = {}
 hosts = {}
