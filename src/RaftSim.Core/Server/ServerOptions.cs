@@ -48,7 +48,7 @@ public sealed record ServerOptions
     public bool WaitToJoin { get; init; }
 
     /// <summary>Its build version, as reported to autopilot. Default: the version of this library.</summary>
-    public string Version { get; init; } = "0.4.0";
+    public string Version { get; init; } = "0.5.0";
 
     /// <summary>Its tags (zone, upgrade version, …), in ordinal order of the keys.</summary>
     public IReadOnlyDictionary<string, string> Meta { get; init; } = SortedTags.Empty;
