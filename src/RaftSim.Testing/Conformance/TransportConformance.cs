@@ -420,8 +420,8 @@ public abstract class TransportConformance : IAsyncLifetime
             SentMessage sent = Driver.Send(from, to.Address, lane, message);
             if (sent.IsRefused)
             {
-                refusals = refusals + 1;
-                inARow = inARow + 1;
+                refusals++;
+                inARow++;
                 await Task.Delay(TransportHarness.RetryInterval, TimeProvider.System);
             }
             else

@@ -73,7 +73,7 @@ public sealed class StateCheckpointTests
 
         public byte[]? Checkpoint { get; private set; }
 
-        public byte[]? Open(string directory) => Checkpoint;
+        public byte[]? Open(string folder) => Checkpoint;
 
         public void Persist(LogIndex index, byte[] checkpoint) => Checkpoint = checkpoint;
 

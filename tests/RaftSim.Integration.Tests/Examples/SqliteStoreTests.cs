@@ -137,7 +137,7 @@ public sealed class SqliteStoreTests
         private readonly SqliteStore _store = new();
         private byte[] _stored = [];
 
-        public byte[]? Open(string directory) => _stored = _store.Open(directory) ?? [];
+        public byte[]? Open(string folder) => _stored = _store.Open(folder) ?? [];
 
         public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {

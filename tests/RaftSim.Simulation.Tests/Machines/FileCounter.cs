@@ -40,10 +40,10 @@ internal sealed class FileCounter(Storing storing) : IDiskStateMachine
     /// <summary>The number of commands that this instance has applied.</summary>
     public int Applied { get; private set; }
 
-    public byte[]? Open(string directory)
+    public byte[]? Open(string folder)
     {
-        Folder = directory;
-        _lock = File.Create(Path.Combine(directory, "lock"));
+        Folder = folder;
+        _lock = File.Create(Path.Combine(folder, "lock"));
         _lock.SetLength(storing == Storing.BesideLockedFile ? 1 : 0);
         if (Read("state") is { } state)
         {

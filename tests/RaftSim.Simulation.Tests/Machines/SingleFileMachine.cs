@@ -14,9 +14,9 @@ internal sealed class SingleFileMachine(IStateMachine inner) : IDiskStateMachine
 
     public TimeSpan? WakeAt => inner.WakeAt;
 
-    public byte[]? Open(string directory)
+    public byte[]? Open(string folder)
     {
-        _file = Path.Combine(directory, "state");
+        _file = Path.Combine(folder, "state");
         if (!File.Exists(_file))
         {
             return null;

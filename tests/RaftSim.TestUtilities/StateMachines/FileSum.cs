@@ -46,9 +46,9 @@ internal sealed class FileSum : IDiskStateMachine
 
     public TimeSpan? WakeAt => _sum < 0 ? TimeSpan.FromMilliseconds(-_sum) : null;
 
-    public byte[]? Open(string directory)
+    public byte[]? Open(string folder)
     {
-        _path = Path.Combine(directory, FileName);
+        _path = Path.Combine(folder, FileName);
         if (!File.Exists(_path))
         {
             return null;

@@ -32,7 +32,7 @@ internal sealed class DiskTallyMachine(Duration syncDelay, TallyFeatures feature
 
     public Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) => Machine.BeginQuery(query);
 
-    public byte[]? Open(string directory)
+    public byte[]? Open(string folder)
     {
         if (StateDirectory.Last is { } stored)
         {

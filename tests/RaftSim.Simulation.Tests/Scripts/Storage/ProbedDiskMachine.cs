@@ -21,7 +21,7 @@ internal sealed class ProbedDiskMachine(
 
     public void Restored(LogIndex index, RestoreReason reason) => probe.Restored(index, reason);
 
-    public byte[]? Open(string directory)
+    public byte[]? Open(string folder)
     {
         probe.Note(MachineCall.Open);
         probe.State = files.Last?.State ?? probe.State;
