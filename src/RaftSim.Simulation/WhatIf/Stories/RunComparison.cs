@@ -76,7 +76,7 @@ internal static class RunComparison
         {
             if (item.Kind == ReportEventKind.Action)
             {
-                actions += (item.At == last ? 0 : 1);
+                actions += item.At == last ? 0 : 1;
                 last = item.At;
                 lastActions[item.Server] = lastActions[-1] = actions;
             }
