@@ -15,7 +15,7 @@ public sealed class DrawKeyTests
     [
         // The first gap matters only to the first injection of a kind that was requested by name. In such a run, the time of
         // that injection and its severity are correlated.
-        "EventFaultKey.Occasion = InjectionKey.FirstGap",
+        "EventFaultKey.Trigger = InjectionKey.FirstGap",
         "ConfigureKey.LastContact = InjectionKey.FirstGap",
         "CloneKey.IsInPlace = InjectionKey.FirstGap",
         "InjectionKey.FirstGap = SeverityKey.Severity",

@@ -13,6 +13,7 @@ public sealed class IndependentCheckerTests
     private static readonly string[] _lookUps =
     [
         "AbsentServer.get_JoinedAs",
+        "AclRecordTable.get_All",
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
         "ConfiguredServer.get_JoinedAs",
@@ -22,7 +23,6 @@ public sealed class IndependentCheckerTests
         "IStateMachine.get_IsAddedLater",
         "RaftNode.EntryAt", "RaftNode.TermAt", "RaftNode.get_Status",
         "RaftNode.get_UnloadedThrough",
-        "AclRecordTable.get_All",
         "ServerInput.get_Envelope",
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Id",
