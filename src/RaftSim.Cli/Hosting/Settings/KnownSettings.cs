@@ -82,7 +82,7 @@ public static class KnownSettings
 
     /// <summary>The address at which other servers reach this one.</summary>
     public static Setting Advertise { get; } = new("advertise", Server, "HOST:PORT",
-        "The Raft address that other servers use to reach it, if --peers does not list it", "the --rpc address");
+        "The Raft address that other servers use to reach it, if that differs from --rpc", "the --rpc address");
 
     /// <summary>The id of a server.</summary>
     public static Setting Id { get; } = new("id", Server, "ID",

@@ -165,7 +165,7 @@ internal static class ServerSettings
         bool isInitialPeer = options.Join.Count == 0
             ? options.Peers.Count > 0
             : options.Peers.Any(peer => PeerList.HasName(peer, options.Name));
-        options.Address = isInitialPeer ? LocalAddress(values, options) : advertised;
+        options.Address = isInitialPeer ? LocalAddress(values, options, advertised) : advertised;
         if (!advertised.IsNone && !advertised.IsSameAs(options.Address))
         {
             throw values.Invalid(KnownSettings.Advertise, $"must be this server's address in --peers, {options.Address}");
@@ -186,8 +186,8 @@ internal static class ServerSettings
     }
 
     // Finds this server in the peer list, by name or by address. Its peer address may differ from its bind address only if it
-    // binds to all interfaces or is listed by host name. Any other mismatch is probably a typo.
-    private static ServerAddress LocalAddress(SettingValues values, RaftServerOptions options)
+    // binds to all interfaces, is listed by host name, or advertises an address. Any other mismatch is probably a typo.
+    private static ServerAddress LocalAddress(SettingValues values, RaftServerOptions options, ServerAddress advertised)
     {
         ServerAddress bound = new(options.Bind.ToString());
         ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.HasName(peer, options.Name));
@@ -208,11 +208,13 @@ internal static class ServerSettings
             return byAddress.Address;
         }
 
-        bool mayDiffer = IsWildcard(options.Bind.Address) || PeerList.ParseAddress(byName.Address.Value) is null;
+        bool mayDiffer =
+            !advertised.IsNone || IsWildcard(options.Bind.Address) || PeerList.ParseAddress(byName.Address.Value) is null;
         return byName.Address.IsSameAs(bound) || mayDiffer
             ? byName.Address
             : throw values.Invalid(
-                KnownSettings.Peers, $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}");
+                KnownSettings.Peers,
+                $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}; behind a proxy, add --advertise");
     }
 
     private static void RejectWildcard(SettingValues values, RaftServerOptions options)

@@ -1,0 +1,24 @@
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Cli;
+
+/// <summary>Tests a server that others reach at another address than its own, as behind a proxy or NAT.</summary>
+[TestGroup(TestGroup.Bursty)]
+public sealed class AdvertiseTests
+{
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task An_initial_peer_may_advertise_another_ip_address(string engine)
+    {
+        using TempDirectory directory = new();
+        string proxy = $"127.0.0.1:{ChildServer.FreePorts(1)[0]}";
+        await using InProcess server = InProcess.Start(
+            directory.Path, "server", "--engine", engine, "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0",
+            "--rpc", "127.0.0.1:0", "--peers", $"s1={proxy}", "--advertise", proxy);
+
+        await server.Out.WaitForAsync("leads in term");
+
+        Assert.Contains(proxy, server.Out.Text, StringComparison.Ordinal);
+        Assert.Equal(0, await server.InterruptAsync());
+    }
+}
