@@ -105,7 +105,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     // update keeps quorum.
     private static async Task HandleReadinessAsync(ServerHost server, HttpContext context)
     {
-        RaftHealthCheck check = new(server, RaftHealthCheckExtensions.DefaultTimeout);
+        RaftHealthCheck check = new(server);
         HealthCheckResult result =
             await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
         int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;

@@ -6,14 +6,19 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>Checks whether a server can serve requests and has caught up with the cluster.</summary>
-internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHealthCheck
+internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = null) : IHealthCheck
 {
+    // Kubernetes probes time out after one second by default. But a check takes several round trips, so distant servers, which
+    // have a longer election timeout, need more.
+    private TimeSpan DefaultTimeout =>
+        (server.ElectionTimeout > Duration.Seconds(1) ? server.ElectionTimeout : Duration.Seconds(1)).ToTimerDelay() * 0.8;
+
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         using CancellationTokenSource deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
+        deadline.CancelAfter(timeout ?? DefaultTimeout);
         LogIndex committed = LogIndex.Zero;
         string? error;
         try
@@ -76,9 +81,6 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan timeout) : IHe
 /// <summary>Adds the health of a server to the health checks of its application.</summary>
 public static class RaftHealthCheckExtensions
 {
-    // Kubernetes probes time out after one second.
-    internal static TimeSpan DefaultTimeout => TimeSpan.FromMilliseconds(800);
-
     /// <summary>
     /// Adds a readiness check for the server that <see cref="RaftServerExtensions"/> has added. It is healthy while a leader with
     /// a quorum responds to this server, and this server has applied everything that was committed when the check began. The
@@ -90,7 +92,9 @@ public static class RaftHealthCheckExtensions
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status when the server is not ready; <see langword="null"/> for unhealthy.</param>
     /// <param name="tags">Tags to select the check by.</param>
-    /// <param name="timeout">How long to wait for the leader and for the server to catch up; 800 ms by default.</param>
+    /// <param name="timeout">
+    /// How long to wait for the leader and for the server to catch up; by default 0.8 election timeouts, and at least 800 ms.
+    /// </param>
     public static IHealthChecksBuilder AddRaft(
         this IHealthChecksBuilder builder,
         string name = "raft",
@@ -101,7 +105,7 @@ public static class RaftHealthCheckExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
             name,
-            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout ?? DefaultTimeout),
+            provider => new RaftHealthCheck(provider.GetRequiredService<ServerHost>(), timeout),
             failureStatus,
             tags));
     }

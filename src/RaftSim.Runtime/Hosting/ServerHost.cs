@@ -98,6 +98,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <inheritdoc/>
     public string Name => _options.Name;
 
+    /// <inheritdoc cref="RaftServerOptions.ElectionTimeout"/>
+    internal Duration ElectionTimeout => _options.ElectionTimeout;
+
     /// <inheritdoc/>
     public string Region => _options.Region;
 

@@ -62,6 +62,25 @@ public sealed class RaftHealthCheckTests
     }
 
     [Fact]
+    public async Task The_default_timeout_grows_with_the_election_timeout()
+    {
+        using Gate apply = new();
+        await using ServerHost server = TestBed.Single(
+            new StubStateMachine { OnApply = (_, _) => apply.Pass() },
+            static options => options.ElectionTimeout = Duration.Seconds(3_600));
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        _ = server.RequestAsync(new ProposeRequest(default));
+        await apply.WhenReachedAsync();
+
+        Task<HealthCheckResult> byDefault = CheckAsync(server, timeout: null);
+        HealthCheckResult limited = await CheckAsync(server, TimeSpan.FromSeconds(1));
+        apply.Open();
+
+        Assert.Equal(HealthStatus.Degraded, limited.Status);
+        Assert.Equal(HealthStatus.Healthy, (await byDefault.WaitAsync(TestBed.Timeout)).Status);
+    }
+
+    [Fact]
     public async Task A_server_is_not_ready_while_it_awaits_its_promotion()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
@@ -103,7 +122,7 @@ public sealed class RaftHealthCheckTests
         return (await checks.CheckHealthAsync().WaitAsync(TestBed.Timeout)).Entries["raft"];
     }
 
-    private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan timeout)
+    private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan? timeout)
     {
         RaftHealthCheck check = new(server, timeout);
         return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Degraded, []) });
