@@ -12,11 +12,11 @@ public sealed class JoinStateTests
     public void Only_the_time_of_asking_counts_as_silence(int pause, int givesUpAt)
     {
         ServerOptions options = new() { Name = "s1", Address = new("s1:1"), Peers = [], WallClockOrigin = default };
-        JoinState wish = new(new ThisServer(options, engine: null, default));
-        wish.BeginRejoin(default);
+        JoinState join = new(new ThisServer(options, engine: null, default));
+        join.BeginRejoin(default);
 
-        int second = Enumerable.Range(1 + pause, 100).First(at => wish.TryAbortRejoin(new(Duration.Seconds(at).Nanos)));
+        int second = Enumerable.Range(1 + pause, 100).First(at => join.TryAbortRejoin(new(Duration.Seconds(at).Nanos)));
 
-        Assert.Equal((givesUpAt, false), (second, wish.IsJoining));
+        Assert.Equal((givesUpAt, false), (second, join.IsJoining));
     }
 }

@@ -85,7 +85,7 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
             }
             catch (OperationCanceledException e)
             {
-                throw new InvalidOperationException($"what was wished did not come; there is:\n{Text}", e);
+                throw new InvalidOperationException($"the screen did not meet the condition:\n{Text}", e);
             }
         }
     }

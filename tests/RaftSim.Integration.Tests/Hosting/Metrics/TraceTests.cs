@@ -44,6 +44,7 @@ public sealed class TraceTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
         using LeaderHistory elections = new(cluster);
+        await TestBed.SettledAsync(cluster);
 
         // Whichever server leads, the others forward their commands.
         foreach (LocalServer server in cluster.Servers)
