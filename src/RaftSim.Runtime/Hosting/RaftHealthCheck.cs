@@ -11,7 +11,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
     // Kubernetes probes time out after one second by default. But a check takes several round trips, so distant servers, which
     // have a longer election timeout, need more.
     private TimeSpan DefaultTimeout =>
-        (server.ElectionTimeout > Duration.Seconds(1) ? server.ElectionTimeout : Duration.Seconds(1)).ToTimerDelay() * 0.8;
+        ((server.ElectionTimeout > Duration.Seconds(1) ? server.ElectionTimeout : Duration.Seconds(1)) / 5 * 4).ToTimerDelay();
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(
