@@ -190,11 +190,12 @@ internal static class ServerSettings
     private static ServerAddress LocalAddress(SettingValues values, RaftServerOptions options, ServerAddress advertised)
     {
         ServerAddress bound = new(options.Bind.ToString());
+        ServerAddress own = advertised.IsNone ? bound : advertised;
         ListedPeer byName = options.Peers.FirstOrDefault(peer => PeerList.HasName(peer, options.Name));
-        ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address.IsSameAs(bound));
+        ListedPeer byAddress = options.Peers.FirstOrDefault(peer => peer.Address.IsSameAs(own));
         if (byName.Address.IsNone && byAddress.Address.IsNone)
         {
-            throw values.Invalid(KnownSettings.Peers, $"must include this server: {options.Name}={bound}");
+            throw values.Invalid(KnownSettings.Peers, $"must include this server: {options.Name}={own}");
         }
 
         if (byName.Address.IsNone && byAddress.Name.Length > 0)

@@ -7,14 +7,17 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class AdvertiseTests
 {
     [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task An_initial_peer_may_advertise_another_ip_address(string engine)
+    [InlineData(Engines.Builtin, "s1=")]
+    [InlineData(Engines.Builtin, "")]
+    [InlineData(Engines.DotNext, "s1=")]
+    [InlineData(Engines.DotNext, "")]
+    public async Task An_initial_peer_may_advertise_another_ip_address(string engine, string namePrefix)
     {
         using TempDirectory directory = new();
         string proxy = $"127.0.0.1:{ChildServer.FreePorts(1)[0]}";
         await using InProcess server = InProcess.Start(
             directory.Path, "server", "--engine", engine, "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0",
-            "--rpc", "127.0.0.1:0", "--peers", $"s1={proxy}", "--advertise", proxy);
+            "--rpc", "127.0.0.1:0", "--peers", namePrefix + proxy, "--advertise", proxy);
 
         await server.Out.WaitForAsync("leads in term");
 
