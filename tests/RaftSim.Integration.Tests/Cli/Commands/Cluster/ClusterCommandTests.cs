@@ -52,11 +52,7 @@ public sealed partial class ClusterCommandTests : IDisposable
             configuration = await GetAsync(addresses[0], "/v1/operator/autopilot/configuration");
             Assert.Contains("\"LastContactThreshold\":\"500ms\"", configuration, StringComparison.Ordinal);
             Assert.Equal(0, await run.InterruptAsync());
-
-            // These two warnings report measured times, which are true on a slow machine.
-            Assert.All(
-                run.Error.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries),
-                static line => Assert.Matches("is slow: a sync took|the round-trip time to other servers is", line));
+            Assert.True(run.Error.Text is "", run.Error.Text);
             Assert.Contains("leads in term", run.Out.Text, StringComparison.Ordinal);
             Assert.Equal(2, run.Out.Text.Split("autopilot configuration written").Length);
         }
