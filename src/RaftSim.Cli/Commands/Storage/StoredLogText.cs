@@ -39,7 +39,7 @@ internal static class StoredLogText
             + $"{contents.Configurations} configuration");
         Columns.Print(output, "",
         [
-            ["Directory", view.Log.FullPath],
+            ["Folder", view.Log.FullPath],
             ["Server", reading.Id.ToString()],
             ["Disk", reading.Disk.ToString()],
             ["Cluster", reading.State.Cluster.IsNone ? "none yet" : reading.State.Cluster.ToString()],

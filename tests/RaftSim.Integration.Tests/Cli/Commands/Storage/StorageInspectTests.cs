@@ -30,7 +30,7 @@ public sealed class StorageInspectTests : IDisposable
 
         Assert.Equal(
             $"""
-            Directory    {_data}
+            Folder       {_data}
             Server       server-1
             Disk         00000000000000010000000000000002
             Cluster      00000000000000070000000000000008
