@@ -15,7 +15,7 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private volatile AclRecordCache<AccessState> _latest = new(AclRecords.Prefix, AccessState.None);
+    private volatile AclRecordCache<AccessState> _latest = new(AclRecordCodec.Prefix, AccessState.None);
 
     /// <summary>The server.</summary>
     public IOperator Server => server;

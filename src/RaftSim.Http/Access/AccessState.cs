@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using RaftSim.Http.Access.Policies;
 using RaftSim.Server;
-using static RaftSim.Http.Access.AclRecords;
+using static RaftSim.Http.Access.AclRecordCodec;
 
 namespace RaftSim.Http.Access;
 

@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftSim.Server;
 using static RaftSim.Http.Access.AccessPipeline;
-using static RaftSim.Http.Access.AclRecords;
+using static RaftSim.Http.Access.AclRecordCodec;
 
 namespace RaftSim.Http.Access;
 

@@ -12,7 +12,7 @@ internal sealed class TokenApi(AccessPipeline api)
 {
     private const int ExpiredMax = 100;
 
-    private static readonly RecordWrite _deletionMarker = new(AclRecords.TokenDeleted, ReadOnlyMemory<byte>.Empty);
+    private static readonly RecordWrite _deletionMarker = new(AclRecordCodec.TokenDeleted, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
@@ -90,7 +90,7 @@ internal sealed class TokenApi(AccessPipeline api)
     private static ApiResult TokenResponse(ApiRequest request, Stored<StoredToken> token, string secret) =>
         ApiPipeline.Json(request, json => AccessBodies.Token(json, token, secret));
 
-    private static RecordWrite Removal(string accessor) => new(AclRecords.TokenPrefix + accessor, null);
+    private static RecordWrite Removal(string accessor) => new(AclRecordCodec.TokenPrefix + accessor, null);
 
     private Task<ApiResult> BootstrapAsync(ApiRequest request, string secret)
     {
@@ -103,8 +103,8 @@ internal sealed class TokenApi(AccessPipeline api)
         string accessor = Guid.NewGuid().ToString();
         RecordWrite[] writes =
         [
-            new(ClusterRecord.FirstToken, AclRecords.Serialize(accessor)) { Cas = 0 },
-            new(AclRecords.TokenPrefix + accessor, AclRecords.Serialize(token)),
+            new(ClusterRecord.FirstToken, AclRecordCodec.Serialize(accessor)) { Cas = 0 },
+            new(AclRecordCodec.TokenPrefix + accessor, AclRecordCodec.Serialize(token)),
         ];
         ApiResult conflict = BadRequest("ACL bootstrap already done");
         return WriteAsync(request, writes, index => TokenResponse(request, new(accessor, token, index, index), secret), conflict);
@@ -126,7 +126,7 @@ internal sealed class TokenApi(AccessPipeline api)
         string secret = NewSecret();
         DateTimeOffset now = api.Now;
         StoredToken token = body.ToToken(null, secret, now);
-        RecordWrite write = new(AclRecords.TokenPrefix + accessor, AclRecords.Serialize(token)) { Cas = 0 };
+        RecordWrite write = new(AclRecordCodec.TokenPrefix + accessor, AclRecordCodec.Serialize(token)) { Cas = 0 };
         IEnumerable<Stored<StoredToken>> expired = state.Expiring.TakeWhile(old => old.Value.ExpirationTime <= now);
         return WriteAsync(
             request,
@@ -142,7 +142,8 @@ internal sealed class TokenApi(AccessPipeline api)
         }
 
         StoredToken token = body.ToToken(existing.Value, "", api.Now);
-        RecordWrite write = new(AclRecords.TokenPrefix + existing.Name, AclRecords.Serialize(token)) { Cas = existing.Cas };
+        RecordWrite write =
+            new(AclRecordCodec.TokenPrefix + existing.Name, AclRecordCodec.Serialize(token)) { Cas = existing.Cas };
         return WriteAsync(
             request, [write], index => TokenResponse(request, existing with { Value = token, ModifyIndex = index }, ""));
     }

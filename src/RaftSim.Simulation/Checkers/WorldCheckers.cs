@@ -141,7 +141,7 @@ internal sealed class WorldCheckers(SimWorld world)
 
     private IChecker[] ReplyCheckers(SettingsHistory settings)
     {
-        AclRecordHistory records = new(world, History);
+        AclRecordChecker records = new(world, History);
         Linearizability commands = Find<Linearizability>()!;
         return
         [

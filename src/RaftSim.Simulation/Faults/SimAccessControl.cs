@@ -19,7 +19,7 @@ internal sealed class SimAccessControl(SimWorld world, int server)
     public bool IsRunning => world.IsUp(server) && world.At(server).Incarnation == _incarnation;
 
     /// <summary>The cache of the ACL records.</summary>
-    public AclRecordCache<AclRecordSet> Cache { get; private set; } = new(Prefix, AclRecordSet.None);
+    public AclRecordCache<RawAclRecordView> Cache { get; private set; } = new(Prefix, RawAclRecordView.None);
 
     /// <summary>Checks a token, and continues whatever the verdict is. The callback is not called if the server stops.</summary>
     public void Check(FaultContext fault, string token, bool isWrite, Action onDone)

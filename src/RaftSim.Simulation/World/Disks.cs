@@ -172,7 +172,7 @@ internal sealed class Disks(SimWorld world)
     /// <inheritdoc cref="SimWorld.Rot"/>
     public void InjectBitRot(int server) => InjectBitRot(
         server,
-        Draw.Of(world.Seed, RandomStream.Disk).At(server).At(DiskKey.InjectBitRot).At((ulong)DiskOperations(server)).Stream());
+        Draw.Of(world.Seed, RandomStream.Disk).At(server).At(DiskKey.BitRot).At((ulong)DiskOperations(server)).Stream());
 
     public void InjectBitRot(int server, Prng prng)
     {
@@ -309,7 +309,7 @@ internal sealed class Disks(SimWorld world)
         public const ushort Crash = 1;
         public const ushort Kill = 2;
         public const ushort CrashAtPoint = 3;
-        public const ushort InjectBitRot = 4;
+        public const ushort BitRot = 4;
         public const ushort Clone = 5;
     }
 }

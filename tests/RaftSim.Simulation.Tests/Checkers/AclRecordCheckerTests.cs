@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 public sealed class AclRecordCheckerTests
 {
     private readonly SimWorld _world = new(seed: 1);
-    private readonly AclRecordHistory _records;
+    private readonly AclRecordChecker _records;
     private readonly TokenAuthChecker _tokens;
     private readonly int _leader;
     private readonly RecordsReply _before;
@@ -17,7 +17,7 @@ public sealed class AclRecordCheckerTests
 
     public AclRecordCheckerTests()
     {
-        _records = _world.Checkers.Find<AclRecordHistory>()!;
+        _records = _world.Checkers.Find<AclRecordChecker>()!;
         _tokens = _world.Checkers.Find<TokenAuthChecker>()!;
         _leader = _world.AwaitLeader();
         _world.Ask<WriteRecordsReply>(_leader, new WriteRecordsRequest([Put("acl/a"), Put("acl/b")]));
@@ -91,7 +91,7 @@ public sealed class AclRecordCheckerTests
     [Fact]
     public void A_change_that_is_allowed_by_an_old_copy_is_detected()
     {
-        AclRecordCache<AclRecordSet> old = CopyOf(_before);
+        AclRecordCache<RawAclRecordView> old = CopyOf(_before);
         TokenAuthChecker.AuthCheck check = new(_leader, _after.Index, _before.Index);
         _tokens.CheckDecision(check, old, isAllowedRead: true);
         _tokens.CheckDecision(check with { HasFailed = true }, old, isAllowedRead: false);
@@ -119,8 +119,8 @@ public sealed class AclRecordCheckerTests
 
     private static RecordWrite Put(string name) => new(name, "value"u8.ToArray());
 
-    private static AclRecordCache<AclRecordSet> CopyOf(RecordsReply reply) =>
-        new AclRecordCache<AclRecordSet>("acl/", AclRecordSet.None).With(reply, isStale: false);
+    private static AclRecordCache<RawAclRecordView> CopyOf(RecordsReply reply) =>
+        new AclRecordCache<RawAclRecordView>("acl/", RawAclRecordView.None).With(reply, isStale: false);
 
     private void Answer(ServerRequest request, ServerReply reply)
     {

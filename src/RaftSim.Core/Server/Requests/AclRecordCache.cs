@@ -13,7 +13,7 @@ internal interface IAclRecordView<out T>
     T Without(string name);
 }
 
-/// <summary>A step in refreshing a <see cref="AclRecordCache{T}"/>. The next step runs even if this one fails.</summary>
+/// <summary>A step in refreshing an <see cref="AclRecordCache{T}"/>. The next step runs even if this one fails.</summary>
 internal enum CatchUpStep
 {
     /// <summary>Reads the local server's records.</summary>

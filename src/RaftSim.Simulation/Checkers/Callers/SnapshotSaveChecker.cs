@@ -11,7 +11,7 @@ namespace RaftSim.Simulation.Checkers;
 /// its four latest snapshot exports for 30 s after their last use, and no others.
 /// </summary>
 internal sealed class SnapshotSaveChecker(
-    SimWorld world, CommitHistory history, SettingsHistory settings, AclRecordHistory records,
+    SimWorld world, CommitHistory history, SettingsHistory settings, AclRecordChecker records,
         Linearizability linearizability) : IChecker
 {
     private const int ExportsMax = 4;

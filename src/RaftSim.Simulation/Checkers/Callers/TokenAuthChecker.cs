@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Checkers;
 /// includes what the server has applied, and the committed part of the log that it started with. Unless the leader was
 /// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/SECURITY.md.
 /// </summary>
-internal sealed class TokenAuthChecker(CommitHistory history, AclRecordHistory records) : IChecker
+internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker records) : IChecker
 {
     private readonly PerServer<(int Incarnation, LogIndex Found, LogIndex Delivered)> _servers = new(_ => default);
 
@@ -46,7 +46,7 @@ internal sealed class TokenAuthChecker(CommitHistory history, AclRecordHistory r
     /// <param name="check">The check.</param>
     /// <param name="cache">The cache on which the decision was based.</param>
     /// <param name="isAllowedRead">Whether it has allowed a request that changes nothing.</param>
-    public void CheckDecision(AuthCheck check, AclRecordCache<AclRecordSet> cache, bool isAllowedRead)
+    public void CheckDecision(AuthCheck check, AclRecordCache<RawAclRecordView> cache, bool isAllowedRead)
     {
         string claim = $"the API of server {check.Server} decided about a token by";
         if (!cache.IsComplete && !check.HasFailed)

@@ -132,7 +132,7 @@ public sealed class PolicyParserTests
     [Fact]
     public void Older_servers_enforce_new_policies() => Assert.All(Valid, text =>
     {
-        StoredPolicy policy = Stored(AclRecords.Serialize(StoredPolicy.Of("", text, null)));
+        StoredPolicy policy = Stored(AclRecordCodec.Serialize(StoredPolicy.Of("", text, null)));
         Assert.Equal(text, policy.Text ?? policy.Rules);
         Assert.Equal(PolicyParser.Read(text), policy.ReadRules());
         Assert.Equal(PolicyParser.Read(text).Effective, LegacyPolicyParser.Read(policy.Rules)?.Effective);
@@ -211,11 +211,11 @@ public sealed class PolicyParserTests
     {
         DateTimeOffset now = DateTimeOffset.UnixEpoch;
         Check(
-            json => AclRecords.Serialize(TokenRequest.Read(json).ToToken(null, "secret", now)),
+            json => AclRecordCodec.Serialize(TokenRequest.Read(json).ToToken(null, "secret", now)),
             """{"Name":"a\u00e4","Type":"client","Policies":["a","b"],"Roles":[],"Global":true,"ExpirationTTL":"1h30m"}""",
             """{"AccessorID":"x","Type":"management","ExpirationTime":"2030-01-01T00:00:00.5+01:00","ExpirationTTL":1000}""");
         Check(
-            json => AclRecords.Serialize(PolicyRequest.Read(json).ToPolicy()),
+            json => AclRecordCodec.Serialize(PolicyRequest.Read(json).ToPolicy()),
             """{"Name":"a","Description":"b","Rules":"node { policy = \"read\" }","JobACL":{"Namespace":"c","JobID":"d"}}""");
 
         static void Check(Action<byte[]> read, params string[] samples) => new Fuzz(BytesPerByte, FixedBytes: 32 << 10).Bytes(
@@ -226,7 +226,7 @@ public sealed class PolicyParserTests
     }
 
     private static StoredPolicy Stored(byte[] value) =>
-        AclRecords.Read<StoredPolicy>(new ClusterRecord("p", value, default, default), "").Value;
+        AclRecordCodec.Read<StoredPolicy>(new ClusterRecord("p", value, default, default), "").Value;
 
     private static string LettersOf(PolicyRules rules) =>
         string.Concat(_letters.Where(one => rules.Effective.HasFlag(one.Right)).Select(static one => one.Letter)).PadLeft(1, '-');

@@ -74,7 +74,7 @@ public sealed class AclRecordScriptTests
     {
         AgentReply agent = cluster.ReplyTo<AgentReply>(cluster.Send(server, new GetAgentRequest()), Soon);
         CatchUpStep[] steps =
-            [.. new AclRecordCache<AclRecordSet>("", AclRecordSet.None) { IsComplete = isComplete }.CatchUp(agent)];
+            [.. new AclRecordCache<RawAclRecordView>("", RawAclRecordView.None) { IsComplete = isComplete }.CatchUp(agent)];
         Assert.True(steps.SequenceEqual(expected), $"server {server} checks a token with the steps {string.Join(", ", steps)}, "
             + $"not {string.Join(", ", expected)}");
     }

@@ -62,7 +62,7 @@ internal sealed record Stored<T>(string Name, T Value, LogIndex CreateIndex = de
 }
 
 /// <summary>Converts policies and tokens to ACL records, and back.</summary>
-internal static class AclRecords
+internal static class AclRecordCodec
 {
     /// <summary>The prefix of all their names.</summary>
     public const string Prefix = "acl/";
