@@ -119,6 +119,20 @@ public sealed class ShrinkerTests
         Assert.Equal(["kill", "expect"], left.Scenario.Steps.Select(static step => step.Verb));
     }
 
+    [Theory]
+    [InlineData("heal")]
+    [InlineData("update-peers s2")]
+    [InlineData("end-copies")]
+    [InlineData("remove s2 s0")]
+    public void A_repair_before_a_missed_expectation_is_kept(string repair)
+    {
+        SimScenario script = SimScenario.Parse($"for 20s\nat 5s kill s0 s1\nat 9s {repair}\nat 15s expect leader\n");
+
+        ShrunkRun left = Assert.IsType<ShrunkRun>(new Shrinker(script).Shrink());
+
+        Assert.Contains(repair, left.Scenario.Steps.Select(static step => step.Text), StringComparer.Ordinal);
+    }
+
     [Fact]
     public void Shrinking_respects_its_run_limit_and_reports_progress()
     {

@@ -44,6 +44,14 @@ public sealed class WhatIfEditTests
         Assert.Equal(expected, $"{steps}{asked.Scenario.Duration}");
     }
 
+    [Theory]
+    [InlineData("readdress s1")]
+    [InlineData("swap-addresses s1 s2")]
+    [InlineData("update-peers s1")]
+    [InlineData("fail-sync s1")]
+    public void Spacing_postpones_a_step_that_stops_a_server_as_a_side_effect(string step) =>
+        Assert.Equal(Duration.Seconds(25), Ask($"at 5s stop s0;at 6s {step}", "--spacing 20s").Lines.Last().At);
+
     [Fact]
     public void More_servers_resemble_the_others()
     {
