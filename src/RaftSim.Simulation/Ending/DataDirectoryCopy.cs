@@ -9,11 +9,17 @@ internal sealed class DataDirectoryCopy(SortedDictionary<FileId, byte[]> files, 
 {
     public SortedDictionary<FileId, byte[]> Files => files;
 
+    /// <summary>The last entry that the server counted as both committed and durable; null if that is unknown.</summary>
+    public LogIndex? DurableCommit { get; init; }
+
     public static DataDirectoryCopy Of(SimServer server) =>
-        new(new(server.Disk.Files.ToDictionary(static file => file, server.Disk.ReadAll)), server.Status.Self);
+        new(new(server.Disk.Files.ToDictionary(static file => file, server.Disk.ReadAll)), server.Status.Self)
+        {
+            DurableCommit = LogIndex.Min(server.Status.Commit, server.Status.DurableIndex),
+        };
 
     /// <summary>Returns a copy. The two share the arrays, so these must be replaced and not changed.</summary>
-    public DataDirectoryCopy Copy() => new(new(files), id);
+    public DataDirectoryCopy Copy() => new(new(files), id) { DurableCommit = DurableCommit };
 
     /// <summary>
     /// Returns what a server would start from, or <see langword="null"/> and why it would reject the directory.

@@ -173,6 +173,47 @@ public sealed class RareCaseTests
         FileId[] Snapshots() => [.. world.At(0).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
     }
 
+    [Fact]
+    public void A_received_snapshot_may_be_lost_only_before_it_is_acknowledged()
+    {
+        SimWorld world = Settled(
+            new() { Configure = static (_, options) => options with { SnapshotEntries = 5, TrailingEntries = 1 } });
+        CommitUntilSnapshotAfter(LogIndex.Zero);
+        world.RunFor(Duration.Seconds(1));
+        LogIndex last = world.Status(1).LastIndex;
+        world.Kill(1);
+        CommitUntilSnapshotAfter(last + 20);
+        world.Restart(1);
+        world.Await(() => Snapshots().Length == 2, "a received snapshot");
+
+        CorruptionCheck check = new(world);
+        DataDirectoryCopy acknowledged = new(Intact().Files, world.Status(1).Self) { DurableCommit = world.Status(0).Commit };
+        Assert.Equal("the server starts without all that it had", check.Evaluate(acknowledged, WithoutNewer()));
+        string? problem = null;
+        world.Await(
+            () => Snapshots().Length < 2 || (problem = check.Evaluate(Intact(), WithoutNewer())) is not null, "its installation");
+        Assert.Null(problem);
+
+        FileId[] Snapshots() => [.. world.At(1).Disk.Files.Where(file => file.Name.EndsWith(".snap", StringComparison.Ordinal))];
+
+        DataDirectoryCopy Intact() => DataDirectoryCopy.Of(world.At(1));
+
+        DataDirectoryCopy WithoutNewer()
+        {
+            DataDirectoryCopy copy = Intact();
+            copy.Files.Remove(Snapshots()[1]);
+            return copy;
+        }
+
+        void CommitUntilSnapshotAfter(LogIndex index)
+        {
+            while (world.Status(0).Snapshot.Index <= index)
+            {
+                world.Commit(0, $"{world.Requests.Count}");
+            }
+        }
+    }
+
     // Three servers whose ids are their names. The first one leads.
     private static SimWorld Settled(SimOptions? options = null)
     {
