@@ -26,7 +26,7 @@ public sealed class ServiceBugTests
         FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(
             () => StoreTest.Of(Enum.Parse<Bug>(bug), TargetOf(engine)).RunAsync(schedule));
 
-        Assert.Contains(cause, failure.Message, StringComparison.Ordinal);
+        Assert.True(failure.Message.Contains(cause, StringComparison.Ordinal), failure.Message);
     }
 
     [Theory]

@@ -232,9 +232,10 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         Name,
         (areOtherVersions, restoredFrom > LogIndex.Zero) switch
         {
-            (true, _) => $"{message}. One result is from {VersionOf(replicas.Older!())}, and one from "
+            (true, bool isRestored) => $"{message}. One result is from {VersionOf(replicas.Older!())}, and one from "
                 + $"{VersionOf(replicas.Newest())}. Possible causes: the versions return different command results, such "
-                + $"as with a new field; or {ExternalCauses}",
+                + "as with a new field; or "
+                + (isRestored ? $"server {server} had restored a snapshot, and {SnapshotCauses}; or " : "") + ExternalCauses,
             (_, true) => $"{message}; server {server} had restored a snapshot of index {restoredFrom}. "
                 + $"Possible causes: {SnapshotCauses}; or {ExternalCauses}",
             _ => $"{message}; no snapshot was restored. Possible causes: {ExternalCauses}",
