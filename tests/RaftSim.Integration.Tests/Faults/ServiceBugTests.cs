@@ -14,14 +14,15 @@ public sealed class ServiceBugTests
     public Task The_correct_service_passes(string engine) =>
         StoreTest.Of(Bug.None, TargetOf(engine)).ToProperty().CheckAsync(Repeats.Of(quick: 2, full: 100));
 
-    // A command fails while there is no leader, so each has several chances.
+    // A command fails while there is no leader, so each has several chances. They are steps of the schedule, because a
+    // concurrent client could lose them all while healing restarts the servers for their upgrade.
     [Theory]
     [InlineData(Engines.Builtin, nameof(Bug.CultureParsing), "deposit 1.5", "in the current culture")]
     [InlineData(Engines.DotNext, nameof(Bug.SnapshotOmitsField), "lease a 0", "the snapshot lacks a part of the state")]
     [InlineData(Engines.DotNext, nameof(Bug.GuidInApply), "lease a 0", "random numbers")]
     public async Task A_reference_replica_finds_a_bug(string engine, string bug, string command, string cause)
     {
-        FaultSchedule schedule = new(3, 1, [FaultStep.Clients([.. Enumerable.Repeat(FaultStep.Command(command), 20)])]);
+        FaultSchedule schedule = new(3, 1, Enumerable.Repeat(FaultStep.Command(command), 20));
 
         FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(
             () => StoreTest.Of(Enum.Parse<Bug>(bug), TargetOf(engine)).RunAsync(schedule));
