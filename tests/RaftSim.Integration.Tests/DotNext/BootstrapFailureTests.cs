@@ -58,6 +58,9 @@ public sealed class BootstrapFailureTests
             configure: options =>
             {
                 network.Attach(options);
+
+                // With a slow disk, autopilot would remove the second server behind its blocked link before three are listed.
+                TestBed.KeepDeadServers(options);
                 options.Engine = new DotNextEngine { NodeOpened = node => logs.Enqueue(node.Log) };
             });
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
