@@ -181,9 +181,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
                 HandleHeartbeat(message);
                 break;
             case RaftMessageKind.HeartbeatReply:
-                _peers.RecordResponse(message, _now);
-                _bootstrap.RecordResponse(message.Disk);
-                _leadership?.RecordResponse(message.Disk);
+                HandleResponse(message);
                 break;
             case RaftMessageKind.StandBy when !((long)message.Term.Value < Node?.Term):
                 _standby.Begin(Node, message.Term, _now);
@@ -307,6 +305,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         if (snapshot.Last.Index > Commit)
         {
             _cursor.Restore(snapshot);
+            UpdateRoutes(Node!);
             Node!.Entries.SnapshotInstalled(snapshot.Last);
         }
     }
@@ -451,8 +450,23 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             heartbeat.Members?.ApplyTo(node);
         }
 
-        _messages.Add(PeerHeartbeat.ResponseTo(message, _protocolLevel));
+        _messages.Add(PeerHeartbeat.ResponseTo(message, _protocolLevel, Term));
     }
+
+    private void HandleResponse(in RaftMessage message)
+    {
+        _peers.RecordResponse(message, _now);
+        _bootstrap.RecordResponse(message.Disk);
+        _leadership?.RecordResponse(message.Disk);
+        long term = PeerHeartbeat.TermOf(message);
+        if (Leader.IsNone && Node is { IsStarted: true } node && PeerHeartbeat.ShouldAdoptTerm(node.Term, term))
+        {
+            _ = node.ObserveTermIfLeaderlessAsync(term);
+        }
+    }
+
+    private void UpdateRoutes(DotNextNode node) =>
+        node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
 
     private void MaintainNode()
     {
@@ -468,9 +482,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             return;
         }
 
-        node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
-
-        // A server that is catching up may find its address in an old member list, where it named a different server.
+        UpdateRoutes(node);
         bool mayCampaign = !IsDisplaced && _committed.LocalName is { } name && node.MayCampaignAs(name);
         _bootstrap.StartIfReady(node, Commit, mayCampaign);
         if (node.IsStarted)

@@ -161,7 +161,7 @@ internal sealed class NodeBootstrap
         }
         else if (_candidates is not null)
         {
-            Open((MemberList.Of([.. _candidates, _services.Address.Value]), MemberFile.Provisional));
+            Open((MemberList.Of(_candidates), MemberFile.Provisional));
         }
     }
 
@@ -185,7 +185,7 @@ internal sealed class NodeBootstrap
     /// </summary>
     public void StartIfReady(DotNextNode node, LogIndex delivered, bool mayCampaign)
     {
-        string name = _committed.LocalName ?? _services.Address.Value;
+        string name = _committed.LocalName ?? NamedConfiguration.NewName(_services.Address, _start.Disk);
         if (delivered >= _replayEnd?.Last
             && (node.Name is null || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal))))
         {

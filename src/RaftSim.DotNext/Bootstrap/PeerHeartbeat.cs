@@ -43,14 +43,15 @@ internal sealed record PeerHeartbeat
         SentAt = new((long)message.Hint.Value),
     };
 
-    /// <summary>Returns the response to a heartbeat.</summary>
-    public static RaftMessage ResponseTo(in RaftMessage heartbeat, ulong level) => new()
+    /// <summary>Returns the response to a heartbeat, with the responder's protocol level and term.</summary>
+    public static RaftMessage ResponseTo(in RaftMessage heartbeat, ulong level, Term term) => new()
     {
         Kind = RaftMessageKind.HeartbeatReply,
         From = heartbeat.To,
         To = heartbeat.From,
         Disk = heartbeat.Disk,
         Term = heartbeat.Term,
+        LogTerm = term,
         Round = level,
         Hint = heartbeat.Hint,
     };
@@ -60,6 +61,17 @@ internal sealed record PeerHeartbeat
     /// </summary>
     public static (ulong Level, MonoTime? SentAt) ReadResponse(in RaftMessage response) =>
         (response.Round, response.Hint == LogIndex.Zero ? null : new MonoTime((long)response.Hint.Value));
+
+    /// <summary>Returns the responder's term. Releases up to 0.5.0 send 0.</summary>
+    public static long TermOf(in RaftMessage response) => (long)response.LogTerm.Value;
+
+    /// <summary>
+    /// Whether a server without a leader adopts a responder's term. DotNext refuses a pre-vote for a term below its own, and the
+    /// candidate ignores the term of that refusal (unlike dissertation §9.6). If the candidate has the longer log, neither server
+    /// could win. The term of an offline recovery comes only with its members (see <see cref="MemberAdvertisement"/>).
+    /// </summary>
+    public static bool ShouldAdoptTerm(long local, long responder) =>
+        responder > local + 1 && !MemberAdvertisement.SpansRecovery(local, responder);
 
     /// <summary>Encodes the heartbeat for one recipient.</summary>
     public RaftMessage ToMessage(ServerId from, ServerId to) => new()

@@ -31,6 +31,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private long _durableIndex;
     private LogGuards _disabledGuards;
     private Task? _beforeSync;
+    private Task? _membershipRead;
     private volatile bool _commitsAsLeader;
 
     /// <summary>Opens the log in a directory.</summary>
@@ -45,7 +46,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         _directory = dir;
         _durableIndex = LastEntryIndex;
         _lastTerm = dir.LastTerm;
+        Membership = new(this);
     }
+
+    /// <summary>The member lists and configurations. They are complete after <see cref="InitializeAsync"/>.</summary>
+    public LoggedMembership Membership { get; }
 
     /// <summary>On the leader, returns the highest index replicated on a majority; otherwise <see langword="null"/>.</summary>
     public Func<long?> Majority { get; set; } = static () => null;
@@ -143,9 +148,15 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             LogEntryProducer<TEntry> batch = new(entries);
             await using (batch.ConfigureAwait(false))
             {
+                long committed = LastCommittedEntryIndex;
                 NewEntries<TEntry> appended = new(batch, LastEntryIndex + 1, _directory);
                 await AppendAsync(appended, appended.Index, skipCommitted: false, CancellationToken.None).ConfigureAwait(false);
                 Volatile.Write(ref _lastTerm, term);
+                if (appended.HasMembership)
+                {
+                    await Membership.ReadAfterAsync(committed).ConfigureAwait(false);
+                }
+
                 return appended.Index;
             }
         }
@@ -160,7 +171,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     /// </summary>
     public override async Task InitializeAsync(CancellationToken token = default)
     {
-        await CommitProvenListsAsync(token).ConfigureAwait(false);
+        // Only the first call precedes all appends. Each start of the node calls this again.
+        _membershipRead ??= Membership.ReadAfterAsync((long)_entries.StartPosition.Index.Value).AsTask();
+        await _membershipRead.ConfigureAwait(false);
+        await CommitProvenAsync(token).ConfigureAwait(false);
         await WaitForApplyAsync(LastCommittedEntryIndex, token).ConfigureAwait(false);
     }
 
@@ -231,9 +245,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             _appendLock.Release();
 
             // Not cancellable, because the entries of a message that was cut off stay in the log.
-            if (incoming.HasMemberList)
+            if (incoming.HasMembership)
             {
-                await CommitProvenListsAsync(CancellationToken.None).ConfigureAwait(false);
+                await CommitProvenAsync(CancellationToken.None).ConfigureAwait(false);
             }
         }
 
@@ -262,6 +276,7 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
                 await _entries.FlushAllAsync(token).ConfigureAwait(false);
                 await AppendAsync(entry, startIndex, token).ConfigureAwait(false);
                 Volatile.Write(ref _lastTerm, entry.Term);
+                Membership.DropThrough(LastCommittedEntryIndex);
             }
             finally
             {
@@ -343,11 +358,10 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         }
     }
 
-    private async ValueTask CommitProvenListsAsync(CancellationToken token)
+    private async ValueTask CommitProvenAsync(CancellationToken token)
     {
-        long proven = await ReadAsync(LoggedMemberLists.Reader, LastCommittedEntryIndex + 1, LastEntryIndex, token)
-            .ConfigureAwait(false);
-        if (proven > 0)
+        long proven = Membership.ProvenCommit;
+        if (proven > LastCommittedEntryIndex)
         {
             await FlushAndCommitAsync(proven, token).ConfigureAwait(false);
         }
@@ -356,6 +370,14 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
     private async ValueTask AppendNewAsync<TEntry>(NewEntries<TEntry> incoming, bool skipCommitted, CancellationToken token)
         where TEntry : IRaftLogEntry
     {
+        // After an overwrite, DotNext flushes only from the overwritten index on, even if earlier entries are not on disk yet.
+        // The repair of an interrupted message is an overwrite, too.
+        if (DurableIndex < LastEntryIndex)
+        {
+            await LockAndFlushAsync(replacedFrom: null, token).ConfigureAwait(false);
+        }
+
+        long committed = LastCommittedEntryIndex;
         long? replacedFrom = incoming.Index <= LastEntryIndex ? incoming.Index : null;
         if (replacedFrom is not null)
         {
@@ -374,6 +396,11 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             {
                 await LockAndFlushAsync(replacedFrom, CancellationToken.None).ConfigureAwait(false);
                 _directory.EndReplacing();
+            }
+
+            if (replacedFrom is not null || incoming.HasMembership)
+            {
+                await Membership.ReadAfterAsync(committed).ConfigureAwait(false);
             }
         }
     }

@@ -25,8 +25,8 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
     /// <summary>The term of the last entry that was read; <see langword="null"/> before the first.</summary>
     public long? LastTerm { get; private set; }
 
-    /// <summary>Whether an entry that was read is a member list.</summary>
-    public bool HasMemberList { get; private set; }
+    /// <summary>Whether an entry that was read is a member list or a configuration.</summary>
+    public bool HasMembership { get; private set; }
 
     /// <inheritdoc/>
     public long RemainingCount => entries.RemainingCount + (_hasPeeked ? 1 : 0);
@@ -67,7 +67,7 @@ internal sealed class NewEntries<TEntry>(ILogEntryProducer<TEntry> entries, long
 
         _hasPeeked = false;
         LastTerm = Current.Term;
-        HasMemberList |= Current.IsConfiguration;
+        HasMembership |= LoggedMembership.Includes(Current);
         directory.Reserve(Index + _read++, Current.Length ?? 0, isStreamed: true);
         return true;
     }

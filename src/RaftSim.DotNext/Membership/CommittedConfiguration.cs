@@ -32,7 +32,7 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     /// <summary>Whether it comes from DotNext's log, as opposed to being the initial configuration.</summary>
     public bool IsReplicated => Index > FirstIndex;
 
-    /// <summary>The name of this server in the latest configuration that contains it.</summary>
+    /// <summary>The name of this server in the latest configuration that contains it, unless another one has it now.</summary>
     public string? LocalName { get; private set; }
 
     /// <summary>Applies the next committed configuration.</summary>
@@ -40,7 +40,15 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     {
         Current = NamedConfiguration.Decode(payload);
         Index = index;
-        LocalName = Current.NameOf(localDisk) ?? LocalName;
+        if (Current.NameOf(localDisk) is { } configured)
+        {
+            LocalName = configured;
+        }
+        else if (!Current.Find(LocalName).Id.IsNone)
+        {
+            LocalName = null;
+        }
+
         foreach ((string name, ConfiguredServer server) in Current.Servers)
         {
             _servers[name] = server;

@@ -11,8 +11,8 @@ namespace RaftSim.DotNext;
 //    takes three rules. MembershipModel in the tests checks them.
 //    a. A list differs from the previous one by one server. It is appended only after an entry of this term is committed, and
 //       while the node uses the latest list, which is therefore committed.
-//    b. A server that stores a list commits the previous one, whether or not the commit index has reached it, and again at
-//       startup (LoggedMemberLists).
+//    b. A server that stores a list or a configuration commits the previous one, whether or not the commit index has reached
+//       it, and again at startup (LoggedMembership).
 //    c. A candidate leads only if it used every committed list when its campaign began (GatedLog).
 //    So a candidate whose last list is n counts votes by list n or n - 1. If list n + 1 is committed, a majority of list n has
 //    it, which overlaps both majorities, and refuses the shorter log. Otherwise no server uses a list beyond n.
@@ -23,6 +23,8 @@ namespace RaftSim.DotNext;
 //    member list. Nothing else is appended in between.
 // 4. A leader fails between the two entries. The next leader detects the mismatch, and accepts no other change until it is
 //    resolved.
+// 5. A removed server counts in place of its successor at the same address. A new name has the id of the data directory. Stored
+//    names may lack it, so a server campaigns and connects only by a list in its own log, with the names that they have there.
 
 /// <summary>Changes the configuration and DotNext's members, for the leader of one term.</summary>
 /// <param name="node">The node.</param>

@@ -5,9 +5,9 @@ using RaftSim.Wire;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// A configuration with the name by which DotNext knows each server. The name is the address at which the server was added. It
-/// is kept when the server's address changes, so an address change affects neither DotNext's members nor the votes that it has
-/// stored.
+/// A configuration with the name by which DotNext knows each server. An initial server is named by its address, and a later one
+/// by <see cref="NewName"/>. Releases up to 0.5.0 named those by their addresses, too. A name is kept when the server's address
+/// changes, so an address change affects neither DotNext's members nor the votes that it has stored.
 /// </summary>
 internal sealed class NamedConfiguration
 {
@@ -92,10 +92,13 @@ internal sealed class NamedConfiguration
         }
     }
 
+    /// <summary>Returns the name of a server that joins. No other server ever has it, not even at the same address.</summary>
+    public static string NewName(ServerAddress address, DiskId disk) => $"{address}/{disk}";
+
     /// <summary>Assigns names to the servers of the next configuration. Existing servers keep their names.</summary>
     public NamedConfiguration Next(Configuration changed, bool? hasNonVoters = null) => Encode(
         changed,
-        [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server))],
+        [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server.Address, server.Disk))],
         hasNonVoters ?? HasNonVoters);
 
     /// <summary>
@@ -131,8 +134,4 @@ internal sealed class NamedConfiguration
 
         return new(configuration, names, hasNonVoters, payload.ToArray());
     }
-
-    // The address may already be the name of a server that has since moved to another address.
-    private string NewName(in ConfiguredServer server) =>
-        Find(server.Address.Value).Id.IsNone ? server.Address.Value : $"{server.Address}/{server.Disk}";
 }

@@ -14,6 +14,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly EngineServices _services;
     private readonly ServerOptions _options;
+    private readonly DiskId _disk;
     private readonly NodeSettings _settings;
     private readonly NonVoterReplicators _nonVoters;
     private readonly LogDirectory _directory;
@@ -21,7 +22,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     private MemberReplicators? _replicators;
     private Task _startTask = Task.CompletedTask;
     private long _leaderContactAt = -1;
-    private long _highestLastTerm;
+    private long _highestTerm;
     private bool _isStarted;
 
     /// <summary>
@@ -40,8 +41,12 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         _services = services;
         _options = options;
+        _disk = disk;
         _directory = new LogDirectory(Path.Combine(services.Folder, "log")) { Syncs = services.Syncs };
-        Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()));
+        Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()))
+        {
+            IsConfirmed = IsConfirmed,
+        };
         _settings = new NodeSettings(options, Connections, services.Loggers);
         _nonVoters = new NonVoterReplicators(this, _settings, services);
         Members = new MemberFile(Path.Combine(services.Folder, "members")) { Syncs = services.Syncs };
@@ -81,10 +86,15 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>The connections to the members.</summary>
     public StreamConnections Connections { get; }
 
-    /// <summary>
-    /// Records the last term of another server's log. Returns the highest one so far, including the local log's.
-    /// </summary>
-    public long RecordLastTerm(long term) => _highestLastTerm = Math.Max(_highestLastTerm, Math.Max(term, Log.LastTerm));
+    /// <summary>Held while a <see cref="MemberAdvertisement"/> is applied, and while a new term is checked against it.</summary>
+    public Lock AdvertisementLock { get; } = new();
+
+    /// <summary>Records a term of another server. Returns the highest one so far, including the local ones.</summary>
+    public long RecordTerm(long term)
+    {
+        _highestTerm = Math.Max(Math.Max(_highestTerm, term), Math.Max(Term, Log.LastTerm));
+        return _highestTerm;
+    }
 
     /// <summary>Completes when <see cref="Entries"/> has received all entries known to be committed at startup.</summary>
     public Task<bool> ReplayTask { get; }
@@ -113,7 +123,9 @@ internal sealed class DotNextNode : IAsyncDisposable
         [.. Volatile.Read(ref _cluster)?.Members.Select(static member => MemberList.NameOf(member.EndPoint)) ?? []];
 
     /// <summary>Whether the node knows a leader that has not timed out.</summary>
-    public bool HasLeader => Volatile.Read(ref _cluster)?.Leader is not null;
+    /// <remarks>DotNext never forgets a leader that has been silent since the node entered standby.</remarks>
+    public bool HasLeader => Volatile.Read(ref _cluster) is { Leader: not null } cluster
+        && !(cluster.Standby && cluster.ConsensusToken.IsCancellationRequested);
 
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
@@ -147,9 +159,16 @@ internal sealed class DotNextNode : IAsyncDisposable
         // The first leader starts alone, and must append nothing until it has loaded the other members.
         && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
 
-    /// <summary>Whether the stored members let a server campaign under a name. A provisional list only lets it vote.</summary>
-    public bool MayCampaignAs(string name) =>
-        Members.Current is var (list, version) && list.Contains(name) && (version > MemberFile.Provisional || list.IsOnly(name));
+    /// <summary>
+    /// Whether the stored members let this server campaign under a name. A list that is provisional, or ahead of the log, only
+    /// lets it vote.
+    /// </summary>
+    public bool MayCampaignAs(string name)
+    {
+        (MemberList list, long version) = Members.Current;
+        return list.Contains(name) && (version > MemberFile.Provisional || list.IsOnly(name))
+            && Log.Membership.Confirms((list, version), name, _disk);
+    }
 
     /// <summary>
     /// Returns the failure that prevents the log from being written or applied; <see langword="null"/> if there is none.
@@ -228,7 +247,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// </summary>
     public LogIndex AppendMembers(MemberList members, Term term)
     {
-        // A new member may reuse a former member's name, whose match index does not apply to the new member's log.
+        // A match index under this name is from an earlier membership, and need not apply to the member's log.
         foreach (EndPoint added in members.Members.Except(Members.List.Members))
         {
             Replicators.Remove(added);
@@ -245,6 +264,10 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     /// <inheritdoc cref="TermAwareCluster.ObserveTermAsync"/>
     public Task<bool> ObserveTermAsync(long term) => TryAsync(() => _cluster!.ObserveTermAsync(term, _stopping.Token));
+
+    /// <inheritdoc cref="TermAwareCluster.ObserveTermIfLeaderlessAsync"/>
+    public Task<bool> ObserveTermIfLeaderlessAsync(long term) =>
+        TryAsync(() => _cluster!.ObserveTermIfLeaderlessAsync(term, _stopping.Token));
 
     /// <summary>
     /// Waits until everything committed before this call has been applied. Returns whether this server was still the leader of
@@ -278,6 +301,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _nonVoters.DisposeAsync().ConfigureAwait(false);
+        await ReplayTask.ConfigureAwait(false);
         await _startTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
         await Entries.Queue.ReadTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -300,6 +324,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         BackgroundCommit = new(_options, _services.Clock, elapsed =>
             EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, elapsed.Rounded())),
     };
+
+    private bool IsConfirmed(Route route) => Log.Membership.Confirms(Members.Current, route.Name, route.Disk);
 
     // The wait for the round fails if this server does not lead.
     private void RequestReplicationRound() => _ = Volatile.Read(ref _cluster)?.ForceReplicationAsync().AsTask().ContinueWith(

@@ -1,9 +1,10 @@
 using DotNext.IO.Log;
+using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace RaftSim.DotNext;
 
-/// <summary>A DotNext node that can also adopt a higher term from a non-member.</summary>
+/// <summary>A DotNext node that can also adopt a higher term from outside its own requests.</summary>
 /// <param name="configuration">The configuration.</param>
 internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configuration) : RaftCluster(configuration)
 {
@@ -27,5 +28,16 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
         {
             await AppendEntriesAsync(default, term, empty, 0, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>
+    /// Adopts a higher term, unless the node has heard from a leader within its election timeout. After
+    /// <see cref="ObserveTermAsync"/>, it would refuse votes for that long.
+    /// </summary>
+    public async Task ObserveTermIfLeaderlessAsync(long term, CancellationToken token)
+    {
+        // DotNext takes vote requests only from members. It refuses this one for its state version, after the term update.
+        ClusterMemberId member = ClusterMemberId.FromEndPoint(Members.First().EndPoint);
+        await VoteAsync(member, term, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
     }
 }

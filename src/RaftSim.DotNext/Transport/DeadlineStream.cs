@@ -15,6 +15,9 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     private readonly CancellationTokenSource _deadline = new();
     private long _requestBytes;
 
+    /// <summary>Called before each write. It throws <see cref="IOException"/> if the connection must not be used.</summary>
+    public Action? BeforeWrite { get; init; }
+
     /// <summary>Cancelled when a timeout has expired.</summary>
     public CancellationToken Expired => _deadline.Token;
 
@@ -65,6 +68,7 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
     /// <inheritdoc/>
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        BeforeWrite?.Invoke();
         _requestBytes += buffer.Length;
         _deadline.CancelAfter(isClient ? timeouts.ForRequest(_requestBytes) : Timeout.InfiniteTimeSpan);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Expired);

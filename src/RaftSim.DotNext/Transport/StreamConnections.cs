@@ -31,6 +31,9 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
     /// <summary>The timeouts.</summary>
     public RpcTimeouts Timeouts => timeouts;
 
+    /// <summary>Returns whether a route leads to the server for which its name stands. The routing table may be older.</summary>
+    public Func<Route, bool> IsConfirmed { get; init; } = static _ => true;
+
     /// <summary>The routing table. Any thread may set this.</summary>
     public Routes Routes
     {
@@ -43,12 +46,12 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
     {
         string name = MemberList.NameOf(endpoint);
         Routes routes = Routes;
-        Route route = routes.Members.FirstOrDefault(member => string.Equals(member.Name, name, StringComparison.Ordinal))
-            ?? throw new IOException($"the member {name} is not in the configuration");
+        Route route = routes.Find(name) ?? throw new IOException($"the member {name} is not in the configuration");
+        RequireCurrent(route);
         Stream stream = await _dialer
             .ConnectAsync((route, routes.MovedTo), token => DialAsync(route, routes.MovedTo, token), cancellationToken)
             .ConfigureAwait(false);
-        return new StreamConnection(new(stream, timeouts, isClient: true));
+        return new StreamConnection(new(stream, timeouts, isClient: true) { BeforeWrite = () => RequireCurrent(route) });
     }
 
     /// <inheritdoc/>
@@ -68,6 +71,16 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, disk.High);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(sizeof(ulong)), disk.Low);
         return bytes;
+    }
+
+    // DotNext keeps a connection for as long as its name is a member, even if it has skipped a list without that name.
+    private void RequireCurrent(Route route)
+    {
+        bool isReplaced = Routes.Find(route.Name) is { } current && current.Disk != route.Disk;
+        if (isReplaced || !IsConfirmed(route))
+        {
+            throw new IOException($"the member {route.Name} may be another server than the configuration says");
+        }
     }
 
     private async Task<Stream> DialAsync(Route route, ServerAddress movedTo, CancellationToken token)
@@ -138,4 +151,8 @@ internal sealed record Route(string Name, DiskId Disk, ServerAddress Address);
 /// <summary>The routing table for all servers.</summary>
 /// <param name="Members">The members and the non-voters.</param>
 /// <param name="MovedTo">The address of this server if it is not the configured one; otherwise none.</param>
-internal sealed record Routes(IReadOnlyList<Route> Members, ServerAddress MovedTo);
+internal sealed record Routes(IReadOnlyList<Route> Members, ServerAddress MovedTo)
+{
+    /// <summary>Returns the route for a name; <see langword="null"/> if there is none.</summary>
+    public Route? Find(string name) => Members.FirstOrDefault(route => string.Equals(route.Name, name, StringComparison.Ordinal));
+}

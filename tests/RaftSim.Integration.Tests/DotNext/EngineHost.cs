@@ -7,6 +7,7 @@ using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Wire;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
@@ -63,7 +64,7 @@ internal sealed class EngineHost : IAsyncDisposable
 
     public static DiskId DiskOf(int number) => new(1, (ulong)number);
 
-    /// <summary>Returns the address of a server, which is also its name in DotNext.</summary>
+    /// <summary>Returns the address of a server, which is also the name of an initial one in DotNext.</summary>
     public static string NameOf(int number) => $"s{number}:1";
 
     public static MemberList MembersOf(params int[] numbers) => MemberList.Of(numbers.Select(NameOf));
@@ -76,13 +77,21 @@ internal sealed class EngineHost : IAsyncDisposable
     {
         Configuration servers = new([.. Enumerable.Range(1, voters).Select(static number =>
             new ConfiguredServer(IdOf(number), new(NameOf(number)), DiskOf(number), Suffrage.Voter, new(1)))]);
-        return new(new(index), new(1), EntryKind.Configuration, NamedConfiguration.Empty.Next(servers).Payload);
+        return new(new(index), new(1), EntryKind.Configuration, NamedByAddress(servers).Payload);
     }
 
+    /// <summary>Names the servers like those of an initial configuration, or like release 0.5.0.</summary>
+    public static NamedConfiguration NamedByAddress(Configuration servers, bool hasNonVoters = false) =>
+        NamedConfiguration.Decode(WireCodec.Configurations.Encode(servers)).Next(servers, hasNonVoters);
+
     /// <summary>Stores commands with these terms at an index, as a follower does.</summary>
-    public static async Task ReceiveAsync(GatedLog log, long index, params long[] terms)
+    public static Task ReceiveAsync(GatedLog log, long index, params long[] terms) =>
+        ReceiveAsync(log, index, [.. terms.Select(Command)]);
+
+    /// <summary>Stores entries at an index, as a follower does.</summary>
+    public static async Task ReceiveAsync(GatedLog log, long index, params BufferedEntry[] entries)
     {
-        await using LogEntryProducer<BufferedEntry> message = new([.. terms.Select(Command)]);
+        await using LogEntryProducer<BufferedEntry> message = new(entries);
         await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
     }
 
@@ -94,6 +103,11 @@ internal sealed class EngineHost : IAsyncDisposable
     }
 
     public static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
+
+    public static BufferedEntry EntryOf(MemberList members, long term = 1) => new(term, members.Bytes) { IsConfiguration = true };
+
+    public static BufferedEntry EntryOf(NamedConfiguration configuration, long term = 1) =>
+        new(term, configuration.Payload) { CommandId = (int)EntryKind.Configuration };
 
     /// <summary>Returns the state of a server that has stored a step of its bootstrap, and perhaps a configuration.</summary>
     public ConsensusStart StartAt(ulong state, params LogEntry[] entries) =>

@@ -59,6 +59,21 @@ public sealed class LogGuardTests : IDisposable
         Assert.Equal((2, 2), (log.LastEntryIndex, log.DurableIndex));
     }
 
+    // After the overwrite, DotNext would never flush the entries before it.
+    [Fact]
+    public async Task A_former_leader_flushes_its_entries_before_some_of_them_are_replaced()
+    {
+        List<long?> markers = [];
+        await using GatedLog log =
+            new(new(LogPath), Entries()) { BeforeSync = () => markers.Add(ReplacementMarker.Read(LogPath)?.From) };
+        await log.SelfElectAsync(default, CancellationToken.None);
+        await log.AppendAsLeaderAsync([Command(1), Command(1), Command(1)], CancellationToken.None);
+
+        await ReceiveAsync(log, 3, Command(2));
+
+        Assert.Equal([0, 3], markers);
+    }
+
     [Theory]
     [InlineData(2, 2)]
     [InlineData(3, 3)]
@@ -77,7 +92,7 @@ public sealed class LogGuardTests : IDisposable
     }
 
     [Fact]
-    public async Task A_flush_of_entries_that_are_replaced_meanwhile_does_not_count_for_the_new_ones()
+    public async Task A_replacement_waits_for_a_running_flush_which_does_not_count_for_the_new_entries()
     {
         HookGate syncs = new();
         await using GatedLog log = new(new(LogPath), Entries()) { BeforeSync = syncs.Pass };
@@ -85,12 +100,12 @@ public sealed class LogGuardTests : IDisposable
         Task first = ReceiveAsync(log, 1, 1, 1, 1);
         await TestBed.UntilAsync(() => syncs.IsBlocking);
         Task replacement = ReceiveAsync(log, 2, 2);
-        await TestBed.UntilAsync(() => log.LastTerm == 2);
+        long termDuringFlush = log.LastTerm;
 
         syncs.Open();
         await Task.WhenAll(first, replacement);
 
-        Assert.Equal((2, 2), (syncs.Passed, log.DurableIndex));
+        Assert.Equal((1, 2, 2), (termDuringFlush, syncs.Passed, log.DurableIndex));
     }
 
     [Theory]

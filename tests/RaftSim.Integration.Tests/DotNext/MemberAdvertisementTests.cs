@@ -15,8 +15,8 @@ public sealed class MemberAdvertisementTests
     [InlineData(MemberFile.Provisional, null)]
     [InlineData(MemberFile.Initial, null)]
     [InlineData(Commit, Commit)]
-    [InlineData(Commit + 1, MemberFile.Provisional)]
-    public async Task A_list_is_advertised_with_its_version_only_if_that_is_committed(long stored, long? advertised)
+    [InlineData(Commit + 9, Commit + 9)]
+    public async Task A_committed_list_is_advertised_with_its_version_even_ahead_of_the_log(long stored, long? advertised)
     {
         await using EngineHost host = new(1);
         await using DotNextNode node = await OpenAsync(host, stored);
@@ -24,6 +24,25 @@ public sealed class MemberAdvertisementTests
         MemberAdvertisement? sent = MemberAdvertisement.Of(node);
 
         Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_uncommitted_list_of_a_recovery_is_advertised_as_provisional(bool hasEntry)
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit);
+        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        if (hasEntry)
+        {
+            await ReceiveAsync(node.Log, Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
+        }
+
+        node.Members.Save(MembersOf(1, 2), Commit + 2);
+
+        Assert.Equal(MemberFile.Provisional, MemberAdvertisement.Of(node)?.Version);
+        Assert.Equal(hasEntry, node.MayCampaignAs(NameOf(1)));
     }
 
     [Theory]
@@ -88,6 +107,19 @@ public sealed class MemberAdvertisementTests
         Advertise(node, 20, OldTerm, 1, 2, 3, 4);
 
         Require(node, hasRecoveredLog ? Commit : MemberFile.Provisional, [1, 2, 3]);
+    }
+
+    // The list would shadow those of the recovered log, and this server would later advertise it to all others.
+    [Fact]
+    public async Task A_survivor_that_has_only_the_term_of_a_recovery_ignores_a_list_from_before()
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await OpenAsync(host, Commit);
+        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+
+        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+
+        Require(node, Commit, [1, 2, 3]);
     }
 
     [Theory]

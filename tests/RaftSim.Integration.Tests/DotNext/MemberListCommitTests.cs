@@ -2,6 +2,7 @@ using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -69,6 +70,24 @@ public sealed class MemberListCommitTests : IDisposable
         Assert.Equal(commit, log.LastCommittedEntryIndex);
     }
 
+    // Without this, the voters of a committed configuration may not know that they are members.
+    [Theory]
+    [InlineData(1, true, 2)]
+    [InlineData(1, false, 0)]
+    [InlineData(RecoveryTerm, true, 0)]
+    public async Task A_configuration_proves_its_list_unless_a_recovery_or_an_early_release_wrote_it(
+        long term, bool hasNonVoters, long commit)
+    {
+        await using GatedLog log = Open();
+        Configuration servers = NamedConfiguration.Decode(EngineHost.ConfigurationOf(voters: 3).Payload).Configuration;
+        BufferedEntry configuration = EngineHost.EntryOf(EngineHost.NamedByAddress(servers, hasNonVoters), term);
+        await ReceiveAsync(log, isCutOff: false, Command(1), List(term, "abc"));
+
+        await ReceiveAsync(log, isCutOff: true, configuration);
+
+        Assert.Equal(commit, log.LastCommittedEntryIndex);
+    }
+
     [Fact]
     public async Task A_winner_that_campaigned_with_outdated_members_appends_nothing()
     {
@@ -112,7 +131,7 @@ public sealed class MemberListCommitTests : IDisposable
     private static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
 
     private static BufferedEntry List(long term, string names) =>
-        new(term, MemberList.Of(names.Select(static name => $"{name}")).Bytes) { IsConfiguration = true };
+        EngineHost.EntryOf(MemberList.Of(names.Select(static name => $"{name}")), term);
 
     private static async Task ReceiveAsync(GatedLog log, bool isCutOff, params BufferedEntry[] entries)
     {

@@ -146,7 +146,7 @@ public sealed class MembershipChangesTests
         SteppedServer leader = cluster.Leader;
         Configuration rest = new(leader.Engine.Configuration.Servers[1..]);
         CommittedConfiguration committed = new(DiskOf(1));
-        committed.Adopt(new(9), new(1), NamedConfiguration.Empty.Next(rest, hasNonVoters: true).Payload);
+        committed.Adopt(new(9), new(1), NamedByAddress(rest, hasNonVoters: true).Payload);
         Leadership leadership = new(leader.Node, committed, leader.Engine.Term, leader.Host.StartAt(0));
         LogIndex last = leader.Engine.LastIndex;
 

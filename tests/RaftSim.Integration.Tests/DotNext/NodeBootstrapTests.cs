@@ -165,7 +165,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         await JoinAsync(_later);
         await StartAsync(mayCampaign: false);
         Configuration again = new([new(IdOf(2), new("other:1"), DiskOf(2), Suffrage.NonVoter, new(9))]);
-        _committed.Adopt(new(9), new(1), NamedConfiguration.Empty.Next(again).Payload);
+        _committed.Adopt(new(9), new(1), NamedByAddress(again).Payload);
 
         await StartAsync(mayCampaign: false);
 

@@ -24,7 +24,7 @@ public sealed class PeerTrackerTests
         Receive(2, new() { ProtocolLevel = PeerHeartbeat.NonVoterLevel });
         if (level is { } heard)
         {
-            _peers.RecordResponse(PeerHeartbeat.ResponseTo(default, heard) with { Disk = DiskOf(3) }, default);
+            _peers.RecordResponse(PeerHeartbeat.ResponseTo(default, heard, Term.Zero) with { Disk = DiskOf(3) }, default);
         }
 
         _peers.OnConfigurationChanged(servers, isLeader: true);

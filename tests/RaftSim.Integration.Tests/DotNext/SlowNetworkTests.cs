@@ -80,7 +80,7 @@ public sealed class SlowNetworkTests
 
             // A single late response says nothing about the network.
             Duration roundTrip = Duration.Milliseconds(second == 2 ? 950 : milliseconds);
-            peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel), now + roundTrip);
+            peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now + roundTrip);
         }
 
         Assert.Equal(expected, string.Concat(logger.Lines));

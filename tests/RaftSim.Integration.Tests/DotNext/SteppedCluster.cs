@@ -55,7 +55,8 @@ internal sealed class SteppedCluster : IAsyncDisposable
     {
         SteppedServer added = Create(static host => host.StartAt(0), protocolLevel);
         return Leader.Engine.ChangeConfiguration(
-            new(ConfigurationChangeKind.AddNonVoter, added.Id, new(added.Name), EngineHost.DiskOf(added.Host.Number)), Now);
+            new(ConfigurationChangeKind.AddNonVoter, added.Id, added.Host.Options.Address, EngineHost.DiskOf(added.Host.Number)),
+            Now);
     }
 
     /// <summary>Adds a server, and waits until it has the log.</summary>

@@ -27,7 +27,7 @@ internal sealed class SteppedServer : IAsyncDisposable
 
     public ServerId Id => EngineHost.IdOf(Host.Number);
 
-    public string Name => EngineHost.NameOf(Host.Number);
+    public string Name => Node.Name ?? throw new InvalidOperationException("the node has not started");
 
     /// <summary>Passed by each of DotNext's requests from a leader, also without entries.</summary>
     public HookGate Requests { get; } = new();

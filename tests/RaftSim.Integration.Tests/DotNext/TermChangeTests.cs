@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Faults;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
@@ -61,6 +63,53 @@ public sealed class TermChangeTests
         ServerReply[] replies =
             await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
         Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+    }
+
+    [Fact]
+    public async Task Two_voters_elect_a_leader_although_one_has_the_longer_log_and_the_other_a_much_higher_term()
+    {
+        ConcurrentDictionary<string, DotNextNode> nodes = [];
+        await using LocalCluster cluster = await TestBed.StartAsync(3, null, new(), static _ => new SumMachine(), options =>
+        {
+            TestBed.KeepDeadServers(options);
+            options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
+        });
+        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer behind, LocalServer ahead) = (others[0], others[1]);
+        behind.CutOff();
+        await TestBed.AddAsync(ahead, times: 2);
+        await first.KillAsync().WaitAsync(TestBed.Timeout);
+
+        // As if it had voted for the first server in the next terms, without receiving an entry.
+        Assert.True(await nodes[behind.Name].ObserveTermAsync(nodes[ahead.Name].Term + 3).WaitAsync(TestBed.Timeout));
+        behind.Reconnect();
+
+        await TestBed.AddAsync(behind, times: 1);
+        ServerReply sum = await TestBed.RetryAsync(() => behind.RequestAsync(_read), static reply => reply is ErrorReply);
+        Assert.Equal(3, SumMachine.SumOf(sum));
+    }
+
+    // A server that believes in a leader advertises no members.
+    [Fact]
+    public async Task A_node_that_enters_standby_does_not_keep_a_silent_leader()
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        DotNextNode follower = cluster[2].Node;
+        Assert.True(follower.HasLeader);
+        await cluster.DeposeAsync();
+
+        // A last request may still arrive, after which DotNext would wait for its election timeout.
+        bool hasLeader = await TestBed.RetryAsync(
+            async () =>
+            {
+                await follower.SetStandByAsync(false);
+                await follower.SetStandByAsync(true);
+                return follower.HasLeader;
+            },
+            isTransient: static hasLeader => hasLeader);
+
+        Assert.False(hasLeader);
     }
 
     [Fact]

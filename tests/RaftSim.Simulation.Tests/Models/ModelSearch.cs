@@ -7,17 +7,23 @@ internal sealed record ModelSearch(int States, IReadOnlyList<ModelStep> Trace)
 {
     public ModelViolation Violation => Trace is [.., var last] ? last.Violation : default;
 
-    public static ModelSearch Run(MembershipModel model)
+    public static ModelSearch Run(MembershipModel model, bool checksLiveness = true)
     {
-        Assert.InRange(model.Terms + model.Changes + model.Commands, 1, ModelState.EntriesMax);
+        Assert.InRange(model.Terms + model.Changes + model.Commands + model.Configurations, 1, ModelState.EntriesMax);
 
         // For each state in the order of the search: the state before it, and which of that one's steps leads to it.
         List<(int Previous, int Step)> origins = [(0, 0)];
-        HashSet<(UInt128, long)> seen = [ModelState.Initial().ToKey()];
-        Queue<ModelState> frontier = new([ModelState.Initial()]);
+        HashSet<(UInt128, long)> seen = [model.InitialState.ToKey()];
+        Queue<ModelState> frontier = new([model.InitialState]);
         List<ModelStep> steps = [];
+        LivenessCheck liveness = new(model);
         for (int current = 0; frontier.TryDequeue(out ModelState state); current++)
         {
+            if (checksLiveness && liveness.FindViolation(state) is { } partition)
+            {
+                return new(seen.Count, [.. TraceTo(current, origins, model), partition]);
+            }
+
             steps.Clear();
             model.AddSteps(state, steps);
             for (int i = 0; i < steps.Count; i++)
@@ -50,7 +56,7 @@ internal sealed record ModelSearch(int States, IReadOnlyList<ModelStep> Trace)
 
         List<ModelStep> trace = TraceTo(origins[state].Previous, origins, model);
         List<ModelStep> steps = [];
-        model.AddSteps(trace is [.., var last] ? last.Next : ModelState.Initial(), steps);
+        model.AddSteps(trace is [.., var last] ? last.Next : model.InitialState, steps);
         trace.Add(steps[origins[state].Step]);
         return trace;
     }

@@ -8,6 +8,7 @@ internal enum ModelAction
     Apply,
     Elect,
     Crash,
+    Partition,
 }
 
 /// <summary>The invariants of <see cref="MembershipModel"/>, by how they are broken.</summary>
@@ -26,12 +27,15 @@ internal enum ModelViolation
 
     /// <summary>A follower commits an entry that no leader has committed.</summary>
     FalseCommit,
+
+    /// <summary>Liveness: a connected majority never elects a leader.</summary>
+    NoLeader,
 }
 
 /// <summary>A transition of <see cref="MembershipModel"/>.</summary>
 /// <param name="Action">What happens.</param>
 /// <param name="Server">The server that acts.</param>
-/// <param name="Others">A bit for each server that receives, acknowledges or votes.</param>
+/// <param name="Others">A bit for each server that receives, acknowledges, votes or stays connected.</param>
 /// <param name="Entry">The id of the entry or member list that the step is about.</param>
 /// <param name="Next">The state afterwards.</param>
 /// <param name="Violation">The invariant that the step breaks.</param>
@@ -42,7 +46,12 @@ internal readonly record struct ModelStep(
     {
         ModelEntry entry = Next.Entries[Entry];
         string name = NamesOf(1 << Server);
-        string subject = entry.Members == 0 ? $"entry {entry.Index}" : $"list {entry.Index} {{{NamesOf(entry.Members)}}}";
+        string subject = entry switch
+        {
+            { Members: not 0 } => $"list {entry.Index} {{{NamesOf(Next.MembersOf(Entry))}}}",
+            { Servers: not 0 } => $"configuration {entry.Index} {{{NamesOf(entry.Servers)}}}",
+            _ => $"entry {entry.Index}",
+        };
         return Action switch
         {
             ModelAction.Append => $"{name} appends {subject} in term {entry.Term}",
@@ -50,6 +59,7 @@ internal readonly record struct ModelStep(
             ModelAction.Commit => $"{name} commits {subject}, which {NamesOf(Others)} have",
             ModelAction.Apply => $"{name} applies {subject}",
             ModelAction.Elect => $"{name} uses {subject}, and is elected by {NamesOf(Others)}",
+            ModelAction.Partition => $"only {NamesOf(Others)} are connected, and elect no leader",
             _ => $"{name} crashes and restarts",
         };
     }
