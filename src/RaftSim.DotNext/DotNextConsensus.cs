@@ -422,7 +422,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             LeaderTerm = IsLeader ? Term : Term.Zero,
             ElectedTerm = !IsLeader && Node?.Log.ElectedTerm == (long)Term.Value ? Term : Term.Zero,
             Configuration = _bootstrap.ConfigurationToSend,
-            Members = _leadership is null && Node is { } node ? MemberAdvertisement.Of(node) : null,
             ProtocolLevel = _protocolLevel,
             SentAt = _now,
         };
@@ -430,7 +429,9 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         {
             if (server.Id != _start.Id)
             {
-                _messages.Add(heartbeat.ToMessage(_start.Id, server.Id));
+                MemberAdvertisement? members =
+                    _leadership is null && Node is { } node ? MemberAdvertisement.Of(node, _peers.LevelOf(server.Disk)) : null;
+                _messages.Add((heartbeat with { Members = members }).ToMessage(_start.Id, server.Id));
             }
         }
     }

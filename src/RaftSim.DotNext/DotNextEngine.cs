@@ -23,7 +23,7 @@ public sealed class DotNextEngine : IRaftEngine
     internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
 
     /// <summary>The protocol level that servers announce. Tests lower it to emulate an earlier release.</summary>
-    internal ulong ProtocolLevel { get; init; } = PeerHeartbeat.NonVoterLevel;
+    internal ulong ProtocolLevel { get; init; } = PeerHeartbeat.LoggedListLevel;
 
     /// <inheritdoc/>
     public IReadOnlyList<string> Problems(RaftServerOptions options)

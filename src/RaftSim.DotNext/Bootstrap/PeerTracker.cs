@@ -26,6 +26,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// <summary>The last server to report that it won an election but has not yet committed an entry.</summary>
     public ServerId LeaderElect { get; private set; }
 
+    /// <summary>Returns a server's protocol level; 0 until it has been heard from.</summary>
+    public ulong LevelOf(DiskId disk) => _levels.GetValueOrDefault(disk);
+
     /// <summary>Records a heartbeat.</summary>
     public void RecordHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term localTerm, MonoTime now)
     {

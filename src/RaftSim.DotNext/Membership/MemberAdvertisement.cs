@@ -28,7 +28,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     /// <summary>
     /// Returns what a node advertises; <see langword="null"/> until the log has replaced its initial member list.
     /// </summary>
-    public static MemberAdvertisement? Of(DotNextNode node)
+    public static MemberAdvertisement? Of(DotNextNode node, ulong recipientLevel)
     {
         (MemberList list, long version) = node.Members.Current;
         if (version <= MemberFile.Initial)
@@ -39,8 +39,11 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         // Only an offline recovery stores a list that no leader has committed. A snapshot can bring it to other survivors.
         GatedLog log = node.Log;
         bool mayBeRecovered = log.Membership.At(version) is { IsRecovered: true } || SpansRecovery(log.LastTerm, node.Term);
-        bool isCommitted = version <= log.LastCommittedEntryIndex || !mayBeRecovered;
-        return new(list.Bytes, isCommitted ? version : MemberFile.Provisional, log.LastTerm);
+
+        // A server that lags may still address a removed one, which in an earlier release would campaign under a reused name.
+        bool mayRelay = !mayBeRecovered && recipientLevel >= PeerHeartbeat.LoggedListLevel;
+        bool sendsVersion = version <= log.LastCommittedEntryIndex || mayRelay;
+        return new(list.Bytes, sendsVersion ? version : MemberFile.Provisional, log.LastTerm);
     }
 
     /// <summary>Must be called before a node stores a term that it has learned from another server.</summary>

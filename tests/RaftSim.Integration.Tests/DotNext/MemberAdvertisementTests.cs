@@ -21,7 +21,7 @@ public sealed class MemberAdvertisementTests
         await using EngineHost host = new(1);
         await using DotNextNode node = await OpenAsync(host, stored);
 
-        MemberAdvertisement? sent = MemberAdvertisement.Of(node);
+        MemberAdvertisement? sent = MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel);
 
         Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
     }
@@ -41,7 +41,7 @@ public sealed class MemberAdvertisementTests
 
         node.Members.Save(MembersOf(1, 2), Commit + 2);
 
-        Assert.Equal(MemberFile.Provisional, MemberAdvertisement.Of(node)?.Version);
+        Assert.Equal(MemberFile.Provisional, MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel)?.Version);
         Assert.Equal(hasEntry, node.MayCampaignAs(NameOf(1)));
     }
 
@@ -159,6 +159,23 @@ public sealed class MemberAdvertisementTests
         cluster.Step();
 
         Assert.Equal(version, cluster[3].Node.Members.Version);
+    }
+
+    [Theory]
+    [InlineData(PeerHeartbeat.LoggedListLevel, true)]
+    [InlineData(PeerHeartbeat.NonVoterLevel, false)]
+    public async Task A_list_ahead_of_the_log_is_not_relayed_to_an_earlier_release(ulong level, bool isRelayed)
+    {
+        await using SteppedCluster cluster = new();
+        await cluster.StartAsync(2);
+        SteppedServer recipient = await cluster.AddNonVoterAsync(level);
+        await cluster.DeposeAsync();
+
+        cluster.Leader.Node.Members.Save(MembersOf(1, 2), 99);
+        cluster.Step();
+
+        Assert.Equal(99, cluster[2].Node.Members.Version);
+        Assert.Equal(isRelayed, recipient.Node.Members.Version == 99);
     }
 
     [Fact]

@@ -51,7 +51,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
     }
 
     /// <summary>Creates a server with an empty data directory, and proposes to add it.</summary>
-    public ProposeOutcome ProposeNonVoter(ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    public ProposeOutcome ProposeNonVoter(ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
     {
         SteppedServer added = Create(static host => host.StartAt(0), protocolLevel);
         return Leader.Engine.ChangeConfiguration(
@@ -60,7 +60,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
     }
 
     /// <summary>Adds a server, and waits until it has the log.</summary>
-    public async Task<SteppedServer> AddNonVoterAsync(ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    public async Task<SteppedServer> AddNonVoterAsync(ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
     {
         await CommitAsync(ProposeNonVoter(protocolLevel));
         await SettleAsync();
@@ -178,7 +178,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
         }
     }
 
-    private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.NonVoterLevel)
+    private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
     {
         EngineHost host = new(_servers.Count + 1, _hub);
         EngineServices services = host.Services with { Clock = () => Now, Wake = () => _wakes.Writer.TryWrite(true) };
