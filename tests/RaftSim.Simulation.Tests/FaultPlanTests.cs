@@ -29,13 +29,13 @@ public sealed class FaultPlanTests
     // A world that does not draw a kind is the same without that kind, so a new fault leaves most seeds as they are.
     [Fact]
     [Extended]
-    public void A_kind_changes_only_the_worlds_that_draw_it() => Assert.All(FaultPlan.All.Kinds, kind =>
+    public void A_kind_changes_only_the_worlds_that_draw_it() => AssertEach(FaultPlan.All.Kinds, kind =>
     {
         FaultPlan others = FaultPlan.Of([.. FaultPlan.All.Kinds.Except([kind])]) with { IsSwarm = true };
         ulong[] seeds =
             [.. Enumerable.Range(1, 300).Select(seed => (ulong)seed).Where(seed => !FaultPlan.All.KindsOf(seed).Contains(kind))];
-        Assert.All(seeds, seed => Assert.Equal(FaultPlan.All.KindsOf(seed), others.KindsOf(seed)));
-        Assert.All(seeds.Take(kind == others.Kinds[^1] + 1 ? 3 : 0), seed => Assert.Equal(
+        AssertEach(seeds, seed => Assert.Equal(FaultPlan.All.KindsOf(seed), others.KindsOf(seed)));
+        AssertEachIfAny(seeds.Take(kind == others.Kinds[^1] + 1 ? 3 : 0), seed => Assert.Equal(
             SimWorld.Swarm(seed).Run(Duration.Seconds(10)).TraceHash,
             SimWorld.Swarm(seed, faults: others).Run(Duration.Seconds(10)).TraceHash));
     });

@@ -156,7 +156,7 @@ public sealed class SimNetworkTests
         SendMany(network, 100);
         List<(int Number, long Time)> arrivals = ReceiveTimes(network, start);
         Assert.InRange(arrivals.Count, 15, 25);
-        Assert.All(arrivals, arrival => Assert.True(arrival.Time >= (arrival.Number + 1) * Duration.Milliseconds(100).Nanos));
+        AssertEach(arrivals, arrival => Assert.True(arrival.Time >= (arrival.Number + 1) * Duration.Milliseconds(100).Nanos));
         network.LimitBandwidth(0, 1, null);
         SendMany(network, 100);
         Assert.Equal(100, Receive(network).Count);
@@ -204,10 +204,10 @@ public sealed class SimNetworkTests
         network.SetSlowdown(10);
         long start = _timeline.Now;
         SendMany(network, 50);
-        Assert.All(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(10).Nanos));
+        AssertEach(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(10).Nanos));
         start = _timeline.Now;
         SendMany(network, 50, from: 1, to: 0);
-        Assert.All(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(1).Nanos));
+        AssertEach(ReceiveTimes(network, start), arrival => Assert.True(arrival.Time >= Duration.Milliseconds(1).Nanos));
     }
 
     // A message to an unknown address is refused at once, as the transport interface requires.

@@ -60,7 +60,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
                 try
                 {
                     // This also fills the parser's caches, which are not counted.
-                    Assert.All(samples, sample => Assert.Null(parse(sample)));
+                    SequenceAssertions.AssertEach(samples, sample => Assert.Null(parse(sample)));
                     int rejected = inputs.Count(input =>
                     {
                         current = input;

@@ -114,7 +114,7 @@ public sealed class AssessmentTests
         for (int round = 0; AutopilotEngine.Assess(servers, config).Actions is [_, ..] actions; round++)
         {
             Assert.True(round < 20, string.Join('\n', servers));
-            foreach (AutopilotAction action in actions)
+            foreach (AutopilotAction action in NonEmpty(actions))
             {
                 servers = [.. servers.Select(server => After(action, server)).OfType<ObservedServer>()];
                 List<ObservedServer> voters = servers.FindAll(static server => server.IsVoter);

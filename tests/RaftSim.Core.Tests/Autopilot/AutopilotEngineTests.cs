@@ -116,7 +116,7 @@ public sealed class AutopilotEngineTests
         AutopilotInputs without = inputs with { FetchedStats = inputs.FetchedStats.Skip(1).ToArray() };
         AutopilotState state = Compute(without);
         Assert.False(state.Healthy);
-        Assert.All(state.Servers, server => Assert.False(server.Health.Healthy));
+        AssertEach(state.Servers, server => Assert.False(server.Health.Healthy));
         Assert.Equal("the leader's last log index is unknown", AutopilotEngine.ExplainHealth(without, state.Servers[1]));
 
         AutopilotInputs withoutTerm = inputs with { IsLeader = true, LastIndex = new(5), LastTerm = Term.Zero };

@@ -87,7 +87,7 @@ public sealed class AutopilotLifecycleTests
             VectorReader.Time(one.Expected.Text("first_state_time")) - published,
             bench.Driver.State.FirstStateTime - start);
         Duration stable = VectorReader.Time(one.Expected.Text("stable_since_of_all_servers")) - published;
-        Assert.All(bench.Driver.State.Servers, server => Assert.Equal(stable, server.Health.StableSince - start));
+        AssertEach(bench.Driver.State.Servers, server => Assert.Equal(stable, server.Health.StableSince - start));
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["promote s4", "promote s5"], model.Done);
         Assert.Equal((UpgradeStatus.Idle, 2, 2),
             (model.State.Upgrade!.Status, model.State.FailureTolerance, model.State.OptimisticFailureTolerance));
-        Assert.All(model.State.Servers, server => Assert.Equal(NodeType.Voter, server.Server.NodeType));
+        AssertEach(model.State.Servers, server => Assert.Equal(NodeType.Voter, server.Server.NodeType));
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class AutopilotPromoterTests
         PolicyModel model = PolicyModel.Of(
             "s1 leader zone=a 2.0.0; s2 voter zone=b 2.0.0; s3 voter zone=a 2.0.0; s4 nonvoter zone=c").Settle();
         Assert.Equal(["promote s4", "demote s3"], model.Done);
-        Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
+        AssertEach(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
     [Fact]
@@ -174,7 +174,7 @@ public sealed class AutopilotPromoterTests
         model.Add("n3 nonvoter zone=c 1.1.0");
         Assert.Equal(["transfer to n1", "promote n3", "demote s1"], model.Settle().Done);
         Assert.Contains("did not demote s1: n3 must become stable and be promoted first", model.Refused);
-        Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
+        AssertEach(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
     // Within zones, too, no server loses its vote while another is about to get one. Found by the simulator (seed
@@ -189,7 +189,7 @@ public sealed class AutopilotPromoterTests
         model.Add("s6 nonvoter");
         Assert.Equal(["promote s6", "demote s5"], model.Settle().Done);
         Assert.Contains("did not demote s5: s6 must become stable and be promoted first", model.Refused);
-        Assert.All(model.Tolerances, tolerance => Assert.Equal(2, tolerance));
+        AssertEach(model.Tolerances, tolerance => Assert.Equal(2, tolerance));
     }
 
     // The same holds if the new server is to substitute for a lost zone, because its own zone already has a
@@ -202,7 +202,7 @@ public sealed class AutopilotPromoterTests
         model.Add("s5 nonvoter zone=a");
         Assert.Equal(["promote s5", "demote r3"], model.Settle().Done);
         Assert.Contains("did not demote r3: s5 must become stable and be promoted first", model.Refused);
-        Assert.All(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
+        AssertEach(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
     [Fact]

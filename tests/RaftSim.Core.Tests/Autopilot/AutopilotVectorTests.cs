@@ -215,11 +215,11 @@ public sealed class AutopilotVectorTests
         };
         if (one.Expected.TryGetProperty("node_types", out _))
         {
-            Assert.All(state.Servers, server =>
+            AssertEach(state.Servers, server =>
                 Assert.Equal(
                     "voter",
                     one.Expected.GetProperty("node_types").Text(server.Server.Id.ToString())));
-            Assert.All(state.Servers, server => Assert.Equal(NodeType.Voter, Promoter.Classify(inputs, server)));
+            AssertEach(state.Servers, server => Assert.Equal(NodeType.Voter, Promoter.Classify(inputs, server)));
             return;
         }
 

@@ -102,7 +102,7 @@ public sealed class PolicyPropertyTests
         int old = model.Servers.Count(server => !server.IsReplica && server.Version != target);
         if (migrates && newer > 0 && newer >= old)
         {
-            Assert.True(model.Servers.All(server => !server.Votes || server.Version == target), Text(model));
+            AssertEach(model.Servers.Where(server => server.Votes), voter => Assert.True(voter.Version == target, Text(model)));
             Assert.True(
                 upgrade.Status is UpgradeStatus.Idle or UpgradeStatus.AwaitServerRemoval or UpgradeStatus.AwaitNewServers);
         }
@@ -115,7 +115,7 @@ public sealed class PolicyPropertyTests
         ModelServer[] others = [.. model.Servers.Where(server => server is { Votes: true, IsReplica: false })];
         if (others.Count(server => server.IsAlive) >= AutopilotEngine.Quorum(others.Length))
         {
-            Assert.True(model.Servers.All(server => !(server.Votes && server.IsReplica && server.IsAlive)), Text(model));
+            AssertEach(model.Servers, server => Assert.False(server.Votes && server.IsReplica && server.IsAlive, Text(model)));
         }
     });
 

@@ -64,7 +64,7 @@ public sealed class ConfigurationChangePropertyTests
 
         // The test is only meaningful if every possible answer occurs.
         Assert.Equal(7, results.Distinct().Count());
-        Assert.All(results.GroupBy(r => r), g => Assert.True(g.Count() >= 5, $"{g.Key}: {g.Count()}"));
+        AssertEach(results.GroupBy(r => r), g => Assert.True(g.Count() >= 5, $"{g.Key}: {g.Count()}"));
     }
 
     // Every majority before a change overlaps every majority after it. There is always a voter, no server is
@@ -156,7 +156,7 @@ public sealed class ConfigurationChangePropertyTests
     private static void CheckOverlap(Configuration before, Configuration behind)
     {
         int[] others = Majorities(behind);
-        foreach (int majority in Majorities(before))
+        foreach (int majority in NonEmpty(Majorities(before)))
         {
             Assert.DoesNotContain(others, other => (majority & other) == 0);
         }

@@ -282,10 +282,10 @@ public sealed class LogMergePropertyTests
         {
             _sentReplies.AddRange(_server.TakeSent());
             Assert.InRange(_sentReplies.Count, 0, _expectedReplies.Count);
-            Assert.All(_sentReplies, m => Assert.Contains(m, _expectedReplies));
+            AssertEachIfAny(_sentReplies, m => Assert.Contains(m, _expectedReplies));
             if (_server.WritesUnderWay == 0)
             {
-                Assert.All(_expectedReplies, o => Assert.Contains(
+                AssertEachIfAny(_expectedReplies, o => Assert.Contains(
                     _sentReplies, m => m == o || (!m.Reject && !o.Reject && m.To == o.To && m.Index > o.Index)));
                 ClearReplies();
             }
@@ -333,7 +333,7 @@ public sealed class LogMergePropertyTests
             _naiveDisk = _naive;
             Assert.Equal(_naive.Term, _server.DiskHardState.Term.Value);
             Assert.Equal(_naive.Log.Length, (int)_server.DiskStart.Index.Value + _server.Disk.Count);
-            Assert.All(_server.Disk, e => Assert.Equal(Text(NaiveEntry(e.Index.Value)), Text(e)));
+            AssertEachIfAny(_server.Disk, e => Assert.Equal(Text(NaiveEntry(e.Index.Value)), Text(e)));
         }
 
         // A snapshot is stored apart from the log. If the log on disk does not contain the end of the snapshot, the
@@ -378,7 +378,7 @@ public sealed class LogMergePropertyTests
             Assert.InRange(status.HandedOut.Value, 0UL, _naive.Commit);
             Assert.True(status.HandedOut.Value == _naive.Commit || _server.DiskHardState.Term.Value < _naive.Term);
             Assert.Equal(status.HandedOut.Value, (ulong)_server.Committed.Count);
-            Assert.All(_server.Committed, e => Assert.Equal(Text(NaiveEntry(e.Index.Value)), Text(e)));
+            AssertEachIfAny(_server.Committed, e => Assert.Equal(Text(NaiveEntry(e.Index.Value)), Text(e)));
         }
 
         private void Count(in RaftMessage message, Follower after, bool isSuccess)

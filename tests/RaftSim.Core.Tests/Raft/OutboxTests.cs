@@ -14,7 +14,7 @@ public sealed class OutboxTests
             outbox.Post(SingleServer.Vote(2, i, 1, 1), barrier: i % 3, durable: 0);
         }
 
-        Assert.All(Take(outbox), t => Assert.Equal(0UL, t % 3));
+        AssertEach(Take(outbox), t => Assert.Equal(0UL, t % 3));
         outbox.Release(1);
         Assert.Equal(Enumerable.Range(0, 14).Select(i => (3 * (ulong)i) + 1), Take(outbox));
         Assert.True(outbox.IsEmpty);

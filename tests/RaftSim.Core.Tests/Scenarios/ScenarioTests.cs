@@ -35,10 +35,10 @@ public sealed class ScenarioTests
     {
         string[] files = Files();
         Assert.InRange(files.Length, ScenariosMin, int.MaxValue);
-        Assert.All(files, f =>
+        AssertEach(files, f =>
         {
             string[] title = File.ReadLines(f).TakeWhile(l => l.Length > 0).ToArray();
-            Assert.All(title, l => Assert.StartsWith("# ", l));
+            AssertEach(title, l => Assert.StartsWith("# ", l));
             Assert.Contains(title, l => l.Contains('§'));
         });
     }
@@ -106,7 +106,7 @@ public sealed class ScenarioTests
     {
         string page = File.ReadAllText(Path.Combine(Folder(), "README.md"));
         var used = Files().SelectMany(f => File.ReadLines(f)).Select(l => l.Split(' ')[0]).ToHashSet();
-        Assert.All(new ScenarioCommands().Names, name =>
+        AssertEach(new ScenarioCommands().Names, name =>
         {
             Assert.Contains($"`{name}", page);
             Assert.Contains(name, used);

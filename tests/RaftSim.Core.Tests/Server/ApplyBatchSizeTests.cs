@@ -39,7 +39,7 @@ public sealed class ApplyBatchSizeTests
         Run(Start(seed: 2), steps: 100);
 
         Assert.Equal(applied, _applied);
-        Assert.All(_batchSizes, length => Assert.InRange(length, 1, 1_000));
+        AssertEach(_batchSizes, length => Assert.InRange(length, 1, 1_000));
         Assert.Contains(1_000, _batchSizes);
     }
 
@@ -55,7 +55,7 @@ public sealed class ApplyBatchSizeTests
         }
 
         Assert.Equal(40, _applied.Count);
-        Assert.All(_applied, index => Assert.Equal(EntryKind.Command, node.Raft!.EntryAt(new(index)).Kind));
+        AssertEach(_applied, index => Assert.Equal(EntryKind.Command, node.Raft!.EntryAt(new(index)).Kind));
     }
 
     private ServerNode Start(ulong seed) => new(

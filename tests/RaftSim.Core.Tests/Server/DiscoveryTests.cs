@@ -13,7 +13,7 @@ public sealed class DiscoveryTests
         Assert.False(rig.Discovery.Tick(rig.Now));
 
         Assert.Equal(["a2", "a3"], rig.Sent.Select(static sent => sent.ToAddress.Value));
-        Assert.All(rig.Sent, static sent => Assert.True(sent.Message.Body is Announcement { WantsAnswer: true, IsEmpty: true }));
+        AssertEach(rig.Sent, static sent => Assert.True(sent.Message.Body is Announcement { WantsAnswer: true, IsEmpty: true }));
         Assert.Equal(rig.Now + rig.Self.Options.AnnounceInterval, rig.Discovery.NextDeadline);
     }
 

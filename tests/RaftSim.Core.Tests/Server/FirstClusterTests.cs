@@ -20,7 +20,7 @@ public sealed class FirstClusterTests
         Configuration? formed = _first.TryForm(out _);
         Assert.NotNull(formed);
         Assert.Equal([_a.Id, _b.Id, _c.Id], formed.Servers.ToArray().Select(server => server.Id));
-        Assert.All(formed.Servers.ToArray(), server => Assert.Equal(Suffrage.Voter, server.Suffrage));
+        AssertEach(formed.Servers.ToArray(), server => Assert.Equal(Suffrage.Voter, server.Suffrage));
         Assert.Equal(_b.Disk, formed.Servers[1].Disk);
     }
 

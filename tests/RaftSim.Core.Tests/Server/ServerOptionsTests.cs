@@ -82,6 +82,6 @@ public sealed class ServerOptionsTests
     private static void AssertRefused(ServerOptions options, params string[] parts)
     {
         ArgumentException refusal = Assert.Throws<ArgumentException>(options.Validate);
-        Assert.All(parts, part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
+        AssertEach(parts, part => Assert.Contains(part, refusal.Message, StringComparison.Ordinal));
     }
 }

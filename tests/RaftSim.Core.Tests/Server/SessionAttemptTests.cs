@@ -67,7 +67,7 @@ public sealed class SessionAttemptTests
         ErrorReply error = new(kind, "") { Reason = reason };
         SessionCall certain = Command(), doubtful = Command();
         Assert.Null(Try(doubtful, new ErrorReply(ServerErrorKind.OutcomeUnknown, "")));
-        Assert.All(Enumerable.Range(1, attempts - 1), _ => Assert.Null(Try(certain, error) ?? Try(doubtful, error)));
+        AssertEachIfAny(Enumerable.Range(1, attempts - 1), _ => Assert.Null(Try(certain, error) ?? Try(doubtful, error)));
 
         Assert.Same(error, Try(certain, error));
         Assert.Equal(coversAll ? kind : ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(Try(doubtful, error)).Kind);

@@ -74,7 +74,7 @@ public sealed class LogCompactorTests
         Assert.Equal(new Term(2), state.LogStart.Term);
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
         Assert.Equal(Enumerable.Range(1, 12).Select(i => (ulong)i).Where(i => i > state.LogStart.Index.Value), Indexes(state));
-        Assert.All(state.Entries, entry => Assert.Equal(Letter(entry.Index.Value), (char)entry.Payload.Span[0]));
+        AssertEach(state.Entries, entry => Assert.Equal(Letter(entry.Index.Value), (char)entry.Payload.Span[0]));
     }
 
     [Fact]

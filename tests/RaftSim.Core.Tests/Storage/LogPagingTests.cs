@@ -143,7 +143,7 @@ public sealed class LogPagingTests
 
         LogMetadata outline = new();
         outline.Append(log.Runs);
-        Assert.All(_model, entry => Assert.Equal(entry.Term, outline.TermAt(entry.Index)));
+        AssertEach(_model, entry => Assert.Equal(entry.Term, outline.TermAt(entry.Index)));
         Assert.Equal(
             _model.Where(entry => entry.Kind == EntryKind.Configuration).Select(Describe),
             log.AlwaysLoaded.Where(entry => entry.Index > _start).Select(Describe));

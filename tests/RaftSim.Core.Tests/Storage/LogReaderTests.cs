@@ -21,7 +21,7 @@ public sealed class LogReaderTests
         Assert.Equal(new HardState(new(2), StoredLogs.S1), reading.State.HardState);
         Assert.Equal(10, reading.State.Entries.Count);
         Assert.Equal([First, Second, Third], reading.Segments.Select(segment => segment.File.Name));
-        Assert.All(reading.Segments, segment => Assert.Equal((0L, ""), (segment.Rest, segment.RestRule)));
+        AssertEach(reading.Segments, segment => Assert.Equal((0L, ""), (segment.Rest, segment.RestRule)));
 
         // A batch and a mark each; two segments also record that the log continues.
         Assert.Equal((18UL, 17UL), (reading.Frames, reading.SyncedThrough));

@@ -87,7 +87,7 @@ public sealed class WriteAheadLogTests
 
         RecoveredState state = Opened(small).Recovered;
         Assert.Equal(60, state.Entries.Count);
-        Assert.All(state.Entries, entry => Assert.Equal(
+        AssertEach(state.Entries, entry => Assert.Equal(
             entry.Index.Value % 20 == 0 ? 150_000 : (int)entry.Index.Value * 100, entry.Payload.Length));
     }
 

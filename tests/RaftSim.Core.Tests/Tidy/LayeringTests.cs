@@ -13,7 +13,7 @@ public sealed class LayeringTests
         SourceTree.Files("src/RaftSim.Core").SelectMany(file => LayeringRules.StrayUses(file, SourceTree.Lines(file))));
 
     [Fact]
-    public void Every_directory_of_Core_is_known() => Assert.All(
+    public void Every_directory_of_Core_is_known() => AssertEach(
         SourceTree.Files("src/RaftSim.Core").Select(LayeringRules.DirectoryOf),
         directory => Assert.Contains(directory, LayeringRules.Directories));
 
@@ -65,7 +65,7 @@ public sealed class LayeringTests
 
     // Every project of src has a list of banned symbols, because the analyzer reports nothing without one.
     [Fact]
-    public void Every_project_has_its_list_of_banned_symbols() => Assert.All(
+    public void Every_project_has_its_list_of_banned_symbols() => AssertEach(
         SourceTree.Find("*.csproj", "src"),
         file =>
         {

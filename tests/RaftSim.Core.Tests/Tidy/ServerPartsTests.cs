@@ -20,7 +20,7 @@ public sealed class ServerPartsTests
     [Fact]
     public void The_facade_only_holds_its_parts()
     {
-        Assert.All(typeof(ServerNode).GetFields(Fields), static field => Assert.True(field.IsInitOnly, field.Name));
+        AssertEach(typeof(ServerNode).GetFields(Fields), static field => Assert.True(field.IsInitOnly, field.Name));
         Assert.Equal(["ServerNode.cs"], FilesWith("ServerNode"));
     }
 

@@ -62,7 +62,7 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
     [Fact]
     public async Task Mistakes_in_code_fail_as_in_the_samples()
     {
-        foreach (PageBlock block in Blocks.Where(static block => block.Noted("replace") is not null))
+        foreach (PageBlock block in NonEmpty(Blocks.Where(static block => block.Noted("replace") is not null)))
         {
             PageCode code = new(
                 block.Page, text => text.Replace(block.Noted("replace")!, block.Noted("with"), StringComparison.Ordinal));

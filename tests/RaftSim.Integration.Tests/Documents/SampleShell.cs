@@ -15,7 +15,7 @@ internal static partial class SampleShell
     public static async Task<string> RunAsync(string command, IReadOnlyList<string> addresses)
     {
         string[] words = [.. Word().Matches(command).Select(static found => found.Value.Trim('\''))];
-        Assert.All(
+        AssertEachIfAny(
             words.Where(static word => word.Contains("://", StringComparison.Ordinal)),
             url => Assert.Contains(new Uri(url[url.IndexOf("http", StringComparison.Ordinal)..]).Authority, addresses));
         return words switch

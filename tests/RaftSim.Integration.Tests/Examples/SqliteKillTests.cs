@@ -74,7 +74,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
             await _processes[server]!.KillAsync();
             using SqliteStore store = new();
             store.Open(Path.Combine(_directory.Path, $"s{server}", "state"));
-            Assert.All(Enumerable.Range(0, Callers), caller => RequireCountOfValue(store, caller));
+            AssertEach(Enumerable.Range(0, Callers), caller => RequireCountOfValue(store, caller));
         }
     }
 

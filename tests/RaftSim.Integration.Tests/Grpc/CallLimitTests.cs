@@ -109,7 +109,7 @@ public sealed class CallLimitTests : IDisposable
         {
             ServerReply[] replies = await Task.WhenAll(
                 Enumerable.Range(0, 20).Select(_ => port.Remote.RequestAsync(new ProposeRequest(command), _end.Token)));
-            Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+            AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
             for (int i = 0; i < 10; i++)
             {
                 await port.Client.ApplyAsync(new() { Command = UnsafeByteOperations.UnsafeWrap(command) });
@@ -141,7 +141,7 @@ public sealed class CallLimitTests : IDisposable
         }
 
         server.Answer.SetResult(new CommandReply(new(1), default));
-        Assert.All(await Task.WhenAll(calls), status => Assert.Equal(StatusCode.OK, status));
+        AssertEach(await Task.WhenAll(calls), status => Assert.Equal(StatusCode.OK, status));
     }
 
     [Theory]

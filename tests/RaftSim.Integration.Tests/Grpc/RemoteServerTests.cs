@@ -34,7 +34,7 @@ public sealed class RemoteServerTests
             await leader.StartAsync().WaitAsync(TestBed.Timeout);
         }
 
-        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply.Result));
+        AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
         ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
             await ports[0].Remote.RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
         Assert.Equal(2 * 1_275, SumMachine.SumOf(sum));
@@ -60,7 +60,7 @@ public sealed class RemoteServerTests
         ];
         await Task.WhenAll(replies);
 
-        Assert.All(replies.Index(), reply =>
+        AssertEach(replies.Index(), reply =>
             Assert.Equal(reply.Index, BitConverter.ToInt32(Assert.IsType<CommandReply>(reply.Item.Result).Result.Span)));
     }
 

@@ -87,7 +87,7 @@ public sealed class RemoteWatchTests
 
         await raft.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
         await stop.CancelAsync();
-        foreach (Task reader in readers)
+        foreach (Task reader in NonEmpty(readers))
         {
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.WaitAsync(TestBed.Timeout));
         }

@@ -30,7 +30,7 @@ public sealed class AccessTests
         await using ApiServer api = await StartAsync(options => options.Tokens.Add(manager));
         string[] routes = [.. api.Routes];
         Assert.True(routes.Length > 15, string.Join(' ', routes));
-        foreach (string route in routes.Except(open, StringComparer.Ordinal))
+        foreach (string route in NonEmpty(routes.Except(open, StringComparer.Ordinal)))
         {
             string path = $"{route.Replace('*', 'x')}?id={FakeOperator.IdOf(0)}&node=s1";
             string? body = method is "PUT" ? "{}" : null;

@@ -21,8 +21,8 @@ public sealed class FailureGuardTests
         await using ApiServer api = await ApiServer.StartAsync(
             cluster, _ => { }, add: services => services.AddSingleton(log.AsProvider()));
         int failures = 0;
-        foreach (string route in api.Routes.Where(route => route.Contains("/operator/", StringComparison.Ordinal)
-            || route.StartsWith("/v1/agent/", StringComparison.Ordinal)))
+        foreach (string route in NonEmpty(api.Routes.Where(route => route.Contains("/operator/", StringComparison.Ordinal)
+            || route.StartsWith("/v1/agent/", StringComparison.Ordinal))))
         {
             int before = cluster.Requests.Count;
             string path = $"{route}?id={FakeOperator.IdOf(0)}&node=s1";

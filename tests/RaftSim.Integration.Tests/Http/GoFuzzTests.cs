@@ -33,7 +33,7 @@ public sealed class GoFuzzTests
     [Fact]
     public void The_syntax_check_agrees_with_another_parser()
     {
-        foreach (string text in new Mutator(seed: 1).Texts(_bodies).Take(5_000).Where(text => text.StartsWith('{')))
+        foreach (string text in NonEmpty(new Mutator(seed: 1).Texts(_bodies).Take(5_000).Where(text => text.StartsWith('{'))))
         {
             byte[] body = Encoding.UTF8.GetBytes(text);
             long? ours = GoJsonSyntax.TryFindValue(body, out ReadOnlySpan<byte> value, out _) ? value.Length : null;

@@ -96,7 +96,7 @@ public sealed class LimitTests
         string[] replies = await Task.WhenAll(clients.Select(static client => AskAsync(client, LastRequest)));
 
         Array.ForEach(clients, static client => client.Dispose());
-        Assert.All(replies, static reply => Assert.StartsWith("HTTP/1.1 200", reply, StringComparison.Ordinal));
+        AssertEach(replies, static reply => Assert.StartsWith("HTTP/1.1 200", reply, StringComparison.Ordinal));
     }
 
     // A connection that is never idle gets its reply, and is then closed in favour of a waiting one.

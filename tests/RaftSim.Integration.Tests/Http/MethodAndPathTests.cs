@@ -57,7 +57,7 @@ public sealed class MethodAndPathTests
             Paths.Single(row => string.Equals(row.Path, path, StringComparison.Ordinal));
         FakeOperator cluster = new();
         await using ApiServer api = await ApiServer.StartAsync(cluster);
-        foreach (string method in Methods.Except(served, StringComparer.Ordinal))
+        foreach (string method in NonEmpty(Methods.Except(served, StringComparer.Ordinal)))
         {
             Reply reply = await api.SendAsync(method, path);
             Assert.Equal((method, status), (method, reply.Status));

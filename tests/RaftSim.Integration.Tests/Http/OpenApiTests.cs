@@ -45,7 +45,7 @@ public sealed class OpenApiTests
         ParsedDocument described = await ParsedDocument.ReadAsync(api);
         Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Order(StringComparer.Ordinal));
 
-        foreach (string path in routes)
+        foreach (string path in NonEmpty(routes))
         {
             foreach (string method in _methods)
             {
@@ -120,7 +120,7 @@ public sealed class OpenApiTests
         /// </summary>
         public async Task CheckReadsAsync(ApiServer api, int status, params string[] queries)
         {
-            foreach (string path in Paths.Where(path => Has(path, "GET")))
+            foreach (string path in NonEmpty(Paths.Where(path => Has(path, "GET"))))
             {
                 foreach (string query in queries)
                 {

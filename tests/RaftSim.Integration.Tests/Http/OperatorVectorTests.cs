@@ -115,7 +115,7 @@ public sealed partial class OperatorVectorTests
 
     private static void Check(Reply reply, JsonElement expected)
     {
-        foreach (JsonProperty property in expected.EnumerateObject())
+        foreach (JsonProperty property in NonEmpty(expected.EnumerateObject()))
         {
             switch (property.Name)
             {
@@ -137,7 +137,7 @@ public sealed partial class OperatorVectorTests
                     Assert.Matches($"^{pattern.Replace("<n>", "[0-9]+", StringComparison.Ordinal)}$", reply.Text);
                     break;
                 case "headers_expected":
-                    foreach (JsonProperty header in property.Value.EnumerateObject())
+                    foreach (JsonProperty header in NonEmpty(property.Value.EnumerateObject()))
                     {
                         Assert.Equal(header.Value.GetString(), reply.Header(header.Name));
                     }
@@ -154,13 +154,13 @@ public sealed partial class OperatorVectorTests
                 case "json_absent":
                     using (JsonDocument body = JsonDocument.Parse(reply.Bytes))
                     {
-                        Assert.All(property.Value.EnumerateArray(), name =>
+                        AssertEach(property.Value.EnumerateArray(), name =>
                             Assert.False(body.RootElement.TryGetProperty(name.GetString()!, out _)));
                     }
 
                     break;
                 case "json_checks":
-                    foreach (JsonElement check in property.Value.EnumerateArray())
+                    foreach (JsonElement check in NonEmpty(property.Value.EnumerateArray()))
                     {
                         CheckExpression(reply, check.GetString()!);
                     }
@@ -178,7 +178,7 @@ public sealed partial class OperatorVectorTests
     private static void CheckSubset(Reply reply, JsonElement subset)
     {
         using JsonDocument body = JsonDocument.Parse(reply.Bytes);
-        foreach (JsonProperty property in subset.EnumerateObject())
+        foreach (JsonProperty property in NonEmpty(subset.EnumerateObject()))
         {
             JsonElement actual = body.RootElement.GetProperty(property.Name);
             Assert.True(JsonElement.DeepEquals(property.Value, actual), $"{property.Value} and {actual} differ");

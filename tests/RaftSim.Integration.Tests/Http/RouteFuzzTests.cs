@@ -81,9 +81,9 @@ public sealed class RouteFuzzTests
 
         Mutator mutator = new(seed: 1);
         HashSet<int> statuses = [];
-        foreach (string route in routes.Order(StringComparer.Ordinal))
+        foreach (string route in NonEmpty(routes.Order(StringComparer.Ordinal)))
         {
-            foreach (Sent sent in _methods.SelectMany(method => RequestsTo(document, route, method, archive, mutator)))
+            foreach (Sent sent in NonEmpty(_methods.SelectMany(method => RequestsTo(document, route, method, archive, mutator))))
             {
                 // The mutator may leave the secret in a header intact.
                 bool mayBeRead = !needsTokens || token is not null || route is "/v1/acl/bootstrap"

@@ -42,7 +42,7 @@ public sealed class TransferTests
         Assert.Equal((400, expected), (reply.Status, reply.Text));
 
         // A text that could be a name is looked up in the server's own copy of the configuration.
-        Assert.All(cluster.Requests, static request => Assert.True(request is GetRaftConfigurationRequest { Stale: true }));
+        AssertEachIfAny(cluster.Requests, static request => Assert.True(request is GetRaftConfigurationRequest { Stale: true }));
     }
 
     [Theory]

@@ -32,7 +32,7 @@ public sealed class FileModeTests : IDisposable
         Assert.Equal(0, await cluster.InterruptAsync());
 
         FileSystemInfo[] all = new DirectoryInfo(_directory.Path).GetFileSystemInfos("*", SearchOption.AllDirectories);
-        Assert.All(
+        AssertEach(
             ["parents", ".lock", "log-0000000000000001.seg", "cluster.json", "a.snap"],
             name => Assert.Contains(all, one => one.Name.StartsWith(name, StringComparison.Ordinal)));
         Assert.Empty(all

@@ -138,7 +138,7 @@ public sealed class DeadPeerTests
     }
 
     private static void SendOnEveryLane(TransportEndpoint from, TcpProxy to) =>
-        Assert.All(Enum.GetValues<Lane>(), lane => Assert.True(from.Send(to.Address, default, lane, _small)));
+        AssertEach(Enum.GetValues<Lane>(), lane => Assert.True(from.Send(to.Address, default, lane, _small)));
 
     private static async Task<(Stream Outgoing, Stream Incoming)> OpenStreamAsync(
         TransportEndpoint from, TransportEndpoint to, TcpProxy proxy)

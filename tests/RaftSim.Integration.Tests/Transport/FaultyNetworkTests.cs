@@ -55,7 +55,7 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
         link.LossPercent = 30;
         link.Latency = TimeSpan.FromMilliseconds(50);
 
-        Assert.All(Enumerable.Range(0, 1_000), round => Assert.True(a.Send(b, Lane.Control, Ping((ulong)round))));
+        AssertEach(Enumerable.Range(0, 1_000), round => Assert.True(a.Send(b, Lane.Control, Ping((ulong)round))));
         link.Heal();
         a.Send(b, Lane.Control, Ping(1_000));
 

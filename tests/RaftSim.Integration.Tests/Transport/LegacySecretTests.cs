@@ -33,9 +33,9 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0, stored);
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await PresentAsync(hosts, 0));
         await hosts.StartAllAsync(stored);
-        await TestBed.UntilAsync(() =>
-            Directory.GetDirectories(directory.Path).All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
-        Assert.All(
+        await TestBed.UntilAsync(() => NonEmpty(Directory.GetDirectories(directory.Path))
+            .All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
+        AssertEach(
             await Task.WhenAll(Enumerable.Range(0, 3).Select(server => PresentAsync(hosts, server))),
             static status => Assert.Equal(HttpStatusCode.Forbidden, status));
 

@@ -202,7 +202,7 @@ public sealed class TcpTransportTests
         Assert.InRange(relay.Connections, 2, int.MaxValue);
         ulong[] rounds = [.. b.Arrived.Select(envelope => ((StatsRequest)envelope.Message.Body!).Round)];
         Assert.Equal(rounds.Order().Distinct(), rounds);
-        Assert.All(b.Arrived, envelope => Assert.Equal(a.Id, envelope.From));
+        AssertEach(b.Arrived, envelope => Assert.Equal(a.Id, envelope.From));
     }
 
     [Theory]
@@ -325,7 +325,7 @@ public sealed class TcpTransportTests
         await TransportHarness.CloseAsync(a);
         stop.Set();
         await Task.WhenAll(senders);
-        Assert.All(b.Arrived, envelope => Assert.Equal(ServerMessageKind.StatsRequest, envelope.Message.Kind));
+        AssertEach(b.Arrived, envelope => Assert.Equal(ServerMessageKind.StatsRequest, envelope.Message.Kind));
     }
 
     [Fact]

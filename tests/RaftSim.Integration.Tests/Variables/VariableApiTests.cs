@@ -126,7 +126,7 @@ public sealed class VariableApiTests
         await api.SendAsync("PUT", "/v1/var/l?lock-acquire", Mine);
         Reply before = await api.SendAsync("GET", "/v1/vars");
 
-        await Assert.AllAsync(cases, async one =>
+        await AssertEachAsync(cases, async one =>
         {
             Reply reply = await api.SendAsync(one.Request.Split(' ')[0], "/v1/" + one.Request.Split(' ')[1], one.Body);
             Assert.Contains(one.Text, reply.Text, StringComparison.Ordinal);

@@ -43,7 +43,7 @@ public sealed class VariableEdgeCaseTests
 
         alone.CutOff();
 
-        Assert.All(
+        AssertEach(
             await Task.WhenAll(read, tokens).WaitAsync(TestBed.Timeout),
             static reply => Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text)));
         Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.WaitAsync(TestBed.Timeout))).IsTransient);
@@ -83,7 +83,7 @@ public sealed class VariableEdgeCaseTests
             await api.PutAsync("token/" + accessor, new { AccessorID = accessor, Type = "client", Policies = (string[])["new"] }),
             await api.PutAsync("/v1/var/a", Blue),
         ];
-        Assert.All(shown, reply => Assert.True(IndexOf(reply) > last, reply.Text));
+        AssertEach(shown, reply => Assert.True(IndexOf(reply) > last, reply.Text));
         Assert.Equal(TextOf(shown[3], "ModifyIndex"), (await api.GetAsync("tokens")).Header("X-Nomad-Index"));
         Assert.Equal("true", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
         Assert.Equal("false", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);

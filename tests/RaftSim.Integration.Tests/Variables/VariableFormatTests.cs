@@ -31,7 +31,7 @@ public sealed class VariableFormatTests
     ];
 
     [Fact]
-    public void Format_1_is_read() => Assert.All(_commands, command =>
+    public void Format_1_is_read() => AssertEach(_commands, command =>
         Assert.Equal(Outcome.Done, Apply(Load(Saved), Encoding.UTF8.GetBytes(command)).Outcome));
 
     // A command that passes validation cannot stop the servers, and leaves a state that can be loaded.

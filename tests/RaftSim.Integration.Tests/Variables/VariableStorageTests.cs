@@ -29,7 +29,7 @@ public sealed class VariableStorageTests : IDisposable
             "writes variable app/db;", "locks variable locks/job with a TTL of 24h0m0s;", "deletes variable app/gone;",
             "writes variable app/late if its ModifyIndex is 0;", "renews the lock of variable locks/job;",
         ];
-        Assert.All(shown, line => Assert.Contains(line, text, StringComparison.Ordinal));
+        AssertEach(shown, line => Assert.Contains(line, text, StringComparison.Ordinal));
         Assert.DoesNotMatch("admin|nter2|stored-lock", text);
     }
 

@@ -39,7 +39,7 @@ public sealed class VariableStoreTests
             Acquire("a", "other"), new SetVariable("a", Blue), new SetVariable("a", Blue, LockId: "other"),
             new DeleteVariable("a"), new RenewLock("a", "other"), new ReleaseLock("a", "other"),
         ];
-        Assert.All(others, command => Assert.Equal(new VariableResult(Outcome.Locked), Apply(command)));
+        AssertEach(others, command => Assert.Equal(new VariableResult(Outcome.Locked), Apply(command)));
         Assert.Equal(Outcome.Done, Apply(Acquire("a", "mine")).Outcome);
         Assert.Equal(Acquire("a", "mine").Terms, Apply(new SetVariable("a", Blue, LockId: "mine")).Variable!.Lock!.Terms);
         Assert.Null(Apply(new ReleaseLock("a", "mine")).Variable!.Lock);
@@ -96,7 +96,7 @@ public sealed class VariableStoreTests
         Restore(saved);
         Assert.Equal((checksum, TimeSpan.FromSeconds(25)), (_store.GetStateChecksum(), _store.WakeAt));
         Assert.Equal(Blue, Query(new ReadVariable("a")).Variables.Single().Items);
-        Assert.All(Enumerable.Range(0, saved.Length), end => Assert.Throws<InvalidDataException>(() => Restore(saved[..end])));
+        AssertEach(Enumerable.Range(0, saved.Length), end => Assert.Throws<InvalidDataException>(() => Restore(saved[..end])));
         Restore(empty);
         Assert.Empty(Query(new ListVariables("")).Variables);
     }

@@ -18,7 +18,7 @@ public sealed class EveryCheckerTests
         string[] tests = [.. Sources("tests/RaftSim.Simulation.Tests").Where(text => expects.IsMatch(text))];
         string[] names = Names();
         Assert.Subset(names.Concat(Watchers).ToHashSet(), checkers.Select(checker => checker.Name).ToHashSet());
-        Assert.All(names, name =>
+        AssertEach(names, name =>
         {
             string type = checkers.FirstOrDefault(checker => checker.Name == name)?.GetType().Name ?? name;
             Regex trips = new($@"""{name}""|\bnew {type}\(|\b{type} \w+ = new\(|\b{type} _\w+;");

@@ -21,8 +21,9 @@ public sealed class ReferenceRulesTests
         ];
         for (int i = 0; i < order.Length; i++)
         {
-            Assert.All(
-                order, (other, at) => Assert.Equal(i.CompareTo(at), Math.Sign(ReferenceRules.CompareVersions(order[i], other))));
+            AssertEach(
+                order.Index(),
+                one => Assert.Equal(i.CompareTo(one.Index), Math.Sign(ReferenceRules.CompareVersions(order[i], one.Item))));
         }
 
         Assert.Equal(0, ReferenceRules.CompareVersions("v1.7+ent", "1.7.0"));

@@ -17,8 +17,8 @@ public sealed class RequestCoverageTests
         Assert.Equal(types.Order(), RequestKinds.All.Select(kind => kind.Request.Name).Distinct().Order());
 
         HashSet<string> checkers = [.. SimWorld.Swarm(1).Checkers.All.Select(checker => checker.Name)];
-        Assert.All(RequestKinds.All, kind => Assert.NotEmpty(kind.CheckerNames));
-        Assert.All(RequestKinds.All, kind => Assert.Subset(checkers, kind.CheckerNames.ToHashSet()));
+        AssertEach(RequestKinds.All, kind => Assert.NotEmpty(kind.CheckerNames));
+        AssertEach(RequestKinds.All, kind => Assert.Subset(checkers, kind.CheckerNames.ToHashSet()));
     }
 
     // In a few default worlds, leaders and followers receive each kind and serve it, and all of its checkers compare

@@ -123,7 +123,7 @@ public sealed class ChecksumTests
         world.RunFor(_minute);
         Write(world, 1);
         Assert.Equal(Enumerable.Range(0, servers), Reported(world));
-        Assert.All(State(world).Servers, server => Assert.True(server.Stats.Divergence.IsTie && server.HasVotingRights));
+        AssertEach(State(world).Servers, server => Assert.True(server.Stats.Divergence.IsTie && server.HasVotingRights));
     }
 
     [Fact]

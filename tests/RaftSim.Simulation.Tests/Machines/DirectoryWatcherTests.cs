@@ -33,7 +33,7 @@ public sealed class DirectoryWatcherTests : IDisposable
         Array.ForEach(["a=2", "b+2345"], Do);
         DirectoryImage after = DirectoryImage.Of(_directory)!;
 
-        Assert.All(Enumerable.Range(1, 20), seed =>
+        AssertEach(Enumerable.Range(1, 20), seed =>
             Assert.Same(after, before.RandomStateBetween(after, [new("b", FileChangeKind.Written)], new Prng((ulong)seed))));
     }
 

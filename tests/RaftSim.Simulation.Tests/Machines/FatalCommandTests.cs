@@ -94,7 +94,7 @@ public sealed class FatalCommandTests
         world.Wipe(0);
         world.Restart(0);
         world.RunFor(_patience);
-        Assert.All([0, 1, 2], server => Assert.Equal(0, ((Sum)world.At(server).Apply!.Machine).Total));
+        AssertEach([0, 1, 2], server => Assert.Equal(0, ((Sum)world.At(server).Apply!.Machine).Total));
         SimRequest next = world.Propose(0, new byte[] { 5 });
         world.RunFor(Duration.Seconds(1));
         Assert.Equal([5], Assert.IsType<CommandReply>(next.Reply).Result.ToArray());

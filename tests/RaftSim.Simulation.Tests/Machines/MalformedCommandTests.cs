@@ -21,7 +21,7 @@ public sealed class MalformedCommandTests
             refused.AddRange(world.Requests.Where(request => request.Reply is ErrorReply { Reason: ReasonCode.CommandRefused }));
         }
 
-        Assert.All(refused, request => Assert.EndsWith(": zero", ((ErrorReply)request.Reply!).Text, StringComparison.Ordinal));
+        AssertEach(refused, request => Assert.EndsWith(": zero", ((ErrorReply)request.Reply!).Text, StringComparison.Ordinal));
         Assert.Contains(refused, request => request.Request is ProposeRequest { Session: null });
         Assert.Contains(refused, request => request.Request is ProposeRequest { Session: not null });
     }
@@ -61,7 +61,7 @@ public sealed class MalformedCommandTests
             world.Request(0, new RestoreSnapshotRequest(new(RestoreVerb.Begin), "Talker"u8.ToArray())),
         ];
         world.RunFor(Duration.Seconds(1));
-        Assert.All(requests, request => Assert.Matches(
+        AssertEach(requests, request => Assert.Matches(
             "^[ -~]*a b c d x?(😀){200,275}…(😀){200,275}x? end$", Assert.IsType<ErrorReply>(request.Reply).Text));
     }
 

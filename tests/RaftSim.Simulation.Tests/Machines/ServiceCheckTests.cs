@@ -17,7 +17,7 @@ public sealed class ServiceCheckTests
     {
         SimWorld[] worlds = [.. Enumerable.Range(1, 100).Select(static seed => SimWorld.Swarm((ulong)seed))];
         TallyMachine[] machines = [.. worlds.Select(static world => world.Versions.Validator).OfType<TallyMachine>()];
-        Assert.All(
+        AssertEach(
             Enum.GetValues<TallyFeatures>().Skip(1),
             feature => Assert.Contains(machines, machine => machine.Services.Has(feature)));
         Assert.Contains(worlds, static world => world.Checkers.Jobs is not null);
@@ -26,7 +26,7 @@ public sealed class ServiceCheckTests
     }
 
     [Fact]
-    public void A_custom_state_machine_is_left_alone() => Assert.All(Enumerable.Range(1, 30), static seed =>
+    public void A_custom_state_machine_is_left_alone() => AssertEach(Enumerable.Range(1, 30), static seed =>
     {
         SimWorld world = SimWorld.Swarm((ulong)seed, static options => options with { StateMachine = () => new TallyMachine() });
         Assert.True(world.Options is { LeaderJob: null, FatalCommand: null });

@@ -69,7 +69,7 @@ public sealed class ServiceTestTests
         List<SimCommand> commands = [];
         FaultFree().InOrder("times", _ => "", Keep).Run(seeds: 1);
 
-        Assert.All(commands, command => Assert.InRange(command.AppliedAt - command.AskedAt, new(1), TimeSpan.FromSeconds(3)));
+        AssertEach(commands, command => Assert.InRange(command.AppliedAt - command.AskedAt, new(1), TimeSpan.FromSeconds(3)));
         Assert.InRange(commands.DistinctBy(command => command.AskedAt).Count(), 10, 100);
 
         bool Keep(SimCommand earlier, SimCommand later)

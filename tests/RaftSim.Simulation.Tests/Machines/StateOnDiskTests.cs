@@ -181,7 +181,7 @@ public sealed class StateOnDiskTests
     }
 
     [Fact]
-    public void A_state_moves_from_memory_to_disk() => Assert.All(Enumerable.Range(1, Repeats.Of(2, 200)), static seed => SimWorld
+    public void A_state_moves_from_memory_to_disk() => AssertEach(Enumerable.Range(1, Repeats.Of(2, 200)), static seed => SimWorld
         .Swarm((ulong)seed, static options => options with
         {
             StateMachine = static () => new TallyMachine(),
@@ -195,7 +195,7 @@ public sealed class StateOnDiskTests
     [InlineData("wakes and watches", 1)]
     [InlineData("upgrades", 1)]
     [InlineData("fatal commands", 11)]
-    public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => Assert.All(
+    public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => AssertEach(
         Enumerable.Range(firstSeed, Repeats.Of(1, 200)),
         seed => SimWorld.Swarm((ulong)seed, options => DiskServices.Of(feature, options))
             .Runner.RunAndClose(Duration.Seconds(20)).RequireSuccess());

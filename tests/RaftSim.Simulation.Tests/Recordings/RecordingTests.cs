@@ -48,7 +48,7 @@ public sealed class RecordingTests
                 && at > 340)));
 
         Assert.Empty(Comparison.Misses([Compare("settled", settled, 200)]));
-        Assert.All(
+        AssertEach(
             Comparison.Misses([new("whole", whole, 200)]),
             static miss => Assert.StartsWith("outcome: ", miss, StringComparison.Ordinal));
     }

@@ -41,7 +41,7 @@ public sealed class DescribedStartTests
     public void Waiting_servers_do_not_count_for_the_majority(string healthy)
     {
         SimScenario question = SimScenario.Parse($"servers 5\nwaiting s0 s3 healthy {healthy}\nfor 20s\nat 10s kill s1 s4");
-        Assert.All(Enumerable.Range(1, 4), seed => Assert.False(question.RunReport(null, (ulong)seed).Survives));
+        AssertEach(Enumerable.Range(1, 4), seed => Assert.False(question.RunReport(null, (ulong)seed).Survives));
     }
 
     // A delay applies in each direction, so a write takes twice as long.

@@ -17,7 +17,7 @@ public sealed class ProductScenarioTests
     public void A_scenario_is_written_as_it_is_read(string lines, string expected)
     {
         string written = Parse(lines).ToString();
-        Assert.All(expected.Split(';'), line => Assert.Contains(line, written.Split('\n')));
+        AssertEach(expected.Split(';'), line => Assert.Contains(line, written.Split('\n')));
         Assert.Equal(written, SimScenario.Parse(written).ToString());
     }
 

@@ -119,7 +119,7 @@ public sealed class SimScenarioTests
             at 17s  rot s2
             at 18s  crash s2
             """).Run(trace).RequireSuccess();
-        Assert.All(
+        AssertEach(
             (FaultKind[])
             [
                 FaultKind.StalledDisk, FaultKind.FailedSync, FaultKind.Bandwidth, FaultKind.CutLink, FaultKind.ConnectionReset,

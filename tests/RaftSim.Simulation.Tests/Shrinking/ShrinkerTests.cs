@@ -22,7 +22,7 @@ public sealed class ShrinkerTests
         Assert.Equal(
             [FaultKind.Crash, FaultKind.Crash, FaultKind.Remove],
             left.Decisions.Select(entry => entry.Decision.Fault).Order());
-        Assert.All(left.Decisions, entry => Assert.Equal(DecisionKind.Strike, entry.Decision.Kind));
+        AssertEach(left.Decisions, entry => Assert.Equal(DecisionKind.Strike, entry.Decision.Kind));
         Assert.Equal(FailsAfterRemoval.CheckerName, left.Result.Violation!.Checker);
         Assert.Equal(SwarmTraits.All, left.Scenario.Calm);
         Assert.Equal(left.Result.Violation.Time, left.Scenario.Duration);
@@ -34,7 +34,7 @@ public sealed class ShrinkerTests
         // After the faults have ended, every server gets one more request.
         ShrunkRun asked = Shrink(() => new FailsAfterCommands(commands: 4 + 3, isTwice: false));
         Assert.Equal(4, asked.Decisions.Count);
-        Assert.All(asked.Decisions, entry => Assert.Equal(DecisionKind.Request, entry.Decision.Kind));
+        AssertEach(asked.Decisions, entry => Assert.Equal(DecisionKind.Request, entry.Decision.Kind));
 
         SimScenario lossless = Scenario with { Faults = FaultPlan.Of(FaultKind.Duplicate, FaultKind.Pause) };
         ShrunkRun twice = Assert.IsType<ShrunkRun>(

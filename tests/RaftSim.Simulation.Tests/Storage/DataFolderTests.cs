@@ -61,7 +61,7 @@ public sealed class DataFolderTests
         SimWorld world = SimWorld.Swarm(seed, 3, FaultPlan.Of(FaultKind.Crash, FaultKind.Isolate), zones: 0);
         world.Run(Duration.Seconds(20)).RequireSuccess();
         world.RunFor(Duration.Seconds(5));
-        Assert.All(world.Servers, static server => StoredFormat.Read(server));
+        AssertEach(world.Servers, static server => StoredFormat.Read(server));
     }
 
     [Theory]

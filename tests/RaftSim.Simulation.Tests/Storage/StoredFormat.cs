@@ -29,7 +29,7 @@ internal static class StoredFormat
         List<(FileId File, long Bytes, ulong First, ulong Count, long End)> segments = [];
         (FileId? File, ulong? Chunks, long? Bytes) snapshot = default;
         Frames? last = null;
-        foreach ((FileId file, byte[] bytes) in directory.Files)
+        foreach ((FileId file, byte[] bytes) in NonEmpty(directory.Files))
         {
             if (file.Name.EndsWith(".seg", StringComparison.Ordinal))
             {

@@ -93,7 +93,7 @@ public sealed class ReportConsistencyTests
         Assert.False(isTroubled, "a server is in trouble at the end");
         Assert.Equal(gone, Split(Find(summary, $"^In this run, {Names} (?:is|are) removed")).Order());
         Duration from = Find(summary, $" by {Time}") is { } time ? TimeOf(time) : Duration.Zero;
-        Assert.All(report.Lines.Where(line => RunStory.Round(line.At) > from), static line =>
+        AssertEachIfAny(report.Lines.Where(line => RunStory.Round(line.At) > from), static line =>
             Assert.Equal(StoryHealth.Healthy, line.Health));
         Assert.DoesNotContain(report.Sentences, one =>
             from > Duration.Zero && one.At > from && Find(one.Text, "(admitted|promote[sd])") is not null);
@@ -148,7 +148,7 @@ public sealed class ReportConsistencyTests
     private static void CheckNames(ReportReader report, string[] names)
     {
         string strange = names[0] switch { "s0" => "({|})", "s1" => @"\b(s0)\b|{", _ => @"\b(s\d+)\b|{" };
-        Assert.All(report.Lines, line => Assert.Null(Find(line.Text, strange)));
+        AssertEach(report.Lines, line => Assert.Null(Find(line.Text, strange)));
     }
 
     // The combined result of several runs agrees with their individual verdicts.

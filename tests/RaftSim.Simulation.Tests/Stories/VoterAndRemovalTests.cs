@@ -13,7 +13,7 @@ public sealed class VoterAndRemovalTests
     {
         SimScenario scenario = SimScenario.Parse(
             $"servers 6\nreplica s0 s2 s4\nfor 6s\nat 1s {verb} any 2 voters\nexpect no-leader");
-        Assert.All((ulong[])[1, 2, 3], seed => Assert.Empty(scenario.RunReport(null, seed).Broken));
+        AssertEach((ulong[])[1, 2, 3], seed => Assert.Empty(scenario.RunReport(null, seed).Broken));
     }
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class SpansTests
         few.Add(more);
         Assert.Equal(together.Count, few.Count);
         Assert.Equal(together.Max, few.Max);
-        Assert.All(Enumerable.Range(1, 100), percent => Assert.Equal(together.Percentile(percent), few.Percentile(percent)));
+        AssertEach(Enumerable.Range(1, 100), percent => Assert.Equal(together.Percentile(percent), few.Percentile(percent)));
     }
 
     [Fact]

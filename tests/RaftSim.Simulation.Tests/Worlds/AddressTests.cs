@@ -219,7 +219,7 @@ public sealed class AddressTests
         world.Restart(2);
         world.RunFor(Duration.Seconds(2));
         Assert.NotEmpty(receivers);
-        Assert.All(receivers, to => Assert.Equal(2, to));
+        AssertEach(receivers, to => Assert.Equal(2, to));
     }
 
     [Fact]

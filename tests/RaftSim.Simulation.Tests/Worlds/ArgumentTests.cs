@@ -35,7 +35,7 @@ public sealed class ArgumentTests
             () => world.Network.Partition(1, 3), () => world.Network.Block(0, 3), () => world.Network.Unblock(-1, 0),
             () => world.Network.Isolate(3), () => world.CutLink(0, 3), () => world.SlowLink(3, 0, 2),
         ];
-        Assert.All(verbs, verb =>
+        AssertEach(verbs, verb =>
         {
             ArgumentOutOfRangeException thrown = Assert.Throws<ArgumentOutOfRangeException>(verb);
             Assert.Contains("servers are 0 to 2", thrown.Message, StringComparison.Ordinal);

@@ -37,7 +37,7 @@ public sealed class ClonedServerTests
         Assert.Equal(isInPlace ? 3 : 4, options.Peers.Count);
         Assert.Contains(options.Address, options.Peers.Select(peer => peer.Address));
         Assert.Equal(!isInPlace, options.Peers.Contains(before[1]));
-        Assert.All(world.Servers, server => Assert.Equal(before, server.Options.Peers));
+        AssertEach(world.Servers, server => Assert.Equal(before, server.Options.Peers));
     }
 
     // A server that has never received a log does not vote for a copy, although it has no configuration to compare it with.

@@ -74,7 +74,7 @@ public sealed class DecisionTests
     {
         (SimulationResult result, IReadOnlyList<DecisionEntry> none) = Run(706, []);
         Assert.Empty(none);
-        Assert.All(
+        AssertEach(
             FaultCounts.Kinds.ToArray().Except([FaultKind.Drift, FaultKind.Skew]),
             kind => Assert.Equal(0, result.Faults[kind]));
     }

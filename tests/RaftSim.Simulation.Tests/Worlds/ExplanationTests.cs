@@ -14,7 +14,7 @@ public sealed class ExplanationTests
         int dead = world.Next(leader);
         int asked = world.Next(dead);
         AutopilotExplanation calm = AwaitExplanation(world, asked, now => now.Servers.Count == 5);
-        Assert.All(calm.Servers, server => Assert.Equal("nothing to do", server.Outlook));
+        AssertEach(calm.Servers, server => Assert.Equal("nothing to do", server.Outlook));
         Assert.Equal(RaftState.Leader, calm.Servers.Single(server => server.Id == world.Status(leader).Self).State);
         Assert.True(calm.NextRound >= calm.Time && calm.StateTime <= calm.Time && calm.FirstStateTime <= calm.StateTime);
 
@@ -31,10 +31,10 @@ public sealed class ExplanationTests
         PastAutopilotEvent[] events = [.. gone.Events.Where(one => one.Server == id)];
         Assert.Equal(
             [AutopilotEventKind.Health, AutopilotEventKind.Action, AutopilotEventKind.Action], events.Select(one => one.Kind));
-        Assert.All(events, one => Assert.Equal($"s{dead}.global", one.Name));
+        AssertEach(events, one => Assert.Equal($"s{dead}.global", one.Name));
         Assert.Equal($"removed failed server s{dead}.global", events[^1].Text);
         Assert.Equal(gone.Events.OrderBy(one => one.Time), gone.Events);
-        Assert.All(gone.Events, one => Assert.True(one.Time >= calm.FirstStateTime && one.Time <= gone.Time));
+        AssertEach(gone.Events, one => Assert.True(one.Time >= calm.FirstStateTime && one.Time <= gone.Time));
     }
 
     [Fact]

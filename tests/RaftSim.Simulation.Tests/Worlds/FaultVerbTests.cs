@@ -81,7 +81,7 @@ public sealed class FaultVerbTests
         Assert.Throws<ArgumentException>(() => world.CutLink(1, 1));
         Assert.Throws<ArgumentOutOfRangeException>(() => world.ResetLink(0, 3));
         world.RunFor(Duration.Seconds(5));
-        Assert.All(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, world.Faults[kind]));
+        AssertEach(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, world.Faults[kind]));
     }
 
     [Fact]

@@ -13,7 +13,7 @@ public sealed class FollowerReadTests
         LogIndex written = world.Commit(leader, "a");
         SimRequest[] queries = [.. Enumerable.Range(0, 20).Select(_ => Ask(world, follower))];
         world.Await(() => queries.All(query => query.IsOver), "the answers");
-        Assert.All(queries, query => Assert.True(Assert.IsType<QueryReply>(query.Reply).Index >= written));
+        AssertEach(queries, query => Assert.True(Assert.IsType<QueryReply>(query.Reply).Index >= written));
         Assert.Equal(Enumerable.Repeat(follower, 20), traffic.Responders);
         Assert.InRange(traffic.Requests, 1, 2);
     }

@@ -19,7 +19,7 @@ public sealed class ForceLeaveTests
         RemoveServerRequest request = new(world.Status(distant).Self.Value, null) { OnlyFailed = true };
         SimRequest[] asked = [.. Enumerable.Range(0, 5).Except([old, distant]).Select(server => world.Request(server, request))];
         world.Await(() => asked.All(one => one.IsOver), "the replies");
-        Assert.All(asked, one => Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(one.Reply).Kind));
+        AssertEach(asked, one => Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(one.Reply).Kind));
         Assert.Equal(5, world.Members());
     }
 

@@ -109,7 +109,7 @@ public sealed class FormingTests
         }
 
         world.RunFor(Duration.Seconds(20));
-        Assert.All([1, 2], server => Assert.Equal(
+        AssertEach([1, 2], server => Assert.Equal(
             (LogIndex.Zero, world.Status(3).Self), (world.Status(server).LastIndex, world.Status(server).Leader)));
         return world;
     }

@@ -69,7 +69,7 @@ public sealed class HealTests
         world.Settle();
 
         string[] ends = ["free disk space again", "takes 1 times as long", "back to normal", "each other again", "network heals"];
-        Assert.All(ends, end => Assert.Equal(hasFaults ? 1 : 0, trace.ToString().AsSpan().Count(end)));
+        AssertEach(ends, end => Assert.Equal(hasFaults ? 1 : 0, trace.ToString().AsSpan().Count(end)));
     }
 
     // Reads the new network events from the trace, and returns the number of cuts.
@@ -97,7 +97,7 @@ public sealed class HealTests
     {
         Assert.Equal(open.GetValueOrDefault("s0>s1") > 0, world.Network.IsBlocked(0, 1));
         Assert.Equal(open.GetValueOrDefault("s1>s0") > 0, world.Network.IsBlocked(1, 0));
-        Assert.All(open.Values, static count => Assert.InRange(count, 0, int.MaxValue));
+        AssertEachIfAny(open.Values, static count => Assert.InRange(count, 0, int.MaxValue));
         return open.Values.Count(count => count > 0);
     }
 }

@@ -249,7 +249,7 @@ public sealed class JoiningTests
         world.RunFor(Duration.Seconds(10));
         world.Crash(3);
         world.RunFor(Duration.Seconds(10));
-        Assert.All([0, 1, 2], server => Assert.Equal(3, world.Ask<AgentReply>(server, new GetAgentRequest()).Members.Count));
+        AssertEach([0, 1, 2], server => Assert.Equal(3, world.Ask<AgentReply>(server, new GetAgentRequest()).Members.Count));
     }
 
     [Fact]

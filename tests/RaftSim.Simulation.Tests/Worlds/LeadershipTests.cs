@@ -20,7 +20,7 @@ public sealed class LeadershipTests
         }
 
         world.AwaitTally((ulong)servers);
-        Assert.All(Enumerable.Range(0, servers), server => Assert.Equal(Suffrage.Voter, world.SuffrageOf(server)));
+        AssertEach(Enumerable.Range(0, servers), server => Assert.Equal(Suffrage.Voter, world.SuffrageOf(server)));
         Assert.Equal(1, world.Result.Elections);
     }
 

@@ -30,7 +30,7 @@ public sealed class LeaseTests
         Assert.False(late.IsOver);
         world.Heal();
         world.Await(() => early.IsOver && late.IsOver, "answers to both queries");
-        Assert.All([early, late], query => Assert.IsType<QueryReply>(query.Reply));
+        AssertEach([early, late], query => Assert.IsType<QueryReply>(query.Reply));
     }
 
     // No read is stale, however much the clocks drift within the limit, even if the server that granted the lease

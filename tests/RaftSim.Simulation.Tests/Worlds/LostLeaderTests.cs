@@ -20,7 +20,7 @@ public sealed class LostLeaderTests
         world.Await(() => !world.IsUp(old) && writes.All(write => write.IsOver), "it is down, and the writes are answered");
 
         AssertWithin(Duration.Milliseconds(300), world.Now - asked);
-        Assert.All(writes, write => Assert.IsType<CommandReply>(write.Reply));
+        AssertEach(writes, write => Assert.IsType<CommandReply>(write.Reply));
         world.Commit(leader, "after");
         world.AwaitTally(4);
     }
@@ -37,7 +37,7 @@ public sealed class LostLeaderTests
         SimRequest late = world.Begin(old, "late");
         world.Await(() => !world.IsUp(old), "it is down");
 
-        Assert.All(writes.Append(late), write => Assert.IsType<CommandReply>(write.Reply));
+        AssertEach(writes.Append(late), write => Assert.IsType<CommandReply>(write.Reply));
         world.AwaitLeader();
         world.AwaitTally(6);
     }
@@ -133,7 +133,7 @@ public sealed class LostLeaderTests
         Duration healed = world.Now;
         world.Await(() => writes.All(write => write.IsOver), "answers");
 
-        Assert.All(writes, write => Assert.IsType<CommandReply>(write.Reply));
+        AssertEach(writes, write => Assert.IsType<CommandReply>(write.Reply));
         AssertWithin(Duration.Seconds(1), world.Now - healed);
         world.AwaitTally(8);
     }

@@ -50,7 +50,7 @@ public sealed class MemberViewTests
         for (int step = 0; step < 100; step++)
         {
             world.RunFor(Duration.Milliseconds(100));
-            Assert.All(Running(world), asked => Assert.All(Running(world), other => Assert.Contains(
+            AssertEach(Running(world), asked => AssertEach(Running(world), other => Assert.Contains(
                 Members(world, asked), member => member.Id == world.Node(other).Id && member.Status == NodeStatus.Alive)));
         }
 
@@ -136,7 +136,7 @@ public sealed class MemberViewTests
         string[] truth = [.. Enumerable.Range(0, world.ServerCount)
             .Select(server => $"s{server}.global {world.AddressOf(server)} {StatusOf(world, server)} 3")
             .Order(StringComparer.Ordinal)];
-        Assert.All(Running(world), asked => Assert.Equal(truth, Members(world, asked)
+        AssertEach(Running(world), asked => Assert.Equal(truth, Members(world, asked)
             .Select(member => $"{member.Node} {member.Address} {member.Status} {member.RaftProtocol}")
             .Order(StringComparer.Ordinal)));
     }

@@ -16,8 +16,8 @@ public sealed class PolicyWorldTests
         Assert.Contains(shapes, shape => shape is { Zones: 0, JoiningServers: > 0 });
         Assert.Contains(shapes, shape => shape is { Zones: > 0, JoiningServers: > 0, HasCustomUpgrades: true });
         Assert.Contains(shapes, shape => shape.HasZoneless);
-        Assert.All(shapes, shape => Assert.InRange(shape.Servers, 1, 15));
-        Assert.All(
+        AssertEach(shapes, shape => Assert.InRange(shape.Servers, 1, 15));
+        AssertEach(
             Enumerable.Range(0, 400).Where(seed => shapes[seed].IsPlain),
             seed => Assert.Equal(SwarmWorlds.DefaultSizeOf((ulong)seed, FaultPlan.All), shapes[seed].Servers));
     }

@@ -31,7 +31,7 @@ public sealed class RequestTests
             world.Request(alone, new GetRaftConfigurationRequest(Stale: false)),
         ];
         world.Await(() => requests.All(request => request.IsOver), "refusals");
-        Assert.All(requests, request =>
+        AssertEach(requests, request =>
         {
             Assert.Equal(new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"), request.Reply);
             AssertTook(request, Duration.Seconds(5));

@@ -41,10 +41,10 @@ public sealed partial class RunPageTests
     public void Every_control_has_an_accessible_name()
     {
         string page = Write(out _);
-        Assert.All(Button().Matches(page), button => Assert.True(
+        AssertEach(Button().Matches(page), button => Assert.True(
             button.Value.Contains("aria-label=", StringComparison.Ordinal) || Letters().IsMatch(button.Groups["text"].Value),
             button.Value));
-        Assert.All(Canvas().Matches(page), canvas => Assert.Contains("aria-label=", canvas.Value, StringComparison.Ordinal));
+        AssertEach(Canvas().Matches(page), canvas => Assert.Contains("aria-label=", canvas.Value, StringComparison.Ordinal));
         Assert.Contains("aria-live=", page, StringComparison.Ordinal);
         Assert.Contains("prefers-color-scheme: dark", page, StringComparison.Ordinal);
         Assert.Contains(":focus-visible", page, StringComparison.Ordinal);
@@ -56,7 +56,7 @@ public sealed partial class RunPageTests
         string page = Write(out _);
         string[] asked = [.. Asked().Matches(page).Select(match => match.Groups["id"].Value).Distinct(StringComparer.Ordinal)];
         Assert.NotEmpty(asked);
-        Assert.All(asked, id => Assert.Contains($" id=\"{id}\"", page, StringComparison.Ordinal));
+        AssertEach(asked, id => Assert.Contains($" id=\"{id}\"", page, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -81,11 +81,11 @@ public sealed class RunRecordTests
         Assert.Equal(world.Network.Sent, outcomes.Length);
         Assert.Equal(world.Network.Delivered + world.Network.CopiesDelivered, Enumerable.Range(0, outcomes.Length)
             .Count(i => outcomes[i] == "arrives" || whys[i] == "is lost: the receiver is down"));
-        Assert.All(
+        AssertEach(
             (string[])["is lost: the link is cut", "is lost: a rule drops it", "is lost: the receiver is down"],
             why => Assert.Contains(why, whys));
-        Assert.All(Enumerable.Range(0, outcomes.Length), i => Assert.Equal(outcomes[i] == "lost", whys[i].Length > 0));
-        Assert.All(
+        AssertEach(Enumerable.Range(0, outcomes.Length), i => Assert.Equal(outcomes[i] == "lost", whys[i].Length > 0));
+        AssertEach(
             Enumerable.Range(0, outcomes.Length).Where(i => outcomes[i] == "arrives"),
             i => Assert.InRange(messages.GetProperty("d")[i].GetInt64(), 100_000, 20_000_000));
     }
@@ -283,7 +283,7 @@ public sealed class RunRecordTests
         Assert.True(run.GetProperty("messages").GetProperty("t")[0].GetInt64() >= world.Record.KeptFrom.Nanos);
         JsonElement lanes = run.GetProperty("lanes");
         JsonElement all = Read(whole).GetProperty("lanes");
-        Assert.All(Enumerable.Range(0, 3), server => Assert.Equal(States(all, server)[^1], States(lanes, server)[^1]));
+        AssertEach(Enumerable.Range(0, 3), server => Assert.Equal(States(all, server)[^1], States(lanes, server)[^1]));
         Assert.Equal(world.Record.KeptFrom.Nanos, lanes.GetProperty("t")[0].GetInt64());
     }
 

@@ -42,7 +42,7 @@ public sealed class ScheduleTests
 
         Assert.Equal(_count, results.Count);
         Assert.True(results.Sum(result => result.Elections) > 2 * _count, "hardly an election was held");
-        Assert.All(
+        AssertEach(
             [FaultKind.Crash, FaultKind.OneWay, FaultKind.Pause, FaultKind.Wipe, FaultKind.Remove],
             kind => Assert.InRange(results.Sum(result => result.Faults[kind]), (_count / 5) + 1, long.MaxValue));
     }

@@ -76,7 +76,7 @@ internal static class Script
     {
         int[] up = [.. Enumerable.Range(0, world.ServerCount).Where(world.IsUp)];
         world.Await(() => up.All(server => world.Tally(server) >= count), $"{count} commands applied everywhere");
-        Assert.All(up, server => Assert.Equal(count, world.Tally(server)));
+        AssertEach(up, server => Assert.Equal(count, world.Tally(server)));
         Assert.Single(up.Select(server => ((TallyMachine)world.StateMachine(server)).Hash).Distinct());
     }
 

@@ -58,7 +58,7 @@ public sealed class SessionTests
         Duration healed = world.Now;
         world.Await(() => requests.All(request => request.IsOver), "answers");
 
-        Assert.All(requests, request => Assert.IsType<CommandReply>(request.Reply));
+        AssertEach(requests, request => Assert.IsType<CommandReply>(request.Reply));
         Assert.True(world.Now - healed < Duration.Seconds(1), $"took {world.Now - healed}");
         world.AwaitTally(100);
     }
@@ -253,7 +253,7 @@ public sealed class SessionTests
             ];
             world.Await(() => asked.All(request => request.IsOver), "answers");
 
-            Assert.All(asked, request => Assert.IsType<CommandReply>(request.Reply));
+            AssertEach(asked, request => Assert.IsType<CommandReply>(request.Reply));
             LogIndex last = world.Status(world.Leader!.Value).LastIndex;
             Assert.True(last <= session + 203, $"seed {seed}: the log grew from {session} to {last} for 200 commands");
         }
@@ -283,7 +283,7 @@ public sealed class SessionTests
         Assert.True(world.Network.Sent - sent < 3_000, $"{world.Network.Sent - sent} messages in 1.5 s");
 
         world.Await(() => asked.All(request => request.IsOver), "answers");
-        Assert.All(asked, request => Assert.True(
+        AssertEach(asked, request => Assert.True(
             request.Reply is CommandReply or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown }, $"{request.Reply}"));
     }
 

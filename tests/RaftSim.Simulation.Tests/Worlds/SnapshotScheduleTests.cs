@@ -74,7 +74,7 @@ public sealed class SnapshotScheduleTests
         int leader = world.AwaitLeader();
         SimRequest[] requests = [.. Enumerable.Range(0, commands).Select(_ => world.Propose(leader, new byte[bytes]))];
         world.RunFor(Duration.Seconds(3));
-        Assert.All(requests, request => Assert.IsType<CommandReply>(request.Reply));
+        AssertEach(requests, request => Assert.IsType<CommandReply>(request.Reply));
     }
 
     private SimWorld WorldOf(int servers, int stateBytes, Func<ServerOptions, ServerOptions> configure) =>

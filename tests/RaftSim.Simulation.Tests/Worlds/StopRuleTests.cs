@@ -130,7 +130,7 @@ public sealed class StopRuleTests
             world.Commit(running[0], "x");
         }
 
-        Assert.All(verdicts, static count => Assert.InRange(count, 30, int.MaxValue));
+        AssertEach(verdicts, static count => Assert.InRange(count, 30, int.MaxValue));
     }
 
     // The newcomers have a newer version, and have just been started. A seventh server is a read replica.

@@ -99,7 +99,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     {
         FaultPlan plan = FaultPlan.Of(FaultKind.Crash, FaultKind.Leave, FaultKind.ForceLeave);
         SimulationResult result = SimWorld.Swarm(5_003, servers: 6, plan).Run(Duration.Seconds(60)).RequireSuccess();
-        Assert.All(plan.Kinds, kind => Assert.True(result.Faults[kind] > 0, $"{FaultCounts.NameOf(kind)} never struck"));
+        AssertEach(plan.Kinds, kind => Assert.True(result.Faults[kind] > 0, $"{FaultCounts.NameOf(kind)} never struck"));
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         [
             FaultKind.Crash, FaultKind.Kill, FaultKind.UnsyncedLoss, FaultKind.TornWrite, FaultKind.Pause, FaultKind.LateCopy,
         ];
-        Assert.All(
+        AssertEach(
             FaultCounts.Kinds.ToArray().Except(FaultPlan.All.KindsOf(2_011)).Except(consequences),
             kind => Assert.Equal(0, result.Faults[kind]));
     }
@@ -151,7 +151,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
         SimulationResult result = world.Run(Duration.Seconds(30)).RequireSuccess();
         Assert.Equal(2, elections);
         Assert.Equal(result.Requests, result.Answered);
-        Assert.All(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, result.Faults[kind]));
+        AssertEach(FaultCounts.Kinds.ToArray(), kind => Assert.Equal(0, result.Faults[kind]));
     }
 
     // Runs an action when the logs are compared, which is before the final requests.

@@ -23,7 +23,7 @@ public sealed class TraceTests
         Assert.Equal(result.Faults[FaultKind.Duplicate], Count("is duplicated"));
         Assert.Equal(result.Faults[FaultKind.LateCopy], Count("is duplicated with a long delay"));
         Assert.InRange(result.Faults[FaultKind.CorruptFrame], 1, Count("arrives corrupt: the connection ends"));
-        Assert.All(
+        AssertEach(
             (string[])
             [
                 "is lost: the network is partitioned", "is lost: the link is cut", "is lost: the link blocks bulk traffic",

@@ -20,7 +20,7 @@ public sealed class WallClockTests
 
         AutopilotState after = Health(world, leader)!;
         Assert.True(after.Healthy);
-        Assert.All(after.Servers, server => Assert.Equal(
+        AssertEach(after.Servers, server => Assert.Equal(
             before.Find(server.Server.Id)!.Health.StableSince + Hour, server.Health.StableSince));
     }
 

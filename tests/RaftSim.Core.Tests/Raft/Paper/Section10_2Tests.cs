@@ -67,7 +67,7 @@ public sealed class Section10_2Tests
 
         leader.Pump();
 
-        Assert.All(leader.TakeSent(), m => Assert.Equal(20, m.Entries.Length));
+        AssertEach(leader.TakeSent(), m => Assert.Equal(20, m.Entries.Length));
         Assert.Equal(1, leader.WritesUnderWay);
     }
 

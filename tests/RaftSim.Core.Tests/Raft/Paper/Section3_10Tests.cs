@@ -110,7 +110,7 @@ public sealed class Section3_10Tests
         server.Flush();
 
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
-        Assert.All(
+        AssertEach(
             server.TakeSent().Where(m => m.Kind == RaftMessageKind.Vote), m => Assert.True(m.IsTransfer));
     }
 

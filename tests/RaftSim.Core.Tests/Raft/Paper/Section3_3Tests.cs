@@ -40,8 +40,8 @@ public sealed class Section3_3Tests
                 RaftMessageKind.PreVoteReply,
             ],
             replies.Select(r => r.Kind));
-        Assert.All(replies, r => Assert.Equal(before.Term, r.Term));
-        Assert.All(replies.Where(r => r.Kind != RaftMessageKind.HeartbeatReply), r => Assert.True(r.Reject));
+        AssertEach(replies, r => Assert.Equal(before.Term, r.Term));
+        AssertEach(replies.Where(r => r.Kind != RaftMessageKind.HeartbeatReply), r => Assert.True(r.Reject));
         Assert.Equal(before, server.Status);
     }
 
@@ -73,7 +73,7 @@ public sealed class Section3_3Tests
         server.CompleteWrites();
         RaftMessage[] replies = server.TakeSent();
         Assert.Equal(2, replies.Length);
-        Assert.All(replies, r => Assert.Equal(7UL, r.Term.Value));
+        AssertEach(replies, r => Assert.Equal(7UL, r.Term.Value));
     }
 
     // A server ignores a term so large that no cluster reaches it. Adopting it would make the server useless.

@@ -29,7 +29,7 @@ public sealed class Section3_4Tests
         }
 
         long shortest = TestCluster.ElectionTimeout.Nanos;
-        Assert.All(timeouts, t => Assert.InRange(t, shortest, (2 * shortest) - 1));
+        AssertEach(timeouts, t => Assert.InRange(t, shortest, (2 * shortest) - 1));
         Assert.True(timeouts.Min() < shortest * 11 / 10 && timeouts.Max() > shortest * 19 / 10);
         Assert.True(timeouts.Distinct().Count() > 490);
     }
@@ -74,7 +74,7 @@ public sealed class Section3_4Tests
         Assert.Equal((RaftRole.Candidate, 4UL, SingleServer.Self), (status.Role, status.Term.Value, status.Vote));
         RaftMessage[] requests = server.TakeSent();
         Assert.Equal([TestCluster.Id(2), TestCluster.Id(3)], requests.Select(r => r.To));
-        Assert.All(requests, r => Assert.Equal(
+        AssertEach(requests, r => Assert.Equal(
             (RaftMessageKind.Vote, 4UL, 3UL, 3UL), (r.Kind, r.Term.Value, r.Index.Value, r.LogTerm.Value)));
     }
 
@@ -233,7 +233,7 @@ public sealed class Section3_4Tests
 
         server.TickToDeadline();
 
-        Assert.All(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 3UL), (m.Kind, m.Term.Value)));
+        AssertEach(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 3UL), (m.Kind, m.Term.Value)));
         server.Step(SingleServer.PreVoteReply(3, 3));
         Assert.Equal((RaftRole.Candidate, 3UL), (server.Status.Role, server.Status.Term.Value));
     }

@@ -17,7 +17,7 @@ public sealed class Section3_5Tests
         Assert.Equal((ProposeResult.Accepted, 3UL, 2UL), (outcome.Result, outcome.First.Value, outcome.Term.Value));
         RaftMessage[] appends = server.TakeSent();
         Assert.Equal([TestCluster.Id(2), TestCluster.Id(3)], appends.Select(m => m.To));
-        Assert.All(appends, m => Assert.Equal(
+        AssertEach(appends, m => Assert.Equal(
             (RaftMessageKind.Append, 2UL, 2UL, 2UL), (m.Kind, m.Index.Value, m.LogTerm.Value, SingleServer.TermsOf(m).Single())));
     }
 
@@ -153,7 +153,7 @@ public sealed class Section3_5Tests
 
         server.CompleteWrites();
 
-        Assert.All(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Index.Value)));
+        AssertEach(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Index.Value)));
     }
 
     // A follower answers a heartbeat while entries still wait for the disk, because the answer does not cover

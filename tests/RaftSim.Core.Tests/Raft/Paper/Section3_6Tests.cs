@@ -90,8 +90,8 @@ public sealed class Section3_6Tests
         cluster.Elect(5);
         cluster.Heal();
         cluster.Run(Duration.Seconds(2));
-        Assert.All(cluster.Servers.Values, s => Assert.Equal(termB, s.Node.TermAt(three)));
-        Assert.All(cluster.Servers.Values.Where(s => s != s1), s => Assert.Equal(cluster[5].Committed, s.Committed));
+        AssertEach(cluster.Servers.Values, s => Assert.Equal(termB, s.Node.TermAt(three)));
+        AssertEach(cluster.Servers.Values.Where(s => s != s1), s => Assert.Equal(cluster[5].Committed, s.Committed));
     }
 
     // A new leader has all committed entries. §3.6.3, Leader Completeness.
@@ -112,7 +112,7 @@ public sealed class Section3_6Tests
 
         TestServer next = Assert.IsType<TestServer>(cluster.Leader);
         Assert.Contains(next, new[] { cluster[2], cluster[3] });
-        Assert.All(cluster.Servers.Values, s => Assert.Equal(old.Committed[2], s.Committed[2]));
+        AssertEach(cluster.Servers.Values, s => Assert.Equal(old.Committed[2], s.Committed[2]));
     }
 
     private static LogIndex MatchOf(TestServer leader, int number) =>

@@ -103,7 +103,7 @@ public sealed class Section4Tests
     {
         var cluster = new TestCluster(voters: 2, nonVoters: 2);
         TestServer leader = cluster.Elect(1);
-        Assert.All(cluster.Servers.Values, s => Assert.Equal(leader.Status.LastIndex, s.Status.LastIndex));
+        AssertEach(cluster.Servers.Values, s => Assert.Equal(leader.Status.LastIndex, s.Status.LastIndex));
 
         cluster.Isolate(2);
         ProposeOutcome outcome = leader.Propose(1);

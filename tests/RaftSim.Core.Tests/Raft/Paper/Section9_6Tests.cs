@@ -16,7 +16,7 @@ public sealed class Section9_6Tests
         Assert.Equal(0, server.WritesUnderWay);
         RaftMessage[] requests = server.TakeSent();
         Assert.Equal([TestCluster.Id(2), TestCluster.Id(3)], requests.Select(m => m.To));
-        Assert.All(requests, m => Assert.Equal((RaftMessageKind.PreVote, 5UL), (m.Kind, m.Term.Value)));
+        AssertEach(requests, m => Assert.Equal((RaftMessageKind.PreVote, 5UL), (m.Kind, m.Term.Value)));
     }
 
     // A late answer to a request from before this server heard from its leader does not count: it could depose the
@@ -50,7 +50,7 @@ public sealed class Section9_6Tests
         server.Tick(server.Now);
 
         Assert.Equal((RaftRole.PreCandidate, 4UL), (server.Status.Role, server.Status.Term.Value));
-        Assert.All(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 5UL), (m.Kind, m.Term.Value)));
+        AssertEach(server.TakeSent(), m => Assert.Equal((RaftMessageKind.PreVote, 5UL), (m.Kind, m.Term.Value)));
         server.Node.Campaign(server.Now);
         server.Tick(server.Now);
         Assert.Empty(server.TakeSent());
@@ -148,7 +148,7 @@ public sealed class Section9_6Tests
         server.Step(SingleServer.PreVote(2, 2, 1, 1));
         server.Step(SingleServer.PreVote(3, 2, 1, 1));
 
-        Assert.All(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Term.Value)));
+        AssertEach(server.TakeSent(), m => Assert.Equal((false, 2UL), (m.Reject, m.Term.Value)));
         Assert.Equal(before, server.Status);
         Assert.Equal(deadline, server.Node.NextDeadline);
         Assert.Equal(0, server.WritesUnderWay);
@@ -257,7 +257,7 @@ public sealed class Section9_6Tests
 
         candidate.TickToDeadline();
         candidate.Flush();
-        Assert.All(candidate.TakeSent(), m => Assert.Equal(8UL, m.Term.Value));
+        AssertEach(candidate.TakeSent(), m => Assert.Equal(8UL, m.Term.Value));
     }
 
     // A server with a newer term than its cluster is not excluded forever. It answers the leader's messages with
@@ -278,7 +278,7 @@ public sealed class Section9_6Tests
         cluster.Run(TestCluster.ElectionTimeout * 5);
 
         Assert.True(Assert.IsType<TestServer>(cluster.Leader).Status.Term.Value > 50);
-        Assert.All(cluster.Servers.Values, s => Assert.Equal(cluster.Leader.Status.Commit, s.Status.Commit));
+        AssertEach(cluster.Servers.Values, s => Assert.Equal(cluster.Leader.Status.Commit, s.Status.Commit));
     }
 
     // When a leader dies, another server leads within a few timeouts. §3.4, §9.6.

@@ -39,7 +39,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         (JsonNode settings, string error) = await SettingsAsync("--ephemeral");
 
         Assert.Equal("", error);
-        foreach ((string name, string value) in Texts(expected["result"]!))
+        foreach ((string name, string value) in NonEmpty(Texts(expected["result"]!)))
         {
             Assert.Equal($"{name} {value}", $"{name} {settings[name]}");
         }
@@ -71,7 +71,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         (JsonNode settings, string error) = await SettingsAsync(["--ephemeral", .. args]);
 
         Assert.Equal("", error);
-        Assert.All(kinds, kind => Assert.Equal(
+        AssertEach(kinds, kind => Assert.Equal(
             $"{kind.Name} {expected["strings"]![kind.Flag]}", $"{kind.Name} {settings[kind.Name]}"));
     }
 
@@ -87,7 +87,7 @@ public sealed class AutopilotSettingsTests : IDisposable
             ["--ephemeral", .. input["args"]!.AsArray().Select(arg => $"-{arg}")]);
 
         Assert.Equal("", error);
-        Assert.All(Texts(expected["config"]!), set => Assert.Equal(set.Value, $"{settings[set.Name]}"));
+        AssertEach(Texts(expected["config"]!), set => Assert.Equal(set.Value, $"{settings[set.Name]}"));
     }
 
     // No published case is forgotten. ClusterStateTests runs the cases of the record (store, derived). cli-health

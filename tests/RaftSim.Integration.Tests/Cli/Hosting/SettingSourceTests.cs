@@ -68,7 +68,7 @@ public sealed class SettingSourceTests : IDisposable
         Assert.Null(Read().TextOrNull(setting));
         string[] names =
             [$"DOTNET_RaftSim__{key} is not", $"appsettings.json: {key} is ignored", $"{setting.Variable} is ignored"];
-        Assert.All(names, name => Assert.Contains(name, $"{_warnings}", StringComparison.Ordinal));
+        AssertEach(names, name => Assert.Contains(name, $"{_warnings}", StringComparison.Ordinal));
     }
 
     // Source: docker/compose#3768.

@@ -79,7 +79,7 @@ public sealed class SettingsTests : IDisposable
         TlsOptions tls = new();
         ServerSettings.Set(values, tls);
 
-        Assert.All(given, one =>
+        AssertEach(given, one =>
         {
             object owner = new object[] { options, options.InitialAutopilot, limits, tls }
                 .Single(target => target.GetType() == one.Key.Property!.DeclaringType);

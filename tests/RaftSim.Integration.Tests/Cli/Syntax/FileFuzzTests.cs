@@ -48,7 +48,7 @@ public sealed class FileFuzzTests
         IEnumerable<SimScenario> accepted = new Mutator(seed: 1).Texts(_scenarios)
             .Select(static text => SimScenario.TryParse(text, out SimScenario scenario, out _) ? scenario : null)
             .OfType<SimScenario>().DistinctBy(static scenario => scenario.ToString(), StringComparer.Ordinal);
-        Assert.All(accepted.Take(25), static scenario => scenario.World().Run(Duration.Milliseconds(1)));
+        AssertEach(accepted.Take(25), static scenario => scenario.World().Run(Duration.Milliseconds(1)));
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class ClientSessionTests
             await leader.StartAsync().WaitAsync(TestBed.Timeout);
         }
 
-        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply.Result));
+        AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
         Assert.Equal(120, replies.Select(reply => ((CommandReply)reply.Result).Index).Distinct().Count());
         ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
             await cluster.Servers[0].RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
@@ -199,7 +199,7 @@ public sealed class ClientSessionTests
 
         Assert.Equal(Limits.SessionWindow + 1UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
         Assert.False(last.IsCompleted);
-        Assert.All(first.Take(2), reply => Assert.IsType<CommandReply>(reply.Result));
+        AssertEach(first.Take(2), reply => Assert.IsType<CommandReply>(reply.Result));
     }
 
     [Fact]

@@ -34,7 +34,8 @@ public sealed class LargeSessionResultTests
     private static async Task<List<string>> ProposeAsync(LocalCluster cluster, params ulong[] numbers)
     {
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state.Servers.All(server => server.Server.Version.Length > 0));
+        await TestBed.HealthAsync(
+            cluster, leader, state => state.Servers.Any() && state.Servers.All(server => server.Server.Version.Length > 0));
         await using ClientSession session = await ClientSession.OpenAsync([leader]);
         List<string> outcomes = [];
         foreach (ulong number in numbers)

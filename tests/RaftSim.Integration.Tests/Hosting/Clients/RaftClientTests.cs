@@ -114,7 +114,7 @@ public sealed class RaftClientTests
             await FailureOfAsync(session.ApplyAsync(large)),
         ];
 
-        Assert.All(failures, failure => Assert.Equal(RaftRequestError.TooLarge, failure.Error));
+        AssertEach(failures, failure => Assert.Equal(RaftRequestError.TooLarge, failure.Error));
         Assert.Equal("command of 1048577 bytes: at most 1048576 are allowed", failures[0].Message);
     }
 

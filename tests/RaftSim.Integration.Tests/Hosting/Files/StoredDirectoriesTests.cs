@@ -196,7 +196,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     private static IEnumerable<string> Strings(JsonNode? array, string? field = null) =>
         array!.AsArray().Select(item => $"{(field is null ? item : item![field])}");
 
-    private static void AssertFields(JsonNode? expected, JsonNode actual) => Assert.All(
+    private static void AssertFields(JsonNode? expected, JsonNode actual) => AssertEach(
         expected!.AsObject(),
         field => Assert.True(JsonNode.DeepEquals(field.Value, actual[field.Key]), $"{field.Key} is {actual[field.Key]}"));
 

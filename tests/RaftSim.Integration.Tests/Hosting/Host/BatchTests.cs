@@ -103,7 +103,7 @@ public sealed class BatchTests
 
         await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(TestBed.Timeout);
         apply.Open();
-        Assert.All(await Task.WhenAll(held).WaitAsync(TestBed.Timeout), reply => Assert.IsType<CommandReply>(reply));
+        AssertEach(await Task.WhenAll(held).WaitAsync(TestBed.Timeout), reply => Assert.IsType<CommandReply>(reply));
     }
 
     [Theory]

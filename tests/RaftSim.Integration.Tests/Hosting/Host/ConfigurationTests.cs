@@ -114,7 +114,7 @@ public sealed class ConfigurationTests
     [InlineData("", typeof(RaftServerOptions))]
     [InlineData("Tls:", typeof(TlsOptions))]
     [InlineData("InitialAutopilot:", typeof(AutopilotConfig))]
-    public void An_empty_value_is_unset_or_refused_by_its_key(string prefix, Type type) => Assert.All(type.GetProperties(), one =>
+    public void An_empty_value_is_unset_or_refused_by_its_key(string prefix, Type type) => AssertEach(type.GetProperties(), one =>
     {
         IConfigurationSection section = SectionOf("""{ "Name": "s1" }""");
         string unset = ValueOf(Read(Way.AddRaftServer, section));

@@ -35,7 +35,7 @@ public sealed class EngineSettingForwardingTests : IDisposable
         options.Join.Add(new ServerAddress("other:1"));
         PropertyInfo[] settings = [.. typeof(RaftServerOptions).GetProperties()
             .Where(property => property.CanWrite && !_ofTheHost.Contains(property.Name, StringComparer.Ordinal))];
-        Assert.All(settings, setting =>
+        AssertEach(settings, setting =>
         {
             object? usual = setting.GetValue(options);
             setting.SetValue(options, DifferentValue(usual));
@@ -51,18 +51,18 @@ public sealed class EngineSettingForwardingTests : IDisposable
         object server = Value(self, "Options")!;
         object raft = Field(Field(self, "_raft"), "_options");
 
-        Assert.All(settings, setting => Assert.Equal(setting.GetValue(options), Value(server, setting.Name)));
+        AssertEach(settings, setting => Assert.Equal(setting.GetValue(options), Value(server, setting.Name)));
         Assert.Equal(options.Meta, Value(server, nameof(options.Meta)));
         Assert.Equal(options.Peers, Value(server, nameof(options.Peers)));
         Assert.Equal(options.Join, Value(server, nameof(options.Join)));
-        Assert.All(Settings(typeof(RaftOptions)), name => Assert.Equal(Value(server, name), Value(raft, name)));
+        AssertEach(Settings(typeof(RaftOptions)), name => Assert.Equal(Value(server, name), Value(raft, name)));
     }
 
     [Theory]
     [InlineData(typeof(RaftOptions), typeof(ServerOptions))]
     [InlineData(typeof(ServerOptions), typeof(RaftServerOptions))]
     public void Every_engine_setting_is_exposed_in_the_outer_options(Type inner, Type outer) =>
-        Assert.All(Settings(inner), name => Assert.NotNull(outer.GetProperty(name)));
+        AssertEach(Settings(inner), name => Assert.NotNull(outer.GetProperty(name)));
 
     private static IEnumerable<string> Settings(Type options) =>
         options.GetProperties().Select(property => property.Name).Except(_ofTheEngine, StringComparer.Ordinal);

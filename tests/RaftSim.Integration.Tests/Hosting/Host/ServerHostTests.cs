@@ -124,7 +124,7 @@ public sealed class ServerHostTests
             Assert.IsType<CommandReply>(await calls[0].WaitAsync(TestBed.Timeout));
             await caller.CancelAsync();
 
-            foreach (Task<ServerReply> call in calls)
+            foreach (Task<ServerReply> call in NonEmpty(calls))
             {
                 Exception? thrown = await Record.ExceptionAsync(() => call.WaitAsync(TestBed.Timeout));
                 Assert.True(thrown is null || (thrown as OperationCanceledException)?.CancellationToken == caller.Token);
@@ -233,7 +233,7 @@ public sealed class ServerHostTests
         await server.StopAsync().WaitAsync(TestBed.Timeout);
 
         Assert.Equal(ReasonCode.EverySettingZero, events[^1].Code.Reason);
-        Assert.All(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
+        AssertEach(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
     }
 
     [Fact]

@@ -31,7 +31,7 @@ public sealed class ServerTagsTests
     [InlineData("zone AP_ZONE ap-zone ap_zoen ap_zones redundancy_zone", "RedundancyZone")]
     [InlineData("version ap_verson UpgradeVersion", "UpgradeVersion")]
     [InlineData("NonVoter non_voter nonvotor non_voting_server read_replica", "NonVotingServer")]
-    public void A_key_that_resembles_a_known_tag_is_reported(string keys, string setting) => Assert.All(
+    public void A_key_that_resembles_a_known_tag_is_reported(string keys, string setting) => AssertEach(
         keys.Split(' '),
         key => Assert.Equal(
             [$"autopilot ignores Raft:Meta:{key} \"1\": did you mean the setting {setting}?"],

@@ -42,7 +42,7 @@ public sealed class SlowQueryTests
 
         Assert.DoesNotContain(slow, query => query.IsCompleted);
         gate.Open();
-        Assert.All(await Task.WhenAll(slow), count => Assert.Equal(1, count));
+        AssertEach(await Task.WhenAll(slow), count => Assert.Equal(1, count));
 
         async Task RequireEverywhereAsync(long count)
         {
@@ -67,7 +67,7 @@ public sealed class SlowQueryTests
         ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).WaitAsync(TestBed.Timeout);
         gate.Open();
 
-        Assert.All(late, static reply => Assert.Equal(
+        AssertEach(late, static reply => Assert.Equal(
             "the query timed out: the state machine has not responded within 1s", ErrorText.Of((ErrorReply)reply)));
         Assert.Equal(2, await AskAsync(host, _inline));
     }
@@ -87,7 +87,7 @@ public sealed class SlowQueryTests
         await gate.WhenReachedAsync(256);
 
         Task<int> passedAtStop = StopAsync();
-        Assert.All(await Task.WhenAll(queries).WaitAsync(TestBed.Timeout), reply => Assert.IsType<ErrorReply>(reply));
+        AssertEach(await Task.WhenAll(queries).WaitAsync(TestBed.Timeout), reply => Assert.IsType<ErrorReply>(reply));
         gate.Open();
         Assert.Equal(260, await passedAtStop.WaitAsync(TestBed.Timeout));
 

@@ -97,7 +97,7 @@ public sealed class LeaderJobTests
         await host.StartAsync().WaitAsync(TestBed.Timeout);
         Run[] runs = [await NextAsync(), await NextAsync()];
         ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task;
-        Assert.All(runs, static run => Assert.True(run.Tenure.IsCurrent));
+        AssertEach(runs, static run => Assert.True(run.Tenure.IsCurrent));
         Assert.True(runs.Max(static run => run.Tenure.FencingNumber) > failed);
 
         await host.StopAsync().WaitAsync(TestBed.Timeout);

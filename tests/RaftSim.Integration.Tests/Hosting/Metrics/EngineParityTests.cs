@@ -38,7 +38,7 @@ public sealed partial class EngineParityTests : IDisposable
         Assert.Equal(builtin.Warnings, dotNext.Warnings);
 
         // A majority syncs each write.
-        Assert.All([builtin.SyncsDuringWrites, dotNext.SyncsDuringWrites], static syncs => Assert.True(syncs >= 2 * Writes));
+        AssertEach([builtin.SyncsDuringWrites, dotNext.SyncsDuringWrites], static syncs => Assert.True(syncs >= 2 * Writes));
     }
 
     [GeneratedRegex(@"\w+-s\d|term \d+", RegexOptions.None, 1_000)]

@@ -85,7 +85,7 @@ public sealed class MetricsTests
             && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
             && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
 
-        Assert.All(level, measured => Assert.Equal(leader.Name, measured.Server));
+        AssertEach(level, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.True(Has(level, "state", other, value => value == 1));
         Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < TestBed.Timeout.TotalSeconds));
         double match = level.First(
@@ -128,10 +128,10 @@ public sealed class MetricsTests
                 reply.Index.Value - 1, server.Status.Commit.Value - 1);
         }
 
-        Assert.All(gauge.Of("raftsim.commit.duration"),
+        AssertEach(gauge.Of("raftsim.commit.duration"),
             measured => Assert.InRange(measured.Value, double.Epsilon, TestBed.Timeout.TotalSeconds));
         Assert.InRange(gauge.Of("raftsim.apply.duration").Count, 1, 10);
-        Assert.All(gauge.Of("raftsim.apply.duration"),
+        AssertEach(gauge.Of("raftsim.apply.duration"),
             measured => Assert.InRange(measured.Value, 0, TestBed.Timeout.TotalSeconds));
     }
 
@@ -148,7 +148,7 @@ public sealed class MetricsTests
 
         IReadOnlyList<MetricSample> taken = gauge.Of("raftsim.commit.duration");
 
-        Assert.All(taken, measured => Assert.Equal(leader.Name, measured.Server));
+        AssertEach(taken, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.InRange((ulong)taken.Count, reply.Index.Value - 1, leader.Status.Commit.Value - 1);
     }
 

@@ -35,7 +35,7 @@ public sealed class SnapshotTests
         await UntilSumAsync(cluster, away, 100);
 
         await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
-        Assert.All(cluster.Servers, server => Assert.Single(
+        AssertEach(cluster.Servers, server => Assert.Single(
             Directory.EnumerateFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories)));
         Task[] restored =
             [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
@@ -62,7 +62,7 @@ public sealed class SnapshotTests
         await away.StopAsync().WaitAsync(TestBed.Timeout);
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
             .WaitAsync(TestBed.Timeout);
-        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+        AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
 
         await away.StartAsync().WaitAsync(TestBed.Timeout);
         await UntilSumAsync(cluster, away, 100);

@@ -165,7 +165,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await StepAsync(new(RestoreVerb.Write, restore), saved.Content);
         await AddAsync(server, times: 30);
         LogIndex commit = Assert.IsType<CommandReply>(await StepAsync(new(RestoreVerb.Verify, restore, 1))).Index.Next;
-        Assert.All(Machine.Persisted, index => Assert.True(index < restore));
+        AssertEachIfAny(Machine.Persisted, index => Assert.True(index < restore));
 
         Machine.Lags = true;
         Machine.Fails = fails;
@@ -196,7 +196,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(30, await SumAsync(server));
         (LogIndex index, RestoreReason reason) = Assert.Single(Machine.Restores);
         Assert.Equal(RestoreReason.Start, reason);
-        Assert.All(Machine.Applied, applied => Assert.True(applied > index));
+        AssertEachIfAny(Machine.Applied, applied => Assert.True(applied > index));
         await UntilAsync(() => HasOnlyStub(server));
         await server.StopAsync().WaitAsync(TestBed.Timeout);
 

@@ -32,7 +32,7 @@ public sealed class CommandValidationTests
                     : null);
             ErrorReply inSession = Assert.IsType<ErrorReply>(await session.ProposeAsync(malformed).WaitAsync(TestBed.Timeout));
             Assert.Equal(ReasonCode.CommandRefused, plain.Reason);
-            Assert.All([plain, inSession], error =>
+            AssertEach([plain, inSession], error =>
             {
                 Assert.Contains("refuses the command: not a digit: xxx", error.Text, StringComparison.Ordinal);
                 Assert.InRange(error.Text.Length, 0, 1_200);
@@ -40,7 +40,7 @@ public sealed class CommandValidationTests
             Assert.Equal([7], (await session.ApplyAsync("7"u8.ToArray()).WaitAsync(TestBed.Timeout)).ToArray());
         }
 
-        Assert.All(cluster.Servers, server => Assert.True(server.IsRunning));
+        AssertEach(cluster.Servers, server => Assert.True(server.IsRunning));
     }
 
     private sealed class Numbers : IStateMachine

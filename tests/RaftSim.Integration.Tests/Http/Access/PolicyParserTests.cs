@@ -122,7 +122,7 @@ public sealed class PolicyParserTests
     [Theory]
     [InlineData("\n")]
     [InlineData("\r\n")]
-    public void Policies_have_the_same_meaning_as_in_Nomad(string lineBreak) => Assert.All(Cases, one =>
+    public void Policies_have_the_same_meaning_as_in_Nomad(string lineBreak) => AssertEach(Cases, one =>
     {
         string text = one.Text.ReplaceLineEndings(lineBreak);
         Assert.Equal(one.Verdict, Refusal(() => PolicyParser.Read(text)) is null ? LettersOf(PolicyParser.Read(text)) : "400");
@@ -130,7 +130,7 @@ public sealed class PolicyParserTests
 
     // Servers of version 0.1 in the same cluster can read each policy that is stored, and grant the same rights.
     [Fact]
-    public void Older_servers_enforce_new_policies() => Assert.All(Valid, text =>
+    public void Older_servers_enforce_new_policies() => AssertEach(Valid, text =>
     {
         StoredPolicy policy = Stored(AclRecordCodec.Serialize(StoredPolicy.Of("", text, null)));
         Assert.Equal(text, policy.Text ?? policy.Rules);

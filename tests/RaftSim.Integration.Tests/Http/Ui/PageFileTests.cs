@@ -49,7 +49,7 @@ public sealed partial class PageFileTests
         MatchCollection used = UsedFile().Matches((await api.SendAsync("GET", "/ui/")).Text);
         string[] scripts = [.. used.Select(file => file.Groups[1].Value).Where(name => Path.GetExtension(name) is ".js")];
         Assert.True(scripts.Length > 10, string.Join(' ', scripts));
-        foreach (string name in scripts)
+        foreach (string name in NonEmpty(scripts))
         {
             string text = (await api.SendAsync("GET", "/ui/" + name)).Text;
             Assert.DoesNotMatch("innerHTML|outerHTML|insertAdjacentHTML|document\\.write|eval\\(", text);

@@ -39,7 +39,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
             (static stats => stats with { LastIndex = stats.LastIndex + 5 }, Fine),
             (static _ => default, "it has not reported yet"),
         ];
-        foreach ((Func<ServerStats, ServerStats> change, string reason) in reports)
+        foreach ((Func<ServerStats, ServerStats> change, string reason) in NonEmpty(reports))
         {
             Cluster.AlterStats(Follower, reply => reply with { Stats = change(reply.Stats) });
             World.RunFor(Soon);
@@ -75,7 +75,7 @@ public sealed class AutopilotScriptTests : FormedClusterTests
         IReadOnlyList<PastAutopilotEvent> kept = Cluster.Explain(Leader).Events;
         string[] raised = [.. Cluster.TextsOf(Leader, ServerEventKind.HealthChanged).TakeLast(Limits.AutopilotEventsMax)];
         Assert.True(kept.Count == Limits.AutopilotEventsMax, $"autopilot keeps {kept.Count} events");
-        foreach ((string text, string whole) in kept.Select(static one => one.Text).Zip(raised))
+        foreach ((string text, string whole) in NonEmpty(kept.Select(static one => one.Text).Zip(raised)))
         {
             bool isCut = text is [.., not (>= '\uD800' and <= '\uDBFF'), '…']
                 && whole.StartsWith(text[..^1], StringComparison.Ordinal)

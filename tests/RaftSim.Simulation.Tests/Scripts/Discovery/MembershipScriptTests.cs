@@ -146,7 +146,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         Cluster.Ask<CommandReply>(Leader, Note("large".PadRight(100_000)));
         World.RunFor((stateInterval * 2) + Soon);
         DiscoveryCluster.RequireError(Ask(restore), $"s{Other} has ");
-        foreach (ServerExplanation one in Cluster.Explain(Leader).Servers)
+        foreach (ServerExplanation one in NonEmpty(Cluster.Explain(Leader).Servers))
         {
             Assert.True(one.HealthReason.EndsWith("its disk is full", StringComparison.Ordinal)
                 == (one.Address == World.AddressOf(Follower)), $"the explanation has {one}");

@@ -21,7 +21,7 @@ public sealed class SuccessorScriptTests : FormedClusterTests
     [InlineData(ReasonCode.SameAddress)]
     [InlineData(ReasonCode.SameName)]
     public void A_server_replaces_a_member(ReasonCode common) =>
-        Assert.All(new SeedsAttribute().Values, seed => Succeed(common, seed));
+        AssertEach(new SeedsAttribute().Values, seed => Succeed(common, seed));
 
     private void Succeed(ReasonCode common, ulong seed)
     {

@@ -90,7 +90,7 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         int[] survivors = [Leader, Follower];
         Array.ForEach(survivors, server => Cluster.Start(server, Members));
         SimRequest[] writes = [.. survivors.Select(server => World.Request(server, ScriptedCluster.Note("second")))];
-        Assert.All(writes, write => Cluster.ReplyTo<CommandReply>(write, Duration.Seconds(10)));
+        AssertEach(writes, write => Cluster.ReplyTo<CommandReply>(write, Duration.Seconds(10)));
     }
 
     [Theory]

@@ -26,7 +26,7 @@ public sealed class ChecksumScriptTests
         cluster.Form(static options => options with { HeartbeatInterval = Duration.Milliseconds(250) });
         LogIndex first = cluster.Write();
         cluster.World.RunFor(span);
-        foreach (List<int> samples in cluster.Servers.Select(server => cluster.MachineOf(server).Samples))
+        foreach (List<int> samples in NonEmpty(cluster.Servers.Select(server => cluster.MachineOf(server).Samples)))
         {
             Assert.True(samples.Count == 2, $"an idle state is sampled {samples.Count} times in {span}");
             samples.Clear();

@@ -52,7 +52,7 @@ public sealed class SkipScriptTests
         int notes = 1 + backlog.Count(static one => one.Reply is not ErrorReply { Kind: ServerErrorKind.Busy });
         cluster.RequireNotes(notes);
         Assert.True(world.Status(Leader).LastIndex == last.Next, "the leader writes more than one entry for a skip");
-        Assert.True(Array.TrueForAll(cluster.Servers, server => CountSkips(cluster, server) == 1), "a skip is not reported once");
+        Assert.True(NonEmpty(cluster.Servers).All(server => CountSkips(cluster, server) == 1), "a skip is not reported once");
         string both = StopAll(cluster, CountingMachine.Fatal);
         Assert.True(both.StartsWith($"{setting},", StringComparison.Ordinal), $"the error names {both}, without {setting}");
     }
@@ -189,7 +189,7 @@ public sealed class SkipScriptTests
     private static void ForbidSkip(TimedCluster cluster, Duration span, string what)
     {
         cluster.World.RunFor(span);
-        Assert.True(Array.TrueForAll(cluster.Servers, server => CountSkips(cluster, server) == 0), what);
+        Assert.True(NonEmpty(cluster.Servers).All(server => CountSkips(cluster, server) == 0), what);
     }
 
     private static int CountSkips(TimedCluster cluster, int server) =>

@@ -21,7 +21,7 @@ public sealed class TimeLimitScriptTests
         cluster.World.RunFor(AtOnce);
         Array.ForEach(cluster.Servers, server => cluster.Restart(server));
         ServerRequest[] requests = [Note("note"), numbered, Count, new GetRaftConfigurationRequest(Stale: false)];
-        foreach (SimRequest asked in SendAll(cluster, [cluster.Follower], requests))
+        foreach (SimRequest asked in NonEmpty(SendAll(cluster, [cluster.Follower], requests)))
         {
             cluster.RequireError(asked, cluster.Options.RpcHoldTimeout, NoLeader);
         }

@@ -23,7 +23,7 @@ public sealed class WatchScriptTests
             .. Enumerable.Range(0, 3).Select(ahead => first + (ulong)ahead).Select(index =>
                 cluster.Send(server, watches ? new WatchRequest(index) : new WaitForIndexRequest(index.Next))),
         ];
-        foreach (SimRequest next in asked)
+        foreach (SimRequest next in NonEmpty(asked))
         {
             Assert.True(!next.IsOver, $"{next.Request} ends too soon, with {next.Reply}");
             LogIndex index = cluster.Write();

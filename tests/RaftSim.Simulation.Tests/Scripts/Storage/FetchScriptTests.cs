@@ -46,8 +46,8 @@ public sealed class FetchScriptTests
         RequireAsked(cluster);
         SnapshotReading stored = cluster.Stored(0)!;
         string size = $": {stored.Bytes} bytes";
-        Assert.True(cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Done)
-            .Concat(cluster.Events(Follower, EventAction.FetchSnapshot, EventPhase.Done))
+        Assert.True(NonEmpty(cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Done))
+            .Concat(NonEmpty(cluster.Events(Follower, EventAction.FetchSnapshot, EventPhase.Done)))
             .All(raised => raised.Text.EndsWith(size, StringComparison.Ordinal)), "an event has the wrong size of a snapshot");
         RequireRestore(RestoreReason.Leader);
         cluster.Start(Follower);
@@ -220,7 +220,8 @@ public sealed class FetchScriptTests
         cluster.World.Heal();
         cluster.Await(() => cluster.Fetched(0) == 1, Second + Soon, "the former leader fetches no snapshot");
         int covered = (int)(cluster.Status(0).Snapshot.Index - before);
-        Assert.True(asked.Take(covered).All(static one => one.Reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown }),
+        Assert.True(
+            NonEmpty(asked.Take(covered)).All(static one => one.Reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown }),
             "a caller still waits for an index that a fetched snapshot covers");
     }
 

@@ -43,7 +43,7 @@ internal sealed class ForgeryAssertions(ForgedDirectory directory)
                 + $"{log.Entries.Count} after {log.LogStart}");
         }
 
-        Assert.True(directory.Entries.TrueForAll(one => reading.DamageAt(one.Entry.Index, "") == one.Place),
+        Assert.True(NonEmpty(directory.Entries).All(one => reading.DamageAt(one.Entry.Index, "") == one.Place),
             "the tool names the wrong place for an entry");
         LogContents shown = LogContents.Of(reading);
         LogIndex settings = directory.Entries

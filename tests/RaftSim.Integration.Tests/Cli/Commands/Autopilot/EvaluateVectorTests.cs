@@ -28,7 +28,7 @@ public sealed class EvaluateVectorTests
         Assert.Equal(0, exit);
         string[] responses = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(cases.Count, responses.Length);
-        foreach (((string name, _, JsonNode expected), string response) in cases.Zip(responses))
+        foreach (((string name, _, JsonNode expected), string response) in NonEmpty(cases.Zip(responses)))
         {
             JsonNode given = JsonNode.Parse(response)!;
             Sort(given["promotions"]);
@@ -62,7 +62,7 @@ public sealed class EvaluateVectorTests
         // The stride has no factor in common with the number of values, so every field and every value still occurs.
         string[] lines = [.. Changed(input, values)];
         int stride = lines.Length > 200 ? Repeats.Of(quick: 5, full: 1) : 1;
-        foreach (string line in lines.Where((_, i) => i % stride == 0))
+        foreach (string line in NonEmpty(lines.Where((_, i) => i % stride == 0)))
         {
             (int exit, string output, string error) = await EvaluateCases.AskAsync(table, line);
             if (exit == 0)

@@ -40,7 +40,7 @@ public sealed partial class ClusterCommandTests : IDisposable
 
             // Each server prints its events on its own thread, so a follower may report this before the leader its election.
             await run.Out.WaitForAsync("autopilot configuration written");
-            foreach (string address in addresses)
+            foreach (string address in NonEmpty(addresses))
             {
                 Assert.Contains(
                     "\"Servers\":[",

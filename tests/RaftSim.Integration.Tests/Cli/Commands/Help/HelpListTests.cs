@@ -28,7 +28,7 @@ public sealed class HelpListTests
     [Fact]
     public async Task Every_checker_is_described()
     {
-        Assert.All(
+        AssertEach(
             SimWorld.Swarm(1).Checkers.All
                 .Where(static one => one.Name is not ("states" or "registry" or "times" or "autopilot")),
             static checker => Assert.Single(HelpLists.Find(checker.Name)["checkers"]));

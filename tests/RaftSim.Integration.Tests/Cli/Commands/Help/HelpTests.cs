@@ -54,12 +54,13 @@ public sealed class HelpTests
     public void Help_names_every_option_and_few_come_first()
     {
         GroupedHelp help = new(new Terminal { Out = TextWriter.Null, Error = TextWriter.Null, CurrentDirectory = "." });
-        Assert.All(Below(_root), command =>
+        AssertEach(Below(_root), command =>
         {
             using StringWriter text = new(CultureInfo.InvariantCulture);
             help.Print(text, command);
             string[] words = text.ToString().Split(' ', ',', '\r', '\n');
-            Assert.All(command.Options.Where(static option => !option.Hidden), option => Assert.Contains(option.Name, words));
+            AssertEachIfAny(
+                command.Options.Where(static option => !option.Hidden), option => Assert.Contains(option.Name, words));
             Assert.True(HelpOptions.Of(command).Common.Count <= 12, $"{ParseErrors.PathOf(command)} needs examples");
         });
     }

@@ -39,7 +39,7 @@ public sealed class SimulateCommandTests : IDisposable
             .Single(static code => code.StartsWith("raftsim simulate ", StringComparison.Ordinal));
         string text = await SucceedAsync(example["raftsim ".Length..]);
 
-        Assert.All(["crash", "partition", "drop"], fault => Assert.Matches($@"\nfaults:.* {fault} [1-9]", text));
+        AssertEach(["crash", "partition", "drop"], fault => Assert.Matches($@"\nfaults:.* {fault} [1-9]", text));
         Assert.Matches(@"\d commands acknowledged in all\ncommands: \d+ acknowledged before the recovery phase, ", text);
     }
 

@@ -58,7 +58,7 @@ public sealed class StatusCommandTests
             3, ".", null, "status", "-json", "-timeout=1m", "-address", api.Urls.Single());
         Assert.Equal(("no-leader", ""), ((string?)JsonNode.Parse(json)!["Verdict"], error));
         Assert.Contains("\"Engine\":null", json, StringComparison.Ordinal);
-        Assert.All(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
+        AssertEach(cluster.Requests, static request => Assert.True(request.IsStale || request is GetAgentRequest));
     }
 
     [Fact]

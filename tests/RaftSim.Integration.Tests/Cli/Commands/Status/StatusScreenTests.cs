@@ -69,7 +69,7 @@ public sealed class StatusScreenTests
             string[] lines =
                 Screen(run % 4 > 0 ? responses : responses with { Leader = "", Health = null }).TrimEnd().Split('\n');
             Assert.InRange(lines.Length, 4, 23);
-            Assert.All(lines, static line => Assert.True(line.Length <= 80, line));
+            AssertEach(lines, static line => Assert.True(line.Length <= 80, line));
         }
     }
 
@@ -78,7 +78,7 @@ public sealed class StatusScreenTests
     {
         FakeServer[] servers = [.. Enumerable.Range(1, 30).Select(static i => new FakeServer($"n{i}"))];
         string whole = Screen(ResponsesOf(servers), isWhole: true);
-        Assert.All(servers, server => Assert.Contains($"  {server.Id}\n", whole, StringComparison.Ordinal));
+        AssertEach(servers, server => Assert.Contains($"  {server.Id}\n", whole, StringComparison.Ordinal));
         JsonNode json = JsonNode.Parse(StatusJson.Of(new(ResponsesOf(servers))))!;
         Assert.Equal(
             ("healthy", 14, 30), ($"{json["Verdict"]}", (int)json["FailureTolerance"]!, json["Servers"]!.AsArray().Count));

@@ -130,7 +130,7 @@ public sealed class VarLockTests : IDisposable
         await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 
         Assert.Matches("lock-acquire&keep-items .*\"k\":\"old\"", server.Requests[1]);
-        Assert.All(server.Requests[1..], static request => Assert.True(Is(request, "")));
+        AssertEach(server.Requests[1..], static request => Assert.True(Is(request, "")));
     }
 
     private static bool Is(string request, string operation) => request.Contains("?lock-" + operation, StringComparison.Ordinal);

@@ -210,8 +210,8 @@ public sealed class ClusterReadingTests
     private static string[] LinesOf(WhatIfCluster read) => read.Cluster.ToString().Split('\n');
 
     private static void AssertLines(WhatIfCluster read, params string[] lines) =>
-        Assert.All(lines, line => Assert.Contains(line, LinesOf(read), StringComparer.Ordinal));
+        AssertEach(lines, line => Assert.Contains(line, LinesOf(read), StringComparer.Ordinal));
 
     private static void AssertAssumptions(WhatIfCluster read, params string[] parts) =>
-        Assert.All(parts, part => Assert.Contains(part, string.Join('\n', read.Assumptions), StringComparison.Ordinal));
+        AssertEach(parts, part => Assert.Contains(part, string.Join('\n', read.Assumptions), StringComparison.Ordinal));
 }

@@ -23,7 +23,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
             "leader passed, tolerance passed, one-more expected, zone skipped, rolling-reboot passed, replace-all passed, "
                 + "partition passed",
             ResultsOf(checkUp));
-        foreach (JsonNode? check in checkUp["Checks"]!.AsArray().Where(static check => check!["Answer"] is not null))
+        foreach (JsonNode? check in NonEmpty(checkUp["Checks"]!.AsArray().Where(static check => check!["Answer"] is not null)))
         {
             JsonNode again = await _shell.JsonAsync($"{check!["Command"]}");
             Assert.Equal(check["Answer"]!["Usual"]!["Lines"]!.ToJsonString(), again["Usual"]!["Lines"]!.ToJsonString());
@@ -46,7 +46,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
 
         Assert.StartsWith(
             "4 voters tolerate only", (string?)Assert.Single(checkUp["Warnings"]!.AsArray()), StringComparison.Ordinal);
-        foreach ((int place, (int start, string lines)) in plans.Index())
+        foreach ((int place, (int start, string lines)) in NonEmpty(plans.Index()))
         {
             JsonNode wait = checkUp["Runbook"]![place]!;
             Assert.True(await SurvivesAsync(Duration.Parse((string)wait["Wait"]!), exit: 0));

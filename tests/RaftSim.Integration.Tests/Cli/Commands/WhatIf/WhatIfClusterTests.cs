@@ -36,7 +36,7 @@ public sealed class WhatIfClusterTests : IDisposable
         Assert.Contains(
             "Autopilot keeps nomad-b: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
         Assert.Equal(5, asked.Distinct(StringComparer.Ordinal).Count());
-        Assert.All(asked, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
+        AssertEach(asked, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
         string saved = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "q.txt"));
         Assert.Contains("\nversion 1.9.3+ent nomad-d\n", saved, StringComparison.Ordinal);
         Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);

@@ -82,7 +82,7 @@ public sealed class WhatIfCommandTests : IDisposable
     public async Task No_part_of_a_report_is_hidden()
     {
         string usual = (await SucceedAsync("what-if --rolling reboot --product nomad --seeds 1..2")).Split("\nThe worst of")[0];
-        Assert.All((string[])["s0", "s1", "s2"], name => Assert.Matches($"(?s){name} stops.*{name} starts", usual));
+        AssertEach((string[])["s0", "s1", "s2"], name => Assert.Matches($"(?s){name} stops.*{name} starts", usual));
     }
 
     [Fact]
