@@ -115,6 +115,8 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.3.0", Engines.DotNext)]
     [InlineData("release-0.4.0", Engines.Builtin)]
     [InlineData("release-0.4.0", Engines.DotNext)]
+    [InlineData("release-0.5.0", Engines.Builtin)]
+    [InlineData("release-0.5.0", Engines.DotNext)]
     [InlineData("format-2", Engines.DotNext)]
     [Vetted]
     public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
@@ -164,11 +166,13 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.1.0", Engines.Builtin)]
     [InlineData("release-0.3.0-builtin", Engines.Builtin)]
     [InlineData("release-0.4.0-builtin", Engines.Builtin)]
+    [InlineData("release-0.5.0-builtin", Engines.Builtin)]
     [InlineData("access-dotnext", Engines.DotNext)]
     [InlineData("variables-dotnext", Engines.DotNext)]
     [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.3.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.5.0-dotnext", Engines.DotNext)]
     [InlineData("format-2-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
     {
