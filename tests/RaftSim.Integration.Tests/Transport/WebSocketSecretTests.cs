@@ -132,7 +132,7 @@ public sealed class WebSocketSecretTests
     }
 
     [Fact]
-    public void No_key_can_be_derived_from_the_credential_of_the_last_release()
+    public void No_key_can_be_derived_from_the_legacy_credential()
     {
         string secret = new('x', 100);
         byte[] disclosed = SHA256.HashData(Encoding.UTF8.GetBytes(secret));

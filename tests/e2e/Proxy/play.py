@@ -156,6 +156,23 @@ def join_old_cluster(hosts, new):
 
 def upgrade(hosts, new):
     first, second, last = hosts.servers
+    with hosts.step("one server is upgraded, and each release leads", may_fail_writes=True):
+        hosts.restart(first, new)
+        for leader in (first, last):
+            hosts.lead(leader)
+            hosts.settle()
+
+    with hosts.step("the other servers are upgraded", may_fail_writes=True):
+        hosts.restart(second, new)
+        hosts.restart(last, new)
+
+    with hosts.step("the upgraded servers restart", may_fail_writes=True):
+        for server in hosts.servers:
+            hosts.restart(server)
+
+
+def upgrade_legacy(hosts, new):
+    first, second, last = hosts.servers
     assert headers_at(hosts, invite(hosts, last)) == {OLD_HEADER}, "the listener must see the header that the old release sends"
     with hosts.step("two servers are upgraded, and one goes back once", may_fail_writes=True):
         hosts.restart(first, new)
@@ -195,16 +212,19 @@ def start_alone(hosts):
 def main(mode, engine, folder, new, old):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 
-    # The old release stops Raft first, so its writes in flight last until the shutdown timeout.
+    # Release 0.4.0 stops Raft first, so its writes in flight last until the shutdown timeout.
     new, old = ["dotnet", new], ["dotnet", old, "--shutdownTimeoutSeconds", "2"]
-    if mode == "upgrade":
+    if mode in ("upgrade", "legacy"):
         for storage in ("durable", "ephemeral"):
             with Hosts(f"{engine}, {storage}", Path(folder, storage), engine, old, storage == "ephemeral") as hosts:
                 hosts.form()
                 join_old_cluster(hosts, new)
-                upgrade(hosts, new)
-                if not hosts.is_ephemeral:
-                    start_alone(hosts)
+                if mode == "upgrade":
+                    upgrade(hosts, new)
+                else:
+                    upgrade_legacy(hosts, new)
+                    if not hosts.is_ephemeral:
+                        start_alone(hosts)
         return
 
     with Hosts(engine, folder, engine, new) as hosts:
