@@ -3,11 +3,34 @@ using RaftSim.Storage;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Frees a data directory for another engine if its server has never belonged to a cluster. Such a server has stored only its
-/// identity, and has neither voted nor acknowledged an entry, so it may start again as a new one.
+/// Recognizes the data directory of a server that has never belonged to a cluster. Such a server has stored only its identity,
+/// and has neither voted nor acknowledged an entry, so it may start again as a new one, also with another engine.
 /// </summary>
 internal static class UnusedDirectory
 {
+    /// <summary>Whether a server would start from this directory without a cluster. The directory need not exist.</summary>
+    public static bool HasNoCluster(string directory)
+    {
+        string? owner = EngineMarker.Read(directory);
+        string server = owner is null ? directory : Path.Combine(directory, EngineMarker.ServerDirectory);
+        if (!Path.Exists(server))
+        {
+            return true;
+        }
+
+        try
+        {
+            using DataFolder shared = DataFolder.OpenToRead(server);
+            LogReading log = shared.ReadPaged(static _ => { });
+            return log is { Damage: null, Snapshot: null, State.Cluster.IsNone: true };
+        }
+        catch (DataFolderException)
+        {
+            // The server reports this when it opens the directory.
+            return false;
+        }
+    }
+
     /// <summary>Deletes another engine's files if the directory is unused. Otherwise changes nothing.</summary>
     /// <param name="directory">The data directory.</param>
     /// <param name="engine">The engine that is to use it; <see langword="null"/> for the built-in one.</param>

@@ -413,6 +413,9 @@ public sealed class RaftServerOptions
     /// <summary>Maps the key of a setting, such as <c>Meta:zone</c>, to its name in the source that has set it.</summary>
     internal Func<string, string> NameInSource { get; set; } = static key => key;
 
+    /// <summary>Checks the start of a server whose settings come from a configuration section.</summary>
+    internal BootstrapGuard? BootstrapGuard { get; set; }
+
     /// <summary>Whether other servers connect to the application's web server.</summary>
     internal bool SharesHttpPort { get; set; }
 

@@ -247,6 +247,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             throw new ServerFailedException(problem);
         }
 
+        if (_options.BootstrapGuard?.FindRefusal(_options) is { } refusal)
+        {
+            throw new ServerFailedException(refusal);
+        }
+
         (_transport, Address) = _resources.OpenTransport(HandleReceived);
         _disk = _resources.OpenDisk(completion =>
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));

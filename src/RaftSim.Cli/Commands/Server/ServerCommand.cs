@@ -37,18 +37,50 @@ internal static class ServerCommand
 
         SettingOptions options = new(command, KnownSettings.OfServer);
         command.SetAction((parsed, _) => NonBlockingWriter.RunAsync(
-            terminal, inner => RunAsync(options.Read(parsed, inner), inner, new ReloadHandler(inner))));
+            terminal, inner => RunAsync(options, parsed, inner)));
         return command;
     }
 
-    private static async Task<int> RunAsync(SettingValues values, Terminal terminal, ReloadHandler reload)
+    private static Task<int> RunAsync(SettingOptions settings, ParseResult parsed, Terminal terminal)
+    {
+        // The warnings are deferred, so that a refusal is the only line.
+        SettingWarnings warnings = new(terminal.Error, isDeferred: true);
+        ReloadHandler reload = new(terminal);
+        SettingValues values;
+        RaftServerOptions options;
+        try
+        {
+            values = settings.Read(parsed, terminal, warnings);
+            options = OptionsOf(values, terminal);
+            BootstrapGuard guard = new(values.FindIgnoredBootstrapSetting(), KnownSettings.Peers.Option);
+            if (guard.FindRefusal(options) is { } refusal)
+            {
+                warnings.Discard();
+                throw new UsageException(refusal);
+            }
+        }
+        finally
+        {
+            warnings.Flush();
+        }
+
+        return ServeAsync(values, options, terminal, reload);
+    }
+
+    private static RaftServerOptions OptionsOf(SettingValues values, Terminal terminal)
     {
         string[] directories = !values.Flag(KnownSettings.Ephemeral) && values.TextOrNull(KnownSettings.DataDir) is { } dataDir
             ? [OptionFile.PathOf(dataDir, terminal.CurrentDirectory)]
             : [];
         string engine = ServerSettings.EngineOf(values, directories);
         RaftServerOptions options = ServerSettings.OfServer(values, engine);
-        options.DataFolder = options.DataFolder is null ? null : OptionFile.PathOf(options.DataFolder, terminal.CurrentDirectory);
+        options.DataFolder = directories.SingleOrDefault();
+        return options;
+    }
+
+    private static async Task<int> ServeAsync(
+        SettingValues values, RaftServerOptions options, Terminal terminal, ReloadHandler reload)
+    {
         using ILoggerFactory loggers = LineLoggerProvider.CreateFactory(values, terminal);
         using TlsCertificates? certificates = TlsSettings.Open(values, terminal, loggers);
         options.Certificates = certificates;
@@ -71,7 +103,7 @@ internal static class ServerCommand
             new AddressRow(
                 server.Name, $"{hosts.Scheme}://{hosts.Addresses[0]}", server.Address.Value, options.DataFolder ?? "memory"),
         ]);
-        terminal.Out.WriteLine($"Engine: {engine}");
+        terminal.Out.WriteLine($"Engine: {options.EngineName}");
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
         reload.Register(server.Name, events, certificates, access);

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
 
@@ -6,10 +8,10 @@ namespace RaftSim.Cli.Settings;
 /// Reads settings from environment variables: <c>RAFTSIM_ELECTION_TIMEOUT</c>, or as in .NET <c>RaftSim__ElectionTimeout</c> and
 /// <c>RaftSim__Peers__0</c>. Letter case and separators do not matter.
 /// </summary>
-internal static class EnvironmentSettings
+internal static partial class EnvironmentSettings
 {
     /// <summary>Returns the settings. An unknown variable is only a warning, because other programs may use the prefix.</summary>
-    public static List<SourcedSetting> Read(IReadOnlyDictionary<string, string> environment, Action<string> warn)
+    public static List<SourcedSetting> Read(IReadOnlyDictionary<string, string> environment, SettingWarnings warnings)
     {
         List<(SourcedSetting Sourced, int? Item)> found = [];
         foreach ((string name, string value) in environment.OrderBy(static variable => variable.Key, StringComparer.Ordinal))
@@ -18,6 +20,7 @@ internal static class EnvironmentSettings
             bool hasHostPrefix = segments is [var prefix, ..] && (Is(prefix, "DOTNET") || Is(prefix, "ASPNETCORE"));
             if (segments.AsSpan(hasHostPrefix ? 1 : 0) is not [var section, _, ..] || !Is(section, Setting.Section))
             {
+                WarnIfMisspelled(name, value, warnings);
                 continue;
             }
 
@@ -25,25 +28,44 @@ internal static class EnvironmentSettings
             Setting? setting = hasHostPrefix ? null : KnownSettings.Find(string.Concat(segments[1..(item is null ? ^0 : ^1)]));
             if (setting is null || (item is not null && setting.ValuePlaceholder is not Setting.List))
             {
-                warn($"the environment variable {name} is not a setting and is ignored");
+                string key = string.Concat(segments.Skip(hasHostPrefix ? 2 : 1));
+                BootstrapInput lost = ServiceLink().IsMatch(name) ? BootstrapInput.None : BootstrapKeys.OfOwn(key, value);
+                warnings.Add(Warning($"{name} is not a setting and is ignored", lost));
             }
             else
             {
-                found.Add((new(setting, name, value), item));
+                found.Add((new(setting, SettingSource.Environment, name, value), item));
             }
         }
 
         return
         [
-            .. found.GroupBy(static one => one.Sourced.Setting).Select(variants => ResolveVariants([.. variants], warn))
+            .. found.GroupBy(static one => one.Sourced.Setting).Select(variants => ResolveVariants([.. variants], warnings))
                 .OfType<SourcedSetting>(),
         ];
+    }
+
+    // Kubernetes sets these in every pod for a service named raftsim or raftsim-peers.
+    [GeneratedRegex(@"_(SERVICE_(HOST$|PORT)|PORT($|_\d+_))", RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
+    private static partial Regex ServiceLink();
+
+    private static SettingWarning Warning(string text, BootstrapInput lost) =>
+        new($"the environment variable {text}", SettingSource.Environment, lost);
+
+    // Finds a wrong prefix or separator, as in RAFT_PEERS or RaftSim.Peers. A bare PEERS belongs to the user's scripts.
+    private static void WarnIfMisspelled(string name, string value, SettingWarnings warnings)
+    {
+        BootstrapInput lost = BootstrapKeys.OfMisplaced(name, value, Setting.Section);
+        if (lost != BootstrapInput.None && char.ToUpperInvariant(name[0]) == Setting.VariablePrefix[0])
+        {
+            warnings.Add(Warning($"{name} is ignored: settings must begin with {Setting.VariablePrefix}", lost));
+        }
     }
 
     private static bool Is(string word, string expected) => string.Equals(word, expected, StringComparison.OrdinalIgnoreCase);
 
     // Precedence: the documented name is highest, a list in indexed variables lowest.
-    private static SourcedSetting? ResolveVariants((SourcedSetting Sourced, int? Item)[] variants, Action<string> warn)
+    private static SourcedSetting? ResolveVariants((SourcedSetting Sourced, int? Item)[] variants, SettingWarnings warnings)
     {
         SourcedSetting[] items =
             [.. variants.Where(static one => one.Item is not null).OrderBy(static one => one.Item)
@@ -56,10 +78,15 @@ internal static class EnvironmentSettings
         {
             foreach (SourcedSetting item in items)
             {
-                warn($"the environment variable {item.Name} is ignored: a list must be numbered from 0 without gaps");
+                warnings.Add(Warning($"{item.Name} is ignored: a list must be numbered from 0 without gaps", item.Input));
             }
 
             items = [];
+        }
+
+        foreach (SourcedSetting item in items.Where(static one => one.Setting == KnownSettings.Peers && one.Text.Length == 0))
+        {
+            warnings.Add(Warning($"{item.Name} is empty and is ignored", BootstrapInput.OtherServers));
         }
 
         SourcedSetting[] all =
@@ -72,10 +99,10 @@ internal static class EnvironmentSettings
                 IsIndexed = true,
             }),
         ];
-        all = Array.FindAll(all, one => one.CheckIsSet(warn));
+        all = Array.FindAll(all, one => one.CheckIsSet(warnings));
         foreach (SourcedSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
         {
-            warn($"the environment variable {other.Name} is ignored, because {all[0].Name} has another value");
+            warnings.Add(Warning($"{other.Name} is ignored, because {all[0].Name} has another value", other.Input));
         }
 
         return all.FirstOrDefault();

@@ -22,7 +22,8 @@ internal static class IgnoredSettings
         }
         else if (values.TextOrNull(KnownSettings.DataDir) is "")
         {
-            values.WarnIgnored(KnownSettings.DataDir, "it is empty, so the data is in the current directory");
+            values.WarnIgnored(
+                KnownSettings.DataDir, "it is empty, so the data is in the current directory", BootstrapInput.DataDirectory);
         }
 
         if (values.TextOrNull(KnownSettings.AclFile) is not null && !values.Flag(KnownSettings.Acl))

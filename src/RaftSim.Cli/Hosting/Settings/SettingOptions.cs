@@ -19,7 +19,7 @@ internal sealed class SettingOptions
     }
 
     /// <summary>Reads the values from the command line and all other sources.</summary>
-    public SettingValues Read(ParseResult parsed, Terminal terminal)
+    public SettingValues Read(ParseResult parsed, Terminal terminal, SettingWarnings? warnings = null)
     {
         List<KeyValuePair<Setting, string>> specified = [];
         foreach ((Setting setting, Option<string?> option) in _options)
@@ -31,7 +31,7 @@ internal sealed class SettingOptions
             }
         }
 
-        SettingValues values = SettingValues.Read(specified, terminal);
+        SettingValues values = SettingValues.Read(specified, terminal, warnings ?? new(terminal.Error));
         IgnoredSettings.WarnAtStart(values, parsed.CommandResult.Command.Name, [.. _options.Select(static option => option.Key)]);
         return values;
     }

@@ -18,10 +18,9 @@ public sealed class SettingValues
 
     // In order of precedence, highest first.
     private readonly List<SourcedSetting> _entries = [];
-    private readonly TextWriter _warnings;
-    private readonly SortedSet<string> _warned = new(StringComparer.Ordinal);
+    private readonly SettingWarnings _warnings;
 
-    private SettingValues(TextWriter warnings) => _warnings = warnings;
+    private SettingValues(SettingWarnings warnings) => _warnings = warnings;
 
     /// <summary>
     /// Reads all sources. Throws <see cref="UsageException"/> if appsettings.json cannot be read or contains an unknown
@@ -32,11 +31,18 @@ public sealed class SettingValues
     public static SettingValues Read(IEnumerable<KeyValuePair<Setting, string>> specified, Terminal terminal)
     {
         ArgumentNullException.ThrowIfNull(terminal);
-        SettingValues values = new(terminal.Error);
-        values._entries.AddRange(
-            specified.Select(static option => new SourcedSetting(option.Key, option.Key.Option, option.Value)));
-        values._entries.AddRange(EnvironmentSettings.Read(terminal.Environment, values.Warn));
-        values._entries.AddRange(SettingsFile.Read(terminal, values.Warn));
+        return Read(specified, terminal, new SettingWarnings(terminal.Error));
+    }
+
+    /// <summary>Reads all sources, and adds the warnings to the given ones.</summary>
+    internal static SettingValues Read(
+        IEnumerable<KeyValuePair<Setting, string>> specified, Terminal terminal, SettingWarnings warnings)
+    {
+        SettingValues values = new(warnings);
+        values._entries.AddRange(specified.Select(
+            static option => new SourcedSetting(option.Key, SettingSource.CommandLine, option.Key.Option, option.Value)));
+        values._entries.AddRange(EnvironmentSettings.Read(terminal.Environment, warnings));
+        values._entries.AddRange(SettingsFile.Read(terminal, warnings));
         values.WarnOfTruncatedLists();
         values.WarnOfEmptyOverrides();
         return values;
@@ -112,13 +118,39 @@ public sealed class SettingValues
     public UsageException Invalid(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
 
     /// <summary>Warns that a setting has no effect, if a source sets it.</summary>
-    internal void WarnIgnored(Setting setting, string reason) =>
-        Warn(TextOrNull(setting) is null ? "" : $"{Describe(setting)} is ignored: {reason}");
+    internal void WarnIgnored(Setting setting, string reason, BootstrapInput? lost = null)
+    {
+        if (SourcesOf(setting).FirstOrDefault() is { } entry)
+        {
+            _warnings.Add(new($"{Describe(setting)} is ignored: {reason}", entry.Source, lost ?? entry.Input));
+        }
+    }
+
+    /// <summary>Describes an ignored setting that could have prevented a bootstrap; otherwise <see langword="null"/>.</summary>
+    internal string? FindIgnoredBootstrapSetting() => _warnings.Find(AffectsBootstrap)?.Text;
 
     /// <summary>Returns the name of a setting in the source that sets it, or else its option.</summary>
     internal string NameOf(Setting setting) => SourcesOf(setting).FirstOrDefault()?.Name ?? setting.Option;
 
     private string Describe(Setting setting) => $"{NameOf(setting)} \"{Text(setting)}\"";
+
+    // A setting that a higher-priority source overrides would have had no effect anyway.
+    private bool AffectsBootstrap(SettingWarning warning)
+    {
+        if (warning.Lost == BootstrapInput.None || IsOverridden(KnownSettings.Peers))
+        {
+            return false;
+        }
+
+        if (warning.Lost == BootstrapInput.DataDirectory)
+        {
+            return !Flag(KnownSettings.Ephemeral) && !IsOverridden(KnownSettings.DataDir);
+        }
+
+        return true;
+
+        bool IsOverridden(Setting setting) => SourcesOf(setting).Any(entry => entry.Source < warning.Source);
+    }
 
     private void WarnOfTruncatedLists()
     {
@@ -127,7 +159,8 @@ public sealed class SettingValues
             if (_entries.SkipWhile(specified => specified != list).FirstOrDefault(specified => specified.Setting == list.Setting
                 && specified.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
             {
-                Warn($"{longer.Name} is ignored, because {list.Name} replaces the whole list");
+                string text = $"{longer.Name} is ignored, because {list.Name} replaces the whole list";
+                _warnings.Add(new(text, list.Source, longer.Input));
             }
         }
     }
@@ -137,9 +170,11 @@ public sealed class SettingValues
     {
         foreach (SourcedSetting entry in _entries.Where(static one => one.Text.Length > 0))
         {
-            if (TextOrNull(entry.Setting) is "" && KnownSettings.KeepsEmptyValue(entry.Setting))
+            SourcedSetting first = SourcesOf(entry.Setting).First();
+            if (first.Text.Length == 0 && KnownSettings.KeepsEmptyValue(entry.Setting))
             {
-                Warn($"{entry.Name} is ignored, because the empty {NameOf(entry.Setting)} overrides it");
+                string text = $"{entry.Name} is ignored, because the empty {first.Name} overrides it";
+                _warnings.Add(new(text, first.Source, entry.Input));
             }
         }
     }
@@ -151,7 +186,7 @@ public sealed class SettingValues
     private T Resolve<T>(Setting setting, string rule, Func<string, T?> read)
         where T : struct, IEquatable<T>
     {
-        string warning = "";
+        SettingWarning? warning = null;
         foreach (SourcedSetting source in SourcesOf(setting))
         {
             string named = $"{source.Name} \"{source.Text}\"";
@@ -162,23 +197,20 @@ public sealed class SettingValues
                 return value;
             }
 
-            warning = warning.Length > 0 ? warning : $"{named}: 0 means not set; only the API can set it to 0";
+            warning ??= new($"{named}: 0 means not set; only the API can set it to 0", source.Source, BootstrapInput.None);
         }
 
         string defaultText = setting.Default ?? throw new UsageException($"{setting.Option}: must be given");
         T defaultValue = read(defaultText) ?? throw new UsageException($"{setting.Option} \"{defaultText}\": {rule}");
-        Warn(defaultValue.Equals(default) ? "" : warning);
+        Warn(defaultValue.Equals(default) ? null : warning);
         return defaultValue;
     }
 
-    private void Warn(string warning)
+    private void Warn(SettingWarning? warning)
     {
-        lock (_warned)
+        if (warning is not null)
         {
-            if (warning.Length > 0 && _warned.Add(warning))
-            {
-                _warnings.WriteLine($"warning: {CommandLine.FormatError(warning)}");
-            }
+            _warnings.Add(warning);
         }
     }
 }

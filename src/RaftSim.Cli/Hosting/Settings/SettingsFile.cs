@@ -1,55 +1,59 @@
 using System.Text;
 using Microsoft.Extensions.Configuration;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
 
 /// <summary>Reads settings from appsettings.json and, as in .NET, from the environment-specific file that overrides it.</summary>
-internal static class SettingsFile
+internal sealed class SettingsFile(string file, SettingSource source, SettingWarnings warnings)
 {
+    private bool IsLenient => source == SettingSource.EnvironmentFile;
+
     /// <summary>
     /// Returns the settings, those of the higher-priority file first. Throws <see cref="UsageException"/> if appsettings.json
     /// cannot be read or its section has an unknown key. Version 0.3.0 did not read the other file, so there these are warnings,
     /// unless access control or TLS could be lost.
     /// </summary>
-    public static IEnumerable<SourcedSetting> Read(Terminal terminal, Action<string> warn)
+    public static IEnumerable<SourcedSetting> Read(Terminal terminal, SettingWarnings warnings)
     {
         string environment =
             terminal.EnvVar("DOTNET_ENVIRONMENT") ?? terminal.EnvVar("ASPNETCORE_ENVIRONMENT") ?? "Production";
-        return Directory.Exists(terminal.CurrentDirectory)
-            ? [.. Read(terminal.CurrentDirectory, $"appsettings.{environment}.json", isLenient: true, warn),
-                .. Read(terminal.CurrentDirectory, "appsettings.json", isLenient: false, warn)]
-            : [];
+        SettingsFile[] files =
+        [
+            new($"appsettings.{environment}.json", SettingSource.EnvironmentFile, warnings),
+            new("appsettings.json", SettingSource.BaseFile, warnings),
+        ];
+        return [.. files.SelectMany(one => one.Read(terminal.CurrentDirectory))];
     }
 
-    private static List<SourcedSetting> Read(string directory, string file, bool isLenient, Action<string> warn)
+    private List<SourcedSetting> Read(string directory)
     {
-        string path = Path.Combine(directory, file);
-        if (!File.Exists(path))
+        foreach ((string warning, BootstrapInput lost) in UnreadSettingsFiles.Find(directory, file, Setting.Section))
         {
-            EnumerationOptions anyCase = new() { MatchCasing = MatchCasing.CaseInsensitive, IgnoreInaccessible = true };
-            bool isPlainName = string.Equals(Path.GetFileName(path), file, StringComparison.Ordinal);
-            foreach (string other in isPlainName ? Directory.GetFiles(directory, file, anyCase) : [])
-            {
-                warn($"{Path.GetFileName(other)} is not read: it must be a file named {file}");
-            }
+            Warn(warning, lost);
+        }
 
+        string path = Path.Combine(directory, file);
+        if (!Directory.Exists(directory) || !File.Exists(path))
+        {
             return [];
         }
 
+        // An empty or malformed file may be truncated, so its text does not show which settings are missing.
         string text = File.ReadAllText(path);
-        if (isLenient && string.IsNullOrWhiteSpace(text))
+        if (IsLenient && string.IsNullOrWhiteSpace(text))
         {
-            warn($"{file} is empty and is ignored");
+            Warn($"{file} is empty and is ignored", BootstrapInput.OtherServers);
             return [];
         }
 
         try
         {
-            return ReadKeys(ParseSection(text, file, warn), file, isLenient, warn);
+            return ReadKeys(ParseSection(text));
         }
-        catch (UsageException e) when (isLenient && !MentionsSecurity(text))
+        catch (UsageException e) when (IsLenient && !MentionsSecurity(text))
         {
-            warn($"a file is ignored: {e.Message}");
+            Warn($"a file is ignored: {e.Message}", BootstrapInput.OtherServers);
             return [];
         }
     }
@@ -58,13 +62,13 @@ internal static class SettingsFile
     private static bool MentionsSecurity(string text) => Array.Exists(
         string.Concat(text.Select(static one => char.IsAsciiLetter(one) ? one : ' ')).Split(' '), KnownSettings.IsAboutSecurity);
 
-    private static IConfigurationSection ParseSection(string json, string file, Action<string> warn)
+    private IConfigurationSection ParseSection(string json)
     {
         try
         {
             using MemoryStream content = new(Encoding.UTF8.GetBytes(json));
             IConfigurationRoot root = new ConfigurationBuilder().AddJsonStream(content).Build();
-            WarnOfMisplaced(root, file, warn);
+            WarnOfMisplaced(root);
             return root[Setting.Section] is { Length: > 0 } text
                 ? throw new UsageException($"{file}: {Setting.Section} \"{text}\": must be an object with settings")
                 : root.GetSection(Setting.Section);
@@ -75,21 +79,21 @@ internal static class SettingsFile
         }
     }
 
-    private static List<SourcedSetting> ReadKeys(IConfigurationSection section, string file, bool isLenient, Action<string> warn)
+    private List<SourcedSetting> ReadKeys(IConfigurationSection section)
     {
         List<SourcedSetting> settings = [];
         foreach (IConfigurationSection key in section.GetChildren())
         {
             try
             {
-                if (Read(key, file, warn) is { } setting && setting.CheckIsSet(warn))
+                if (Read(key) is { } setting && setting.CheckIsSet(warnings))
                 {
                     settings.Add(setting);
                 }
             }
-            catch (UsageException e) when (isLenient && !MentionsSecurity(key.Key))
+            catch (UsageException e) when (IsLenient && !MentionsSecurity(key.Key))
             {
-                warn($"a key is ignored: {e.Message}");
+                Warn($"a key is ignored: {e.Message}", InputOf(key));
             }
         }
 
@@ -97,7 +101,7 @@ internal static class SettingsFile
     }
 
     // A JSON null is treated as unset.
-    private static SourcedSetting? Read(IConfigurationSection key, string file, Action<string> warn)
+    private SourcedSetting? Read(IConfigurationSection key)
     {
         Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(
             $"{file}: {key.Path} is not a setting; the settings are "
@@ -106,32 +110,54 @@ internal static class SettingsFile
         IConfigurationSection[] items = [.. key.GetChildren()];
         if (setting.ValuePlaceholder is Setting.List && Array.Exists(items, static item => !item.Key.All(char.IsAsciiDigit)))
         {
-            warn($"{file}: the keys of {key.Path} are ignored, because it is a list");
+            Warn($"{file}: the keys of {key.Path} are ignored, because it is a list", BootstrapInput.None);
         }
 
         return items switch
         {
-            [] => key.Value is null ? null : new(setting, name, key.Value),
+            [] => key.Value is null ? null : new(setting, source, name, key.Value),
             _ when setting.ValuePlaceholder is not Setting.List =>
                 throw new UsageException($"{file}: {key.Path}: must be a single value"),
             _ when Array.Exists(items, static item => item.GetChildren().Any()) =>
                 throw new UsageException($"{file}: {key.Path}: must be a string, or an array of strings"),
-            _ => new(setting, name, string.Join(',', items.Select(static item => item.Value))),
+            _ => new(setting, source, name, string.Join(',', items.Select(static item => item.Value))),
         };
     }
 
     // Only a warning, because the file may also belong to another program. Raft is the section in the library's examples.
-    private static void WarnOfMisplaced(IConfigurationRoot root, string file, Action<string> warn)
+    private void WarnOfMisplaced(IConfigurationRoot root)
     {
-        foreach (string key in root.GetChildren().Select(static section => section.Key))
+        foreach (IConfigurationSection section in root.GetChildren())
         {
-            string letters = string.Concat(key.Where(char.IsAsciiLetter)).ToUpperInvariant();
-            bool isRaftSimKey = letters is "RAFT" || letters.StartsWith("RAFTSIM", StringComparison.Ordinal)
-                || KnownSettings.Find(letters) is not null;
-            if (isRaftSimKey && !string.Equals(key, Setting.Section, StringComparison.OrdinalIgnoreCase))
+            if (string.Equals(section.Key, Setting.Section, StringComparison.OrdinalIgnoreCase))
             {
-                warn($"{file}: {key} is ignored: settings must be in the section {Setting.Section}");
+                continue;
+            }
+
+            string letters = string.Concat(section.Key.Where(char.IsAsciiLetter)).ToUpperInvariant();
+            Setting? setting = KnownSettings.Find(letters);
+            BootstrapInput lost = BootstrapKeys.Combine(
+                section.AsEnumerable().Select(static pair => BootstrapKeys.OfMisplaced(pair.Key, pair.Value, Setting.Section)));
+            if (setting?.Name is "peers" or "join" or "data-dir")
+            {
+                lost = InputOf(section);
+            }
+
+            bool isRaftSimKey = letters is "RAFT" || letters.StartsWith("RAFTSIM", StringComparison.Ordinal);
+            if (isRaftSimKey || setting is not null || lost != BootstrapInput.None)
+            {
+                Warn($"{file}: {section.Key} is ignored: settings must be in the section {Setting.Section}", lost);
             }
         }
     }
+
+    // Includes the nested keys.
+    private static BootstrapInput InputOf(IConfigurationSection key)
+    {
+        int parentLength = key.Path.Length - key.Key.Length;
+        return BootstrapKeys.Combine(
+            key.AsEnumerable().Select(pair => BootstrapKeys.OfOwn(pair.Key[parentLength..], pair.Value)));
+    }
+
+    private void Warn(string text, BootstrapInput lost) => warnings.Add(new(text, source, lost));
 }

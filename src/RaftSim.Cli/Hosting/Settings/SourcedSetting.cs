@@ -1,23 +1,29 @@
+using RaftSim.Runtime;
+
 namespace RaftSim.Cli.Settings;
 
 /// <summary>The raw value of a setting from one source.</summary>
 /// <param name="Setting">The setting.</param>
+/// <param name="Source">The source.</param>
 /// <param name="Name">Its name in that source: the option, the environment variable, or the file and key.</param>
 /// <param name="Text">The value. The items of a list are separated by commas.</param>
-internal sealed record SourcedSetting(Setting Setting, string Name, string Text)
+internal sealed record SourcedSetting(Setting Setting, SettingSource Source, string Name, string Text)
 {
     /// <summary>Whether it is a list from indexed environment variables, such as <c>RaftSim__Peers__0</c>.</summary>
     public bool IsIndexed { get; init; }
 
+    /// <summary>What the server misses if this value is ignored.</summary>
+    public BootstrapInput Input => BootstrapKeys.OfOwn(Setting.Key, Text);
+
     /// <summary>Returns whether a variable or key counts as set, and warns if not. Compose passes unset ones as empty.</summary>
-    public bool CheckIsSet(Action<string> warn)
+    public bool CheckIsSet(SettingWarnings warnings)
     {
         if (Text.Length > 0 || KnownSettings.KeepsEmptyValue(Setting))
         {
             return true;
         }
 
-        warn($"{Name} is empty and is ignored");
+        warnings.Add(new($"{Name} is empty and is ignored", Source, BootstrapInput.None));
         return false;
     }
 }

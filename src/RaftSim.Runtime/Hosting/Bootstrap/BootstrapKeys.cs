@@ -1,0 +1,117 @@
+using System.Text.RegularExpressions;
+
+namespace RaftSim.Runtime;
+
+/// <summary>Infers from the name and value of an ignored key whether it was meant as a <see cref="BootstrapInput"/>.</summary>
+internal static partial class BootstrapKeys
+{
+    private const RegexOptions Matching = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
+
+    /// <summary>Classifies a key that has the server's section or prefix, so that a loose resemblance suffices.</summary>
+    /// <param name="name">The key without that section or prefix.</param>
+    /// <param name="value">Its value.</param>
+    public static BootstrapInput OfOwn(string name, string? value)
+    {
+        if (string.IsNullOrWhiteSpace(value) || value.ToUpperInvariant() is "0" or "1" or "FALSE")
+        {
+            return BootstrapInput.None;
+        }
+
+        bool listsServers = Address().IsMatch(value) && !OtherAddressWord().IsMatch(LettersOf(name));
+        return listsServers ? BootstrapInput.OtherServers : OfName(name);
+    }
+
+    /// <summary>Classifies a key like <see cref="OfOwn"/>, whatever its value is.</summary>
+    public static BootstrapInput OfName(string name)
+    {
+        string letters = LettersOf(name);
+        if (ServersWord().IsMatch(letters) || Resembles(letters, "PEERS") || Resembles(letters, "JOIN"))
+        {
+            return BootstrapInput.OtherServers;
+        }
+
+        return DataWord().IsMatch(letters) || Resembles(letters, "DATADIR") ? BootstrapInput.DataDirectory : BootstrapInput.None;
+    }
+
+    /// <summary>
+    /// Classifies a key outside the server's section. It may belong to another program, so it must have the name of a setting,
+    /// and either a similar section, or no section and an address.
+    /// </summary>
+    /// <param name="path">The whole key, with any separators.</param>
+    /// <param name="value">Its value.</param>
+    /// <param name="section">The name of the server's section.</param>
+    public static BootstrapInput OfMisplaced(string path, string? value, string section)
+    {
+        Match key = TrailingKey().Match(path);
+        if (!key.Success || value is null)
+        {
+            return BootstrapInput.None;
+        }
+
+        string parent = LettersOf(path[..key.Index].TrimEnd(':').Split(':')[^1]);
+        bool isSimilar = Resembles(parent, LettersOf(section)) || Resembles(parent, "RAFT")
+            || parent.StartsWith("RAFTSIM", StringComparison.Ordinal);
+        bool isTopLevelAddress = key.Index == 0 && Address().IsMatch(value);
+        return isSimilar || isTopLevelAddress ? OfOwn(key.Value, value) : BootstrapInput.None;
+    }
+
+    /// <summary>Classifies a file that is not read, by the keys in its text.</summary>
+    public static BootstrapInput OfUnreadFile(string text, string section)
+    {
+        if (!text.Contains(section, StringComparison.OrdinalIgnoreCase))
+        {
+            return BootstrapInput.None;
+        }
+
+        IEnumerable<Match> keys = text.Split('"').Select(static word => TrailingKey().Match(word));
+        return Combine(keys.Where(static key => key.Success).Select(static key => OfName(key.Value)));
+    }
+
+    /// <summary>Classifies a group of keys. Other servers take priority, because no data directory replaces them.</summary>
+    public static BootstrapInput Combine(IEnumerable<BootstrapInput> inputs) =>
+        inputs.Where(static input => input != BootstrapInput.None).Order().FirstOrDefault();
+
+    private static string LettersOf(string name) => string.Concat(name.Where(char.IsAsciiLetter)).ToUpperInvariant();
+
+    // Allows one typo after the first letter: an insertion, a deletion, a substitution or a transposition.
+    private static bool Resembles(string typed, string name)
+    {
+        int prefix = typed.AsSpan().CommonPrefixLength(name);
+        if (prefix == 0)
+        {
+            return false;
+        }
+
+        ReadOnlySpan<char> left = typed.AsSpan(prefix);
+        ReadOnlySpan<char> right = name.AsSpan(prefix);
+        while (!left.IsEmpty && !right.IsEmpty && left[^1] == right[^1])
+        {
+            left = left[..^1];
+            right = right[..^1];
+        }
+
+        bool isTransposed = left.Length == 2 && right.Length == 2 && left[0] == right[1] && left[1] == right[0];
+        return isTransposed || (left.Length <= 1 && right.Length <= 1);
+    }
+
+    [GeneratedRegex("^DATA($|D|FOLDER|PATH)", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex DataWord();
+
+    // Includes Nomad's retry_join and bootstrap_expect.
+    [GeneratedRegex("PEER|JOIN|EXPECT|^SERVERS$", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex ServersWord();
+
+    // The server's own addresses, and those that are not Raft's.
+    [GeneratedRegex("HTTP|RPC|BIND|LISTEN|ADVERT|OTLP|IMAGE|^ADDR(ESS)?$", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex OtherAddressWord();
+
+    // HOST:PORT, also in a list, but not in a URL.
+    [GeneratedRegex(@"^[^/]*[\w\]]:\d{3,5}($|[,;\s])", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex Address();
+
+    [GeneratedRegex(
+        @"(peers?|(wait_?to_?|retry_?)?join|bootstrap_?expect|data[-_]?(dir|folder))([-_:.]+\d+([_:]+address)?)?$",
+        Matching,
+        matchTimeoutMilliseconds: -1)]
+    private static partial Regex TrailingKey();
+}
