@@ -20,10 +20,9 @@ internal static class IgnoredSettings
         {
             values.WarnIgnored(KnownSettings.DataDir, "--ephemeral keeps everything in memory");
         }
-        else if (values.TextOrNull(KnownSettings.DataDir) is "")
+        else if (known.Contains(KnownSettings.ClusterDataDir) && values.TextOrNull(KnownSettings.DataDir) is "")
         {
-            values.WarnIgnored(
-                KnownSettings.DataDir, "it is empty, so the data is in the current directory", BootstrapInput.DataDirectory);
+            values.WarnIgnored(KnownSettings.DataDir, "it is empty, so the data is in the current directory");
         }
 
         if (values.TextOrNull(KnownSettings.AclFile) is not null && !values.Flag(KnownSettings.Acl))

@@ -77,6 +77,10 @@ internal static class ServerSettings
         {
             options.DataFolder = values.TextOrNull(KnownSettings.DataDir)
                 ?? throw new UsageException("--data-dir: must be given, unless --ephemeral keeps everything in memory");
+            if (options.DataFolder.Length == 0)
+            {
+                throw values.Invalid(KnownSettings.DataDir, "must name a directory");
+            }
         }
 
         ApplyJoin(values, options);

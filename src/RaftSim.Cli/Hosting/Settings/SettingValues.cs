@@ -118,11 +118,11 @@ public sealed class SettingValues
     public UsageException Invalid(Setting setting, string rule) => new($"{Describe(setting)}: {rule}");
 
     /// <summary>Warns that a setting has no effect, if a source sets it.</summary>
-    internal void WarnIgnored(Setting setting, string reason, BootstrapInput? lost = null)
+    internal void WarnIgnored(Setting setting, string reason)
     {
         if (SourcesOf(setting).FirstOrDefault() is { } entry)
         {
-            _warnings.Add(new($"{Describe(setting)} is ignored: {reason}", entry.Source, lost ?? entry.Input));
+            _warnings.Add(new($"{Describe(setting)} is ignored: {reason}", entry.Source, entry.Input));
         }
     }
 

@@ -21,18 +21,6 @@ internal static partial class BootstrapKeys
         return listsServers ? BootstrapInput.OtherServers : OfName(name);
     }
 
-    /// <summary>Classifies a key like <see cref="OfOwn"/>, whatever its value is.</summary>
-    public static BootstrapInput OfName(string name)
-    {
-        string letters = LettersOf(name);
-        if (ServersWord().IsMatch(letters) || Resembles(letters, "PEERS") || Resembles(letters, "JOIN"))
-        {
-            return BootstrapInput.OtherServers;
-        }
-
-        return DataWord().IsMatch(letters) || Resembles(letters, "DATADIR") ? BootstrapInput.DataDirectory : BootstrapInput.None;
-    }
-
     /// <summary>
     /// Classifies a key outside the server's section. It may belong to another program, so it must have the name of a setting,
     /// and either a similar section, or no section and an address.
@@ -70,6 +58,17 @@ internal static partial class BootstrapKeys
     /// <summary>Classifies a group of keys. Other servers take priority, because no data directory replaces them.</summary>
     public static BootstrapInput Combine(IEnumerable<BootstrapInput> inputs) =>
         inputs.Where(static input => input != BootstrapInput.None).Order().FirstOrDefault();
+
+    private static BootstrapInput OfName(string name)
+    {
+        string letters = LettersOf(name);
+        if (ServersWord().IsMatch(letters) || Resembles(letters, "PEERS") || Resembles(letters, "JOIN"))
+        {
+            return BootstrapInput.OtherServers;
+        }
+
+        return DataWord().IsMatch(letters) || Resembles(letters, "DATADIR") ? BootstrapInput.DataDirectory : BootstrapInput.None;
+    }
 
     private static string LettersOf(string name) => string.Concat(name.Where(char.IsAsciiLetter)).ToUpperInvariant();
 

@@ -66,7 +66,6 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
     [InlineData("'Join': '$OTHER'", "RAFTSIM_JOIN=")]
     [InlineData("'Peers': '$ALL'", "RaftSim__Peers__0=$SELF")]
     [InlineData("'Peers': '$SELF'", "RAFTSIM_PERS=$ALL")]
-    [InlineData("", "RAFTSIM_DATA_DIR=")]
     [InlineData("", "RAFTSIM_DATA_FOLDER=other")]
     public async Task A_failed_override_prevents_the_bootstrap(string key, string variable)
     {
@@ -77,11 +76,14 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
     }
 
     [Fact]
-    public async Task An_empty_data_directory_option_prevents_the_bootstrap() =>
-        Assert.StartsWith(
-            "error: --data-dir \"\" is ignored",
-            await InProcess.FailAsync(_directory.Path, null, [.. Arguments("--data-dir"), ""]),
-            StringComparison.Ordinal);
+    public async Task An_empty_data_directory_is_refused_by_its_source()
+    {
+        Set("RAFTSIM_DATA_DIR=");
+
+        string line = await InProcess.FailAsync(_directory.Path, _environment, Arguments(""));
+
+        Assert.Equal("error: RAFTSIM_DATA_DIR \"\": must name a directory", line);
+    }
 
     [FactOn(Systems.Linux)]
     public async Task A_file_name_in_another_letter_case_prevents_the_bootstrap()
