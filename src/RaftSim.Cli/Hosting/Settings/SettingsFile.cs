@@ -113,6 +113,11 @@ internal sealed class SettingsFile(string file, SettingSource source, SettingWar
             Warn($"{file}: the keys of {key.Path} are ignored, because it is a list", BootstrapInput.None);
         }
 
+        if (setting == KnownSettings.Peers && !key.Exists())
+        {
+            Warn($"{name} is empty and is ignored", BootstrapInput.OtherServers);
+        }
+
         return items switch
         {
             [] => key.Value is null ? null : new(setting, source, name, key.Value),
