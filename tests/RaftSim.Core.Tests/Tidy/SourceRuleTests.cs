@@ -28,6 +28,16 @@ public sealed class SourceRuleTests
     public void A_sleep_is_detected(string line, bool isBad) => AssertOne(SourceRules.Sleeps, line, isBad);
 
     [Theory]
+    [InlineData("Assert.All(sent, Check);", true)]
+    [InlineData("await Assert.AllAsync(sent, CheckAsync);", true)]
+    [InlineData("Assert.True(sent.Take(2).All(IsVote));", true)]
+    [InlineData("Assert.True(Array.TrueForAll(sent, IsVote));", true)]
+    [InlineData("Assert.True(NonEmpty(sent).All(IsVote));", false)]
+    [InlineData("Assert.True(sent.Count == 2 && sent.All(IsVote));", false)]
+    [InlineData("AssertEach(sent, Check);", false)]
+    public void A_vacuous_assertion_is_detected(string line, bool isBad) => AssertOne(SourceRules.VacuousAssertions, line, isBad);
+
+    [Theory]
     [InlineData("int n = Random.Shared.Next();", true)]
     [InlineData("var random = new Random();", true)]
     [InlineData("[Property(MaxTest = 300)]", true)]

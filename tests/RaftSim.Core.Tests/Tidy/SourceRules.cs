@@ -20,6 +20,10 @@ internal static partial class SourceRules
     /// <summary>Finds tests that sleep, poll the clock or are skipped, instead of awaiting events.</summary>
     public static IEnumerable<string> Sleeps(string file, string[] lines) => Where(file, lines, Sleep().IsMatch);
 
+    /// <summary>Finds assertions about all items that also pass if there are none.</summary>
+    public static IEnumerable<string> VacuousAssertions(string file, string[] lines) =>
+        Where(file, lines, VacuousAssertion().IsMatch);
+
     /// <summary>Finds randomness that does not come from a printed seed.</summary>
     public static IEnumerable<string> Unseeded(string file, string[] lines) => Where(file, lines, Seedless().IsMatch);
 
@@ -91,6 +95,9 @@ internal static partial class SourceRules
     [GeneratedRegex(
         @"Thread\.Sleep|Task\.Delay\((?!Timeout\.Infinite)|SpinWait|SpinUntil|Skip\s*=(?!>)|DateTime(Offset)?\.(Utc)?Now")]
     private static partial Regex Sleep();
+
+    [GeneratedRegex(@"Assert\.All(Async)?\b|Assert\.True\((?!.*NonEmpty\()[^&|]*\.(All|TrueForAll)\(")]
+    private static partial Regex VacuousAssertion();
 
     [GeneratedRegex(@"Random\.Shared|new Random\(|\[Property(?!.*\bReplay = )|\.(Quick|Verbose)Check")]
     private static partial Regex Seedless();

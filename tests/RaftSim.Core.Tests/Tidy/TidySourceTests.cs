@@ -23,6 +23,12 @@ public sealed class TidySourceTests
     [Fact]
     public void No_test_sleeps_or_is_skipped() => AssertRule(SourceRules.Sleeps, "tests");
 
+    // Use AssertEach, or AssertEachIfAny where the sequence may be empty.
+    [Fact]
+    public void No_assertion_passes_vacuously() => AssertRule(
+        SourceRules.VacuousAssertions,
+        SourceTree.Files("tests").Where(file => file != "tests/RaftSim.TestUtilities/SequenceAssertions.cs"));
+
     [Fact]
     public void All_randomness_is_seeded() => AssertRule(SourceRules.Unseeded, _everything);
 

@@ -131,6 +131,6 @@ public sealed class BootstrapFailureTests
         await first.StartAsync().WaitAsync(TestBed.Timeout);
 
         await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.All(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
+        AssertEach(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
     }
 }

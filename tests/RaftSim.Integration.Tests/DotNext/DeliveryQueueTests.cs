@@ -40,7 +40,7 @@ public sealed class DeliveryQueueTests : IDisposable
         }
 
         Assert.Equal(Enumerable.Range(1, Count), taken.Select(static entry => (int)entry.Index.Value));
-        Assert.All(taken, static entry => Assert.True(entry.Payload.Span.SequenceEqual(ContentOf((int)entry.Index.Value))));
+        AssertEach(taken, static entry => Assert.True(entry.Payload.Span.SequenceEqual(ContentOf((int)entry.Index.Value))));
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class DeliveryQueueTests : IDisposable
                     .First(static next => next.StartsWith("Rss:", StringComparison.Ordinal))),
         ];
         Assert.NotEmpty(resident);
-        Assert.All(resident, static line => Assert.EndsWith(" 0 kB", line, StringComparison.Ordinal));
+        AssertEach(resident, static line => Assert.EndsWith(" 0 kB", line, StringComparison.Ordinal));
     }
 
     private static byte[] ContentOf(int index) => BlobMachine.Noise(EntryBytes + index);

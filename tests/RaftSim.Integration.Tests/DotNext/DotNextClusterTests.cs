@@ -55,7 +55,7 @@ public sealed class DotNextClusterTests : IDisposable
         AutopilotState healed = await TestBed.HealthAsync(
             cluster, leader, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3 });
         Assert.Equal(1, healed.FailureTolerance);
-        Assert.All(cluster.Servers, server => Assert.Equal(id, server.Status.Cluster));
+        AssertEach(cluster.Servers, server => Assert.Equal(id, server.Status.Cluster));
         Assert.Equal(8, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
     }
 
@@ -152,7 +152,7 @@ public sealed class DotNextClusterTests : IDisposable
         }
 
         await cluster.DisposeAsync();
-        Assert.All(cluster.Servers, server =>
+        AssertEach(cluster.Servers, server =>
         {
             long bytes = new DirectoryInfo(Path.Combine(_directory.Path, server.Name))
                 .EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length);

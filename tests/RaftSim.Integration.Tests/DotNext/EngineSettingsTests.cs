@@ -31,7 +31,7 @@ public sealed class EngineSettingsTests
         Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].WaitAsync(TestBed.Timeout)).Kind);
         apply.Open();
         ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(TestBed.Timeout);
-        Assert.All(accepted, static reply => Assert.IsType<CommandReply>(reply));
+        AssertEach(accepted, static reply => Assert.IsType<CommandReply>(reply));
     }
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class EngineSettingsTests
     {
         MethodInfo[] accessors = typeof(PrivateLogMethods).GetMethods(BindingFlags.Public | BindingFlags.Static);
         Assert.Equal(3, accessors.Length);
-        Assert.All(accessors, static accessor =>
+        AssertEach(accessors, static accessor =>
         {
             string name = accessor.GetCustomAttribute<UnsafeAccessorAttribute>()!.Name!;
             Type[] parameters = [.. accessor.GetParameters().Skip(1).Select(static one => one.ParameterType)];

@@ -47,7 +47,7 @@ public sealed class LeadershipTransferTests
 
         cluster.Advance(_timeout - Duration.Seconds(1));
         cluster.Step();
-        Assert.All(
+        AssertEach(
             [cluster.Propose(), cluster.Change(ConfigurationChangeKind.Demote, 3), Transfer(cluster, 3)],
             outcome => Assert.Equal((ProposeResult.TransferInProgress, cluster[2].Id), (outcome.Result, outcome.Server)));
 

@@ -126,7 +126,7 @@ public sealed class LogDirectoryTests : IDisposable
         }
 
         Assert.InRange(Directory.GetFiles(At("log", "data")).Length, 5, 6);
-        Assert.All(durable, static file => Assert.True(
+        AssertEach(durable, static file => Assert.True(
             OperatingSystem.IsWindows() || File.GetUnixFileMode(file) == (UnixFileMode.UserRead | UnixFileMode.UserWrite)));
     }
 

@@ -62,7 +62,7 @@ public sealed class TermChangeTests
 
         ServerReply[] replies =
             await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
-        Assert.All(replies, reply => Assert.IsType<CommandReply>(reply));
+        AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
     }
 
     [Fact]

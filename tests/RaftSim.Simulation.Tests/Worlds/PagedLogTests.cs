@@ -229,7 +229,7 @@ public sealed class PagedLogTests
     private static LogIndex[] Write(SimWorld world, int server, int bytes = 100)
     {
         SimRequest[] requests = [.. Enumerable.Range(0, Commands).Select(_ => world.Propose(server, new byte[bytes]))];
-        Assert.True(world.RunUntil(() => Array.TrueForAll(requests, request => request.IsOver), _patience));
+        Assert.True(world.RunUntil(() => NonEmpty(requests).All(request => request.IsOver), _patience));
         return Array.ConvertAll(requests, request => Assert.IsType<CommandReply>(request.Reply).Index);
     }
 
