@@ -137,7 +137,7 @@ public sealed class ClientSession : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(serializer);
         CommandReply reply = await ApplyWithIndexAsync(serializer.ToBytes(command), cancellationToken).ConfigureAwait(false);
-        return (serializer.Read<TAnswer>(reply.Result), reply.Index);
+        return (serializer.ReadResult<TAnswer>(reply.Result), reply.Index);
     }
 
     /// <summary>

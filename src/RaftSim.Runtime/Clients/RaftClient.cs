@@ -218,7 +218,7 @@ public sealed class RaftClient(IOperator server)
     {
         ArgumentNullException.ThrowIfNull(serializer);
         CommandReply reply = await ApplyWithIndexAsync(serializer.ToBytes(command), cancellationToken).ConfigureAwait(false);
-        return (serializer.Read<TAnswer>(reply.Result), reply.Index);
+        return (serializer.ReadResult<TAnswer>(reply.Result), reply.Index);
     }
 
     /// <summary>Runs a typed query, and returns its result with the applied index, from which a watch can continue.</summary>
@@ -230,7 +230,7 @@ public sealed class RaftClient(IOperator server)
     {
         ArgumentNullException.ThrowIfNull(serializer);
         QueryReply reply = await QueryWithIndexAsync(serializer.ToBytes(query), stale, cancellationToken).ConfigureAwait(false);
-        return (serializer.Read<TResult>(reply.Result), reply.Index);
+        return (serializer.ReadResult<TResult>(reply.Result), reply.Index);
     }
 
     /// <summary>Like <see cref="WatchAsync"/>, but returns the events of each index as objects.</summary>
@@ -241,7 +241,7 @@ public sealed class RaftClient(IOperator server)
     {
         ArgumentNullException.ThrowIfNull(serializer);
         return WatchAsync(after, cancellationToken)
-            .Select(batch => ((IReadOnlyList<TEvent>)[.. batch.Events.Select(serializer.Read<TEvent>)], batch.Index));
+            .Select(batch => ((IReadOnlyList<TEvent>)[.. batch.Events.Select(serializer.ReadResult<TEvent>)], batch.Index));
     }
 
     /// <summary>Opens a client session, whose commands are applied exactly once even if they are retried.</summary>
@@ -292,7 +292,7 @@ public sealed class RaftClient(IOperator server)
         Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> send, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        return serializer.Read<TResult>(await send(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
+        return serializer.ReadResult<TResult>(await send(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Throws if the request exceeds the size limit that all servers enforce.</summary>

@@ -89,6 +89,9 @@ internal sealed class ApplyStage : IApplyStage
     /// <summary>Completes when the thread has ended.</summary>
     public Task Ended => _ended.Task;
 
+    /// <inheritdoc cref="SessionMachine.ReportTypeProblems"/>
+    public void ReportTypeProblems(Action<string> report) => _machine.ReportTypeProblems(report);
+
     /// <inheritdoc/>
     public void Submit(ReadOnlyMemory<AppliedEntry> entries, LogIndex through)
     {

@@ -275,6 +275,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             ServerLog.OnlyInMemory(_logger, Name);
         }
 
+        _apply.ReportTypeProblems(problem => ServerLog.TypeProblem(_logger, Name, problem));
         foreach (string warning in ServerTags.Warnings(_options))
         {
             ServerLog.IgnoredTag(_logger, Name, warning);

@@ -46,6 +46,9 @@ internal static partial class ServerLog
     [LoggerMessage(14, LogLevel.Warning, "{Server}: {Warning}")]
     public static partial void IgnoredTag(ILogger logger, string server, string warning);
 
+    [LoggerMessage(15, LogLevel.Warning, "{Server} may lose data in JSON: {Problem}")]
+    public static partial void TypeProblem(ILogger logger, string server, string problem);
+
     /// <summary>Warns if other machines can reach a port without protection.</summary>
     /// <param name="logger">The logger.</param>
     /// <param name="server">The name of the server.</param>
@@ -63,15 +66,20 @@ internal static partial class ServerLog
     private static partial void Raised(
         ILogger logger, LogLevel level, string server, string text, ServerEventKind kind, Term term);
 
-    public static void Raised(ILogger logger, string server, in ServerEvent raised) => Raised(
-        logger,
-        raised.Kind == ServerEventKind.Refused || raised.Code.Reason is ReasonCode.EverySettingZero or ReasonCode.StateDiffers
-            ? LogLevel.Warning
-            : LogLevel.Information,
-        server,
-        raised.Text,
-        raised.Kind,
-        raised.Term);
+    public static void Raised(ILogger logger, string server, in ServerEvent raised) =>
+        Raised(logger, LevelOf(raised), server, raised.Text, raised.Kind, raised.Term);
+
+    private static LogLevel LevelOf(in ServerEvent raised)
+    {
+        if (raised.IsError)
+        {
+            return LogLevel.Error;
+        }
+
+        bool isWarning = raised.Kind == ServerEventKind.Refused
+            || raised.Code.Reason is ReasonCode.EverySettingZero or ReasonCode.StateDiffers;
+        return isWarning ? LogLevel.Warning : LogLevel.Information;
+    }
 
     /// <summary>
     /// Returns the message of an exception as one line, without the parameter name that .NET appends to it.

@@ -33,7 +33,7 @@ internal sealed class AddedMachineAdapter
             { CodeVersion: < 1 } => $"must have a {nameof(machine.CodeVersion)} of at least 1",
             _ => null,
         };
-        using ISnapshotSource? source = problem is null ? machine.Capture() : null;
+        using ISnapshotSource? source = problem is null ? CaptureInitialState(machine) : null;
         _initialState = source is not null
             ? ReadAll(source)
             : throw new ArgumentException(
@@ -77,6 +77,19 @@ internal sealed class AddedMachineAdapter
 
     /// <summary>Begins a restore that also accepts an empty snapshot.</summary>
     public ISnapshotSink BeginRestore() => new Sink(this, _machine.BeginRestore());
+
+    private static ISnapshotSource? CaptureInitialState(IStateMachine machine)
+    {
+        try
+        {
+            return machine.Capture();
+        }
+        catch (LossySnapshotException) when (machine is SimpleStateMachine simple)
+        {
+            // This state contains no write, and refusing to start would strand those in the log.
+            return ByteSnapshot.Of(simple.SaveToBytes());
+        }
+    }
 
     private static ReadOnlyMemory<byte> ReadAll(ISnapshotSource source)
     {

@@ -57,8 +57,12 @@ public readonly record struct AppliedEntry(
     /// <typeparam name="TEvent">The type that watches read, not one that is derived from it.</typeparam>
     /// <param name="value">The event.</param>
     /// <param name="serializer">The state machine's serializer or JSON context.</param>
-    public void Publish<TEvent>(TEvent value, RaftSerializer serializer) =>
-        Publish((serializer ?? throw new ArgumentNullException(nameof(serializer))).ToBytes(value));
+    public void Publish<TEvent>(TEvent value, RaftSerializer serializer)
+    {
+        ArgumentNullException.ThrowIfNull(serializer);
+        Publish(serializer.ToBytes(value));
+        Collector?.CheckType(typeof(TEvent), serializer);
+    }
 }
 
 /// <summary>

@@ -68,6 +68,16 @@ public sealed class SessionMachine(IStateMachine machine)
         return result;
     }
 
+    /// <summary>Reports the members that do not survive serialization: now, and at the first event of each type.</summary>
+    internal void ReportTypeProblems(Action<string> report)
+    {
+        _events.OnTypeProblem = report;
+        foreach (string problem in (Inner as SimpleStateMachine)?.FindTypeProblems() ?? [])
+        {
+            report(problem);
+        }
+    }
+
     private ApplyResult Execute(in AppliedEntry entry)
     {
         WakingAt = null;

@@ -86,15 +86,54 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <param name="state">The saved state. It does not change, so the state machine may keep parts of it.</param>
     protected abstract void Load(ReadOnlyMemory<byte> state);
 
-    ISnapshotSource IStateMachine.Capture() => ByteSnapshot.Of(SaveToBytes());
+    ISnapshotSource IStateMachine.Capture()
+    {
+        ReadOnlyMemory<byte> snapshot = SaveToBytes();
+        CheckSnapshot(snapshot);
+        return ByteSnapshot.Of(snapshot);
+    }
 
     ISnapshotSink IStateMachine.BeginRestore() => new Sink(this);
 
-    private ReadOnlyMemory<byte> SaveToBytes()
+    /// <summary>Describes the members of the user's types that do not survive serialization.</summary>
+    internal virtual IEnumerable<string> FindTypeProblems() => [];
+
+    internal ReadOnlyMemory<byte> SaveToBytes()
     {
         ArrayBufferWriter<byte> state = new();
         Save(state);
         return state.WrittenMemory;
+    }
+
+    /// <summary>Throws <see cref="LossySnapshotException"/> if a snapshot of the current state loads as another one.</summary>
+    private protected virtual void CheckSnapshot(ReadOnlyMemory<byte> snapshot) { }
+
+    /// <summary>Throws if a snapshot cannot be loaded, which only loading it shows.</summary>
+    private protected virtual void VerifySnapshot(ReadOnlyMemory<byte> snapshot)
+    {
+        ReadOnlyMemory<byte> current = SaveToBytes();
+        try
+        {
+            LoadSnapshot(snapshot);
+        }
+        finally
+        {
+            RollBack(current);
+        }
+    }
+
+    private protected virtual void LoadSnapshot(ReadOnlyMemory<byte> snapshot) => Load(snapshot);
+
+    private void RollBack(ReadOnlyMemory<byte> state)
+    {
+        try
+        {
+            LoadSnapshot(state);
+        }
+        catch (Exception e)
+        {
+            throw new StateLostException($"{GetType().Name} cannot load its own saved state: {e.Message}", e);
+        }
     }
 
     private sealed class Sink(SimpleStateMachine machine) : ISnapshotSink
@@ -103,35 +142,10 @@ public abstract class SimpleStateMachine : IStateMachine
 
         public void Write(ReadOnlySpan<byte> bytes) => _state.Write(bytes);
 
-        // Only loading a state shows whether it can be loaded.
-        public void Verify()
-        {
-            ReadOnlyMemory<byte> current = machine.SaveToBytes();
-            try
-            {
-                machine.Load(_state.WrittenMemory);
-            }
-            finally
-            {
-                RollBack(current);
-            }
-        }
+        public void Verify() => machine.VerifySnapshot(_state.WrittenMemory);
 
-        public void Commit() => machine.Load(_state.WrittenMemory);
+        public void Commit() => machine.LoadSnapshot(_state.WrittenMemory);
 
         public void Dispose() { }
-
-        private void RollBack(ReadOnlyMemory<byte> state)
-        {
-            try
-            {
-                machine.Load(state);
-            }
-            catch (Exception e)
-            {
-                throw new StateLostException(
-                    $"{machine.GetType().Name} cannot load its own saved state: {e.Message}", e);
-            }
-        }
     }
 }

@@ -31,18 +31,21 @@ internal static class Digest
     /// Returns the checksum of a serialized state. For JSON, the order of properties and array items is ignored, because the
     /// enumeration order of a dictionary or set depends on its history.
     /// </summary>
-    public static ulong OfState(ReadOnlySpan<byte> state)
+    public static ulong OfState(ReadOnlySpan<byte> state) => OfJson(state) ?? Of(state);
+
+    /// <summary>Like <see cref="OfState"/>, but returns <see langword="null"/> if the state is not JSON.</summary>
+    public static ulong? OfJson(ReadOnlySpan<byte> state)
     {
         try
         {
             Utf8JsonReader reader = new(state, new JsonReaderOptions { MaxDepth = JsonDepthMax });
             reader.Read();
             ulong sum = OfValue(ref reader);
-            return reader.Read() ? Of(state) : sum;
+            return reader.Read() ? null : sum;
         }
         catch (JsonException)
         {
-            return Of(state);
+            return null;
         }
     }
 

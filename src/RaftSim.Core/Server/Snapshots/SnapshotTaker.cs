@@ -162,8 +162,16 @@ internal sealed class SnapshotTaker(
             _isUnsupported = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
             _notBefore = now + _backoff;
             Abort();
-            events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed),
-                $"no snapshot of index {snapshot.Through} was taken: {result.Error}");
+            EventCode code = new(EventAction.TakeSnapshot, EventPhase.Failed);
+            string text = $"no snapshot of index {snapshot.Through} was taken: {result.Error}";
+            if (_isUnsupported)
+            {
+                events.Raise(ServerEventKind.Snapshot, code, text);
+            }
+            else
+            {
+                events.RaiseError(ServerEventKind.Snapshot, code, text);
+            }
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {

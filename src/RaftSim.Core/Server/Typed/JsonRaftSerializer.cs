@@ -1,5 +1,5 @@
 using System.Buffers;
-using System.Collections;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Schema;
@@ -9,138 +9,114 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Source-generated JSON serialization. Commands and queries are deserialized strictly, so that a state machine gets only what
-/// their types declare. Results and states are deserialized with the context's own options, because a later version may add
-/// members to them.
+/// Source-generated JSON serialization. It writes exactly what the context writes, so that bytes, checksums and schema hashes
+/// are the same in all releases. Only reading differs: see <see cref="JsonReadOptions"/>.
 /// </summary>
-internal sealed class JsonRaftSerializer(JsonSerializerContext context) : RaftSerializer
+internal sealed class JsonRaftSerializer : RaftSerializer
 {
-    // Only state machines need these options. If two threads create them, either result will do.
-    private JsonSerializerOptions Strict => field ??= new(context.Options)
+    // Every typed call converts its context to a serializer, and building contracts takes milliseconds.
+    private static readonly ConditionalWeakTable<JsonSerializerContext, JsonRaftSerializer> _byContext = [];
+
+    private readonly ConditionalWeakTable<Type, RootType> _roots = [];
+    private readonly JsonSerializerContext _context;
+    private readonly TypeShapes _shapes;
+    private readonly ResultTypeCheck _typeCheck;
+    private readonly JsonReadOptions _plain;
+    private readonly JsonReadOptions? _repairing;
+
+    private JsonRaftSerializer(JsonSerializerContext context, bool repairs)
     {
-        TypeInfoResolver = context.WithAddedModifier(RequireParameters),
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        AllowDuplicateProperties = false,
-        AllowOutOfOrderMetadataProperties = true,
-    };
+        _context = context;
+        _shapes = new(context);
+        _typeCheck = new(_shapes);
+        _plain = new(context, _shapes, repairs: false);
+        _repairing = repairs ? new(context, _shapes, repairs: true) : null;
+    }
+
+    // If two threads create it, either result will do.
+    internal override RaftSerializer WithoutRepairs => field ??= new JsonRaftSerializer(_context, repairs: false);
+
+    public static JsonRaftSerializer Of(JsonSerializerContext context) =>
+        _byContext.GetOrAdd(context, static key => new(key, repairs: true));
 
     /// <inheritdoc/>
     public override void Write<T>(T value, IBufferWriter<byte> bytes)
     {
-        JsonSerializerOptions options = context.Options;
+        JsonSerializerOptions options = _context.Options;
         using Utf8JsonWriter writer =
             new(bytes, new JsonWriterOptions { Encoder = options.Encoder, MaxDepth = options.MaxDepth });
         JsonSerializer.Serialize(writer, value, InfoOf<T>());
     }
 
     /// <inheritdoc/>
-    public override T Read<T>(ReadOnlyMemory<byte> bytes) => JsonSerializer.Deserialize(bytes.Span, InfoOf<T>())!;
-
-    internal override T ReadRequest<T>(ReadOnlyMemory<byte> bytes)
+    public override T Read<T>(ReadOnlyMemory<byte> bytes)
     {
-        JsonTypeInfo<T> info = (JsonTypeInfo<T>)Strict.GetTypeInfo(typeof(T));
-        T request = JsonSerializer.Deserialize(bytes.Span, info)!;
-        Validate(request, info, typeof(T).Name);
-        return request;
+        RootType root = RootOf<T>();
+        T value = ReadState<T>(bytes);
+        if (root.HasDerivedTypes)
+        {
+            _typeCheck.Require(bytes, root.Shape, comparesMembers: false);
+        }
+
+        return value;
     }
+
+    internal override T ReadResult<T>(ReadOnlyMemory<byte> bytes)
+    {
+        T value = ReadState<T>(bytes);
+        _typeCheck.Require(bytes, RootOf<T>().Shape, comparesMembers: true);
+        return value;
+    }
+
+    internal override T ReadState<T>(ReadOnlyMemory<byte> bytes) => Read(bytes, ReadLeniently<T>);
+
+    internal override T ReadRequest<T>(ReadOnlyMemory<byte> bytes) => Read(bytes, ReadStrictly<T>);
 
     // A number such as 1e999 is read as infinity, which JSON cannot represent.
     internal override void RequireSerializable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
 
-    internal override bool Supports(Type type) => context.GetTypeInfo(type) is not null;
+    internal override bool Supports(Type type) => _context.GetTypeInfo(type) is not null;
 
     // Preserved references are numbered in the order in which they are written.
-    internal override ulong SchemaHashOf<T>() => context.Options.ReferenceHandler is null
+    internal override ulong SchemaHashOf<T>() => _context.Options.ReferenceHandler is null
         ? Digest.Of(Encoding.UTF8.GetBytes(InfoOf<T>().GetJsonSchemaAsNode().ToJsonString()))
         : 0;
 
-    // A constructor parameter without a default is required, unless it is nullable or the context would omit it on writing.
-    private static void RequireParameters(JsonTypeInfo info)
+    internal override bool HasRepairs<T>() => RootOf<T>().HasRepairs;
+
+    internal override Func<object, object>? ComparersOf<T>(T initial) => new ComparerRestorer(_shapes).For(initial, typeof(T));
+
+    internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
+
+    internal override string? FindDifference<T>(T live, T copy) =>
+        new StateComparison(_shapes).Compare(live, copy, RootOf<T>().Shape);
+
+    private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
+        JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;
+
+    private static T ReadStrictly<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options)
     {
-        bool omitsDefaults = info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
-        foreach (JsonPropertyInfo property in info.Properties)
-        {
-            if (property is { Get: not null, AssociatedParameter: { HasDefaultValue: false, IsNullable: false } parameter }
-                && !parameter.IsMemberInitializer && !omitsDefaults && property.ShouldSerialize is null)
-            {
-                property.IsRequired = true;
-            }
-        }
+        JsonTypeInfo<T> info = (JsonTypeInfo<T>)options.Strict.GetTypeInfo(typeof(T));
+        T request = JsonSerializer.Deserialize(bytes.Span, info)!;
+        RequestValidator.Validate(request, info, typeof(T).Name);
+        return request;
     }
 
-    // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.
-    private static void Validate(object? value, JsonTypeInfo info, string name)
+    private T Read<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, JsonReadOptions, T> read) => HasRepairs<T>()
+        ? RepairTrial.Read(bytes, () => read(bytes, _plain), () => read(bytes, _repairing!), value => ToBytes(value))
+        : read(bytes, _plain);
+
+    private RootType RootOf<T>() => _roots.GetOrAdd(typeof(T), static (_, self) => self.Describe(self.InfoOf<T>()), this);
+
+    private RootType Describe(JsonTypeInfo info)
     {
-        if (value is null)
-        {
-            if (!info.Type.IsValueType)
-            {
-                throw new JsonException($"{name} must not be null or missing");
-            }
-        }
-        else if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
-        {
-            Validate(value, info.Options.GetTypeInfo(underlying), name);
-        }
-        else if (value is Enum number)
-        {
-            Type type = number.GetType();
-            if (!Enum.IsDefined(type, number) && !type.IsDefined(typeof(FlagsAttribute), inherit: false))
-            {
-                throw new JsonException($"{name} has the value {number}, which {type.Name} does not define");
-            }
-        }
-        else if (info.Kind == JsonTypeInfoKind.Object)
-        {
-            ValidateMembers(value, RuntimeTypeInfo(value, info, name));
-        }
-        else if (info.ElementType is { } element
-            && (info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value) is IEnumerable items)
-        {
-            JsonTypeInfo itemInfo = info.Options.GetTypeInfo(element);
-            string itemName = $"an item of {name}";
-            foreach (object? item in items)
-            {
-                Validate(item, itemInfo, itemName);
-            }
-        }
+        TypeShape shape = _shapes.Find(info.Type)!;
+        bool hasRepairs = _repairing is not null && JsonReadOptions.HasRepairs(shape, _shapes);
+        return new(shape, hasRepairs, _typeCheck.HasDerivedTypes(shape));
     }
 
-    private static void ValidateMembers(object value, JsonTypeInfo info)
-    {
-        foreach (JsonPropertyInfo property in info.Properties)
-        {
-            if (property.Get is null || property is { Set: null, AssociatedParameter: null })
-            {
-                continue;
-            }
+    private JsonTypeInfo<T> InfoOf<T>() => _context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>
+        ?? throw new NotSupportedException($"{_context.GetType().Name} needs a JsonSerializable attribute for {typeof(T)}");
 
-            object? member = property.Get(value);
-            if (member is null && !property.IsGetNullable)
-            {
-                throw new JsonException($"{property.Name} must not be null or missing");
-            }
-
-            if (member is not null && property.CustomConverter is null)
-            {
-                Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
-            }
-        }
-    }
-
-    private static JsonTypeInfo RuntimeTypeInfo(object value, JsonTypeInfo info, string name)
-    {
-        if (info.PolymorphismOptions is not { } kinds)
-        {
-            return info;
-        }
-
-        Type type = value.GetType();
-        return kinds.DerivedTypes.Any(kind => kind.DerivedType == type)
-            ? info.Options.GetTypeInfo(type)
-            : throw new JsonException($"{name} must name one of its derived types in {kinds.TypeDiscriminatorPropertyName}");
-    }
-
-    private JsonTypeInfo<T> InfoOf<T>() => context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>
-        ?? throw new NotSupportedException($"{context.GetType().Name} needs a JsonSerializable attribute for {typeof(T)}");
+    private sealed record RootType(TypeShape Shape, bool HasRepairs, bool HasDerivedTypes);
 }

@@ -16,7 +16,7 @@ public abstract class RaftSerializer
     /// <summary>Creates a JSON serializer from a System.Text.Json source-generated context.</summary>
     /// <param name="context">Must cover all types that are serialized.</param>
     public static RaftSerializer Json(JsonSerializerContext context) =>
-        new JsonRaftSerializer(context ?? throw new ArgumentNullException(nameof(context)));
+        JsonRaftSerializer.Of(context ?? throw new ArgumentNullException(nameof(context)));
 
     /// <summary>Serializes a value. Must be deterministic: the same value always gives the same bytes.</summary>
     /// <typeparam name="T">The declared type of the value.</typeparam>
@@ -55,4 +55,34 @@ public abstract class RaftSerializer
     /// </summary>
     /// <typeparam name="T">The declared type of the values.</typeparam>
     internal virtual ulong SchemaHashOf<T>() => 0;
+
+    /// <summary>Deserializes a result or an event, and throws if it has another type.</summary>
+    /// <typeparam name="T">The type that the client asks for.</typeparam>
+    internal virtual T ReadResult<T>(ReadOnlyMemory<byte> bytes) => Read<T>(bytes);
+
+    /// <summary>Deserializes a state, whose types may have changed since it was saved.</summary>
+    /// <typeparam name="T">The declared type of the state.</typeparam>
+    internal virtual T ReadState<T>(ReadOnlyMemory<byte> bytes) => Read<T>(bytes);
+
+    /// <summary>This serializer without the repairs of <see cref="JsonReadOptions"/>.</summary>
+    internal virtual RaftSerializer WithoutRepairs => this;
+
+    /// <summary>Whether <see cref="WithoutRepairs"/> reads a type in another way.</summary>
+    /// <typeparam name="T">The declared type of the values.</typeparam>
+    internal virtual bool HasRepairs<T>() => false;
+
+    /// <inheritdoc cref="ComparerRestorer.For"/>
+    internal virtual Func<object, object>? ComparersOf<T>(T initial) => null;
+
+    /// <summary>Describes the members of a type, at any depth, that are known not to survive serialization.</summary>
+    internal virtual IReadOnlyList<string> FindProblems(Type type) => [];
+
+    /// <summary>Describes how a deserialized copy differs from a state; <see langword="null"/> if it is not known to.</summary>
+    /// <typeparam name="T">The declared type of the state.</typeparam>
+    internal virtual string? FindDifference<T>(T live, T copy)
+    {
+        // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
+        ulong? wanted = Digest.OfJson(ToBytes(live));
+        return wanted is null || wanted == Digest.OfJson(ToBytes(copy)) ? null : " is saved as other JSON once it is loaded";
+    }
 }

@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// A base class for a state machine that works with objects instead of bytes. It rejects commands that cannot be deserialized
-/// before they enter the log, and saves and loads <see cref="State"/>.
+/// before they enter the log, and saves and loads <see cref="State"/>. It takes no snapshot that loads as another state.
 /// </summary>
 /// <typeparam name="TState">The whole state.</typeparam>
 /// <typeparam name="TCommand">A command, or the base type of all commands.</typeparam>
@@ -16,6 +16,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     // Commands are blocked while the state is serialized for a checksum.
     private const int ChecksumBytesMax = 1 << 20;
 
+    private readonly RaftSerializer _serializer;
+    private readonly Func<object, object>? _restoreComparers;
     private ulong? _schemaHash;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
@@ -32,6 +34,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
             throw new ArgumentException($"the JSON context needs a JsonSerializable attribute for {unknown}", nameof(serializer));
         }
 
+        _serializer = serializer;
+        _restoreComparers = serializer.ComparersOf(state);
         Serializer = serializer;
         State = state;
     }
@@ -40,13 +44,16 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     protected TState State { get; set; }
 
     /// <summary>The serializer for all values.</summary>
-    protected RaftSerializer Serializer { get; }
+    protected RaftSerializer Serializer { get; private set; }
+
+    // Such a Load may have side effects and its own format, so it cannot be tried on a copy.
+    private bool HasCustomLoad => IsOverride(Load);
 
     /// <inheritdoc/>
     public sealed override void ValidateCommand(ReadOnlyMemory<byte> command)
     {
         TCommand typed = Read<TCommand>(command);
-        Serializer.RequireSerializable(typed);
+        _serializer.RequireSerializable(typed);
         ValidateCommand(typed);
     }
 
@@ -55,11 +62,11 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     /// <inheritdoc/>
     public sealed override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-        Serializer.Write(Apply(Read<TCommand>(entry.Payload), entry), result);
+        _serializer.Write(Apply(ReadCommitted(entry.Payload), entry), result);
 
     /// <inheritdoc/>
     public sealed override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        Serializer.Write(Query(Read<TQuery>(query)), result);
+        _serializer.Write(Query(Read<TQuery>(query)), result);
 
     /// <summary>
     /// Returns a checksum of <see cref="State"/> as JSON, independent of the order of members and items. Returns
@@ -75,7 +82,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         LimitedWriter state = new(ChecksumBytesMax);
         try
         {
-            Serializer.Write(State, state);
+            _serializer.Write(State, state);
             return Digest.OfState(state.Written);
         }
         catch (InvalidOperationException) when (state.IsExceeded)
@@ -84,11 +91,11 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
     }
 
-    internal sealed override ulong StateFormat => _schemaHash ??= Serializer.SchemaHashOf<TState>();
+    internal sealed override ulong StateFormat => _schemaHash ??= _serializer.SchemaHashOf<TState>();
 
     /// <inheritdoc/>
     public override Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) =>
-        BeginQuery(Read<TQuery>(query)) is { } execute ? result => Serializer.Write(execute(), result) : null;
+        BeginQuery(Read<TQuery>(query)) is { } execute ? result => _serializer.Write(execute(), result) : null;
 
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }
@@ -114,11 +121,105 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     protected virtual Func<TResult>? BeginQuery(TQuery query) => null;
 
     /// <inheritdoc/>
-    protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
+    protected override void Save(IBufferWriter<byte> state) => _serializer.Write(State, state);
 
     /// <inheritdoc/>
-    protected override void Load(ReadOnlyMemory<byte> state) => State = Serializer.Read<TState>(state);
+    protected override void Load(ReadOnlyMemory<byte> state) => State = ReadState(state);
+
+    internal sealed override IEnumerable<string> FindTypeProblems()
+    {
+        List<Type> types = [typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
+        if (!HasCustomLoad || !IsOverride(Save))
+        {
+            types.Insert(0, typeof(TState));
+        }
+
+        return types.SelectMany(_serializer.FindProblems).Distinct(StringComparer.Ordinal);
+    }
+
+    private protected sealed override void CheckSnapshot(ReadOnlyMemory<byte> snapshot)
+    {
+        if (HasCustomLoad)
+        {
+            return;
+        }
+
+        string? difference;
+        try
+        {
+            difference = _serializer.FindDifference(State, ReadState(snapshot));
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new LossySnapshotException($"{nameof(State)} cannot be loaded: {e.Message}", e);
+        }
+
+        if (difference is not null)
+        {
+            throw new LossySnapshotException(nameof(State) + difference);
+        }
+    }
+
+    private protected sealed override void VerifySnapshot(ReadOnlyMemory<byte> snapshot)
+    {
+        if (HasCustomLoad)
+        {
+            base.VerifySnapshot(snapshot);
+        }
+        else
+        {
+            // A rollback would pass the live state through a snapshot that nothing has checked.
+            ReadState(snapshot);
+        }
+    }
+
+    private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot)
+    {
+        if (!HasCustomLoad || !_serializer.HasRepairs<TState>())
+        {
+            Load(snapshot);
+            return;
+        }
+
+        RepairTrial.Read(snapshot, () => LoadWith(_serializer.WithoutRepairs), () => LoadWith(_serializer), _ => SaveToBytes());
+
+        TState LoadWith(RaftSerializer serializer)
+        {
+            Serializer = serializer;
+            try
+            {
+                Load(snapshot);
+                return State;
+            }
+            finally
+            {
+                Serializer = _serializer;
+            }
+        }
+    }
+
+    private static bool IsOverride(Delegate method) =>
+        method.Method.DeclaringType != typeof(TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult>);
+
+    private TState ReadState(ReadOnlyMemory<byte> snapshot)
+    {
+        TState state = Serializer.ReadState<TState>(snapshot);
+        return state is null || _restoreComparers is null ? state : (TState)_restoreComparers(state);
+    }
+
+    private TCommand ReadCommitted(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            return Read<TCommand>(command);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && _serializer.HasRepairs<TCommand>())
+        {
+            // Release 0.5.0 accepted any JSON for a read-only member, and such a command must not stop every server.
+            return _serializer.WithoutRepairs.ReadRequest<TCommand>(command);
+        }
+    }
 
     private T Read<T>(ReadOnlyMemory<byte> request) =>
-        Serializer.ReadRequest<T>(request) ?? throw new FormatException($"{typeof(T).Name} must not be null");
+        _serializer.ReadRequest<T>(request) ?? throw new FormatException($"{typeof(T).Name} must not be null");
 }

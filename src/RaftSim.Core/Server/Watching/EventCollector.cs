@@ -3,8 +3,27 @@ namespace RaftSim.Server;
 /// <summary>Collects what the state machine publishes while it applies one entry.</summary>
 internal sealed class EventCollector
 {
+    private readonly List<Type> _checkedTypes = [];
     private List<ReadOnlyMemory<byte>>? _events;
     private bool _isOpen;
+
+    /// <summary>Receives the problems of each event type. No declaration names these types before their first use.</summary>
+    public Action<string>? OnTypeProblem { get; set; }
+
+    /// <summary>Reports the problems of an event type, once.</summary>
+    public void CheckType(Type type, RaftSerializer serializer)
+    {
+        if (OnTypeProblem is null || _checkedTypes.Contains(type))
+        {
+            return;
+        }
+
+        _checkedTypes.Add(type);
+        foreach (string problem in serializer.FindProblems(type))
+        {
+            OnTypeProblem(problem);
+        }
+    }
 
     /// <summary>Begins an entry.</summary>
     public void Open()

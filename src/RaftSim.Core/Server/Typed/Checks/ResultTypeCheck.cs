@@ -1,0 +1,140 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>Rejects JSON of another type than the one asked for, which System.Text.Json would read as default values.</summary>
+internal sealed class ResultTypeCheck(TypeShapes shapes)
+{
+    private readonly ConditionalWeakTable<Type, Discriminator[]> _discriminators = [];
+
+    /// <summary>Whether a type is, or contains, a derived type that is not declared as its polymorphic base type.</summary>
+    public bool HasDerivedTypes(TypeShape root)
+    {
+        List<TypeShape> reachable = root.Reachable(member => member.IsLoaded);
+        IEnumerable<Type?> declared = reachable
+            .SelectMany(shape => shape.Members)
+            .Where(member => member.IsLoaded && !member.HasConverter)
+            .Select(member => member.Type)
+            .Concat(reachable.Select(shape => shape.Info.ElementType));
+        return declared.Append(root.Info.Type).Select(shapes.Find).OfType<TypeShape>()
+            .Any(shape => shape.Info.PolymorphismOptions is null && DiscriminatorsOf(shape).Length > 0);
+    }
+
+    /// <summary>Throws <see cref="JsonException"/> if the JSON has another type.</summary>
+    /// <param name="json">The serialized value.</param>
+    /// <param name="shape">The type that was asked for.</param>
+    /// <param name="comparesMembers">Whether an object without a discriminator is recognized by its members.</param>
+    public void Require(ReadOnlyMemory<byte> json, TypeShape shape, bool comparesMembers)
+    {
+        if (shape.Info.Kind == JsonTypeInfoKind.None)
+        {
+            return;
+        }
+
+        using JsonDocument document = JsonDocument.Parse(json, new()
+        {
+            MaxDepth = shape.Info.Options.MaxDepth, AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip,
+        });
+        Require(document.RootElement, shape, comparesMembers);
+    }
+
+    // Another version adds or removes members. Another type does both, or has none in common.
+    private static void RequireMembers(JsonElement json, TypeShape shape)
+    {
+        List<string> names = [.. json.EnumerateObject().Select(property => property.Name)];
+        if (names.Contains("$ref") || shape.Info.Properties.Any(property => property.IsExtensionData))
+        {
+            return;
+        }
+
+        names.Remove("$id");
+        StringComparer comparer =
+            shape.Info.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
+        int known = shape.Info.Properties.Count(property => names.Contains(property.Name, comparer));
+        bool hasUnknown = names.Count > known;
+        foreach (JsonPropertyInfo property in shape.Members.Where(member => member.IsLoaded).Select(member => member.Json!))
+        {
+            bool isOptional = property.IsGetNullable || property.AssociatedParameter is { HasDefaultValue: true };
+            bool isExpected = isOptional ? known == 0 && hasUnknown : known == 0 || hasUnknown;
+            if (isExpected && !names.Contains(property.Name, comparer) && !MayBeOmitted(property))
+            {
+                throw Mismatch(shape, $"it has the members [{string.Join(", ", names)}], but no {property.Name}");
+            }
+        }
+    }
+
+    private static bool MayBeOmitted(JsonPropertyInfo property) => property.ShouldSerialize is not null
+        || property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault
+        || (property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingNull && property.IsGetNullable);
+
+    private static JsonException Mismatch(TypeShape shape, string reason) => new(
+        $"the value is not of type {TypeFacts.NameOf(shape.Info.Type)}: {reason}; read it as the type that the state machine "
+        + "declares");
+
+    private static IEnumerable<Discriminator> DeclaredBy(Type type)
+    {
+        string name = type.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false)?.TypeDiscriminatorPropertyName ?? "$type";
+        return type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
+            .Select(derived => new Discriminator(name, derived.TypeDiscriminator?.ToString(), derived.DerivedType));
+    }
+
+    private void Require(JsonElement json, TypeShape? shape, bool comparesMembers)
+    {
+        switch (shape?.Info.Kind, json.ValueKind)
+        {
+            case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
+                foreach (JsonElement item in json.EnumerateArray())
+                {
+                    Require(item, shape!.Element, comparesMembers);
+                }
+
+                break;
+            case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
+                foreach (JsonProperty entry in json.EnumerateObject())
+                {
+                    Require(entry.Value, shape!.Element, comparesMembers);
+                }
+
+                break;
+            case (JsonTypeInfoKind.Object, JsonValueKind.Object) when shape!.Info.PolymorphismOptions is null:
+                RequireObject(json, shape, comparesMembers);
+                break;
+        }
+    }
+
+    private void RequireObject(JsonElement json, TypeShape shape, bool comparesMembers)
+    {
+        Discriminator[] present = Array.FindAll(DiscriminatorsOf(shape), one => json.TryGetProperty(one.Name, out _));
+        if (present.Length > 0 && !present.Any(one => one.Matches(json) && one.Type.IsAssignableTo(shape.Info.Type)))
+        {
+            throw Mismatch(shape, $"its {present[0].Name} is {json.GetProperty(present[0].Name).GetRawText()}");
+        }
+
+        if (present.Length == 0 && comparesMembers)
+        {
+            RequireMembers(json, shape);
+        }
+
+        foreach (MemberShape member in shape.Members)
+        {
+            if (member.IsLoaded && !member.HasConverter && json.TryGetProperty(member.Json!.Name, out JsonElement value))
+            {
+                Require(value, shapes.Find(member.Type), comparesMembers);
+            }
+        }
+    }
+
+    // The attributes are used, because a client's context need not contain the base type.
+    private Discriminator[] DiscriminatorsOf(TypeShape shape) =>
+        _discriminators.GetOrAdd(shape.Info.Type, static type => [.. TypeFacts.WithSupertypes(type).SelectMany(DeclaredBy)]);
+
+    private sealed record Discriminator(string Name, string? Value, Type Type)
+    {
+        public bool Matches(JsonElement json) =>
+            string.Equals(json.GetProperty(Name).ToString(), Value, StringComparison.Ordinal);
+    }
+}

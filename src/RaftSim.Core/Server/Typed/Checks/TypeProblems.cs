@@ -1,0 +1,195 @@
+using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Finds the members that do not survive serialization, each with its remedy. A declaration never proves that data is lost,
+/// because the member may be unused or a cache, so these are warnings.
+/// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "A type without metadata is only left unreported.")]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A constructor without metadata is only left unreported.")]
+internal sealed class TypeProblems(TypeShapes shapes)
+{
+    private readonly List<TypeShape> _visited = [];
+    private readonly List<string> _problems = [];
+
+    public IReadOnlyList<string> Find(Type type)
+    {
+        try
+        {
+            // Clients choose the type as which they read a result that is declared as object.
+            if (type != typeof(object))
+            {
+                Visit(shapes.Find(type), TypeFacts.NameOf(type));
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            _problems.Add($"{TypeFacts.NameOf(type)} cannot be checked: {e.Message}");
+        }
+
+        return _problems;
+    }
+
+    private static string? ProblemOf(TypeShape shape)
+    {
+        Type type = shape.Info.Type;
+        if (shape.IsOpaque)
+        {
+            return UnreadableTypes.Unsupported;
+        }
+
+        if (type == typeof(object) && TypeFacts.IsFramework(shape.Info.Converter.GetType()))
+        {
+            return "is read as JsonElement: declare the actual type, or JsonElement";
+        }
+
+        bool isImmutableStack = TypeFacts.Is(type, typeof(ImmutableStack<>)) || TypeFacts.Is(type, typeof(IImmutableStack<>));
+        if (isImmutableStack && shape.Element is not null)
+        {
+            return "is read in reverse order: use ImmutableList<T> or Stack<T>";
+        }
+
+        if (TypeFacts.IsFramework(type) && shape.Members.Any(member => member.Role == MemberRole.Unwritten))
+        {
+            return "has fields that are not saved: set IncludeFields in [JsonSourceGenerationOptions], or use a record";
+        }
+
+        if (FindUndeclaredSubclass(shape.Info) is { } derived)
+        {
+            return $"cannot hold a {derived.Name}: add [JsonDerivedType] with a discriminator for it";
+        }
+
+        return UnreadableTypes.ReasonFor(shape);
+    }
+
+    private static Type? FindUndeclaredSubclass(JsonTypeInfo info)
+    {
+        if (info.Kind != JsonTypeInfoKind.Object || info.Type.IsSealed || TypeFacts.IsFramework(info.Type))
+        {
+            return null;
+        }
+
+        IEnumerable<Type> declared = (info.PolymorphismOptions?.DerivedTypes ?? [])
+            .Where(derived => derived.TypeDiscriminator is not null).Select(derived => derived.DerivedType);
+        return info.Type.Assembly.GetTypes()
+            .Where(type => type != info.Type && !type.IsAbstract && !type.IsGenericType && type.IsAssignableTo(info.Type))
+            .Except(declared).FirstOrDefault();
+    }
+
+    private static string? ProblemOf(TypeShape owner, MemberShape member) => member.Role switch
+    {
+        MemberRole.Unwritten when owner.Element is not null =>
+            "is not saved, because only a collection's items are: use a class that has the collection as a property",
+        MemberRole.Unwritten when member.Member is FieldInfo =>
+            "is not saved: make it a property, add [JsonInclude], or set IncludeFields in [JsonSourceGenerationOptions]",
+        MemberRole.Unwritten => "is not saved: make its getter public",
+        MemberRole.NonPublicSetter when owner.Info.Options.IgnoreReadOnlyProperties =>
+            "is not saved: make its setter public, or remove IgnoreReadOnlyProperties",
+        MemberRole.GetOnly when Varies(owner, member) =>
+            "is saved but not loaded: give it a setter, or a parameter in a [JsonConstructor]",
+        MemberRole.Settable or MemberRole.NonPublicSetter when LosesDefault(owner, member) =>
+            "is omitted when it is null or zero, and then loads as its initial value: "
+            + "add [JsonIgnore(Condition = JsonIgnoreCondition.Never)]",
+        _ => null,
+    };
+
+    // With a single constructor, a get-only member is a constant or follows from the parameters, unless it is random.
+    private static bool Varies(TypeShape owner, MemberShape member)
+    {
+        bool isParameter = owner.Info.Type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .SelectMany(constructor => constructor.GetParameters())
+            .Any(parameter => string.Equals(parameter.Name, member.Name, StringComparison.OrdinalIgnoreCase));
+        object? initial = member.GetInitialValue(owner.Prototype);
+        bool isRandom = initial is IComparable && !initial.Equals(member.GetInitialValue(owner.Construct()));
+        bool mayChange = initial is JsonNode || (member.HasConverter && initial is not (ValueType or string));
+        return isParameter || isRandom || mayChange;
+    }
+
+    private static bool LosesDefault(TypeShape owner, MemberShape member)
+    {
+        JsonPropertyInfo json = member.Json!;
+        JsonIgnoreCondition condition =
+            member.Member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition ?? json.Options.DefaultIgnoreCondition;
+        if (condition == JsonIgnoreCondition.Never)
+        {
+            return false;
+        }
+
+        object? initial =
+            json.AssociatedParameter is { } parameter ? parameter.DefaultValue : member.GetInitialValue(owner.Prototype);
+        if (initial is null || json.IsGetNullable)
+        {
+            return initial is not null;
+        }
+
+        return condition == JsonIgnoreCondition.WhenWritingDefault && member.Type.IsValueType && !IsZero(initial);
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "A boxed instance of the type exists.")]
+    private static bool IsZero(object value) =>
+        value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType()));
+
+    private void Visit(TypeShape? shape, string usedBy)
+    {
+        if (shape is null)
+        {
+            return;
+        }
+
+        string name = TypeFacts.NameOf(shape.Info.Type);
+        if (ProblemOf(shape) is { } problem)
+        {
+            _problems.Add($"{usedBy}: the type {name} {problem}");
+        }
+
+        if (TypeFacts.IsFramework(shape.Info.Type))
+        {
+            // The remedy is at the user's member, so each one is named.
+            Visit(shape.Element, usedBy);
+            foreach (MemberShape member in shape.Members.Where(member => member.IsLoaded && TypeFacts.IsTuple(shape.Info.Type)))
+            {
+                Visit(shapes.Find(member.Type), usedBy);
+            }
+        }
+        else if (!_visited.Contains(shape))
+        {
+            _visited.Add(shape);
+            VisitUserType(shape, name);
+        }
+    }
+
+    private void VisitUserType(TypeShape shape, string name)
+    {
+        foreach (TypeShape? inner in shape.DerivedTypes.Append(shape.Element))
+        {
+            Visit(inner, name);
+        }
+
+        foreach (MemberShape member in shape.Members)
+        {
+            if (ProblemOf(shape, member) is { } problem)
+            {
+                _problems.Add($"{name}.{member.Name} {problem}");
+            }
+            else if (member.IsLoaded && !member.HasConverter)
+            {
+                Visit(shapes.Find(member.Type), $"{name}.{member.Name}");
+            }
+        }
+
+        // A custom collection keeps its items in such fields.
+        if (shape.Element is null)
+        {
+            _problems.AddRange(shape.HiddenFields.Select(hidden =>
+                $"{name}.{hidden.Name} is not public, so it is not saved: make it a public property, which may have a private "
+                + "setter, or mark it [JsonIgnore] if it follows from other members"));
+        }
+    }
+}

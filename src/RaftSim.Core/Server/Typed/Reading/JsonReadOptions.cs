@@ -1,0 +1,57 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>The options for reading a context's types. Values are always written with the context's own options.</summary>
+internal sealed class JsonReadOptions
+{
+    /// <summary>Creates the options.</summary>
+    /// <param name="context">The user's context.</param>
+    /// <param name="shapes">Its types.</param>
+    /// <param name="repairs">Whether read-only members are read, and stacks keep their order.</param>
+    public JsonReadOptions(JsonSerializerContext context, TypeShapes shapes, bool repairs)
+    {
+        IJsonTypeInfoResolver resolver = context.WithAddedModifier(new ComparerRestorer(shapes).AddCallback);
+        if (repairs)
+        {
+            resolver = resolver.WithAddedModifier(new ReadOnlyMembers(shapes).AddSetters).WithAddedModifier(KeepStackOrder);
+        }
+
+        Lenient = new(context.Options) { TypeInfoResolver = resolver };
+        Strict = new(context.Options)
+        {
+            TypeInfoResolver = resolver.WithAddedModifier(RequestValidator.RequireParameters),
+            UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+            AllowDuplicateProperties = false,
+            AllowOutOfOrderMetadataProperties = true,
+        };
+        Lenient.MakeReadOnly();
+        Strict.MakeReadOnly();
+    }
+
+    /// <summary>For states, results and events, because a later version may add members to them.</summary>
+    public JsonSerializerOptions Lenient { get; }
+
+    /// <summary>For commands and queries, so that a state machine gets only what their types declare.</summary>
+    public JsonSerializerOptions Strict { get; }
+
+    /// <summary>Whether the repairs change how a type is read, at any depth.</summary>
+    public static bool HasRepairs(TypeShape shape, TypeShapes shapes) => shape.Reachable(member => member.IsLoaded)
+        .Exists(one => IsStack(one.Info) || one.Members.Any(new ReadOnlyMembers(shapes).AppliesTo));
+
+    private static bool IsStack(JsonTypeInfo info) =>
+        info.Kind == JsonTypeInfoKind.Enumerable && CollectionItems.IsStack(info.Type);
+
+    // A stack is written from the top, and System.Text.Json pushes the items in that order.
+    private static void KeepStackOrder(JsonTypeInfo info)
+    {
+        if (IsStack(info))
+        {
+            info.OnDeserialized = Reverse + info.OnDeserialized;
+        }
+
+        static void Reverse(object stack) => CollectionItems.Replace(stack, Enumerable.Reverse(CollectionItems.ToArray(stack)));
+    }
+}

@@ -1,0 +1,97 @@
+using System.Collections;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>Rejects commands and queries that do not match their declared types.</summary>
+internal static class RequestValidator
+{
+    // A constructor parameter without a default is required, unless it is nullable or the context would omit it on writing.
+    public static void RequireParameters(JsonTypeInfo info)
+    {
+        bool omitsDefaults = info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
+        foreach (JsonPropertyInfo property in info.Properties)
+        {
+            if (property is { Get: not null, AssociatedParameter: { HasDefaultValue: false, IsNullable: false } parameter }
+                && !parameter.IsMemberInitializer && !omitsDefaults && property.ShouldSerialize is null)
+            {
+                property.IsRequired = true;
+            }
+        }
+    }
+
+    // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.
+    public static void Validate(object? value, JsonTypeInfo info, string name)
+    {
+        if (value is null)
+        {
+            if (!info.Type.IsValueType)
+            {
+                throw new JsonException($"{name} must not be null or missing");
+            }
+        }
+        else if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
+        {
+            Validate(value, info.Options.GetTypeInfo(underlying), name);
+        }
+        else if (value is Enum number)
+        {
+            Type type = number.GetType();
+            if (!Enum.IsDefined(type, number) && !type.IsDefined(typeof(FlagsAttribute), inherit: false))
+            {
+                throw new JsonException($"{name} has the value {number}, which {type.Name} does not define");
+            }
+        }
+        else if (info.Kind == JsonTypeInfoKind.Object)
+        {
+            ValidateMembers(value, RuntimeTypeInfo(value, info, name));
+        }
+        else if (info.ElementType is { } element
+            && (info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value) is IEnumerable items)
+        {
+            JsonTypeInfo itemInfo = info.Options.GetTypeInfo(element);
+            string itemName = $"an item of {name}";
+            foreach (object? item in items)
+            {
+                Validate(item, itemInfo, itemName);
+            }
+        }
+    }
+
+    private static void ValidateMembers(object value, JsonTypeInfo info)
+    {
+        foreach (JsonPropertyInfo property in info.Properties)
+        {
+            if (property.Get is null || property is { Set: null, AssociatedParameter: null })
+            {
+                continue;
+            }
+
+            object? member = property.Get(value);
+            if (member is null && !property.IsGetNullable)
+            {
+                throw new JsonException($"{property.Name} must not be null or missing");
+            }
+
+            if (member is not null && property.CustomConverter is null)
+            {
+                Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
+            }
+        }
+    }
+
+    private static JsonTypeInfo RuntimeTypeInfo(object value, JsonTypeInfo info, string name)
+    {
+        if (info.PolymorphismOptions is not { } kinds)
+        {
+            return info;
+        }
+
+        Type type = value.GetType();
+        return kinds.DerivedTypes.Any(kind => kind.DerivedType == type)
+            ? info.Options.GetTypeInfo(type)
+            : throw new JsonException($"{name} must name one of its derived types in {kinds.TypeDiscriminatorPropertyName}");
+    }
+}

@@ -1,0 +1,67 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>A property or field of a serialized type.</summary>
+/// <param name="Member">Its declaration.</param>
+/// <param name="Json">Its contract; <see langword="null"/> if it is not written.</param>
+/// <param name="Role">Whether and how it is read.</param>
+internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, MemberRole Role)
+{
+    // The compiler names the field of an auto-property or a primary constructor's parameter "<Name>…".
+    public string Name { get; } = Member.Name.TrimStart('<').Split('>')[0];
+
+    public Type Type { get; } = Member is FieldInfo stored ? stored.FieldType : ((PropertyInfo)Member).PropertyType;
+
+    /// <summary>Whether it is a field or an auto-property.</summary>
+    public bool HasStorage { get; } = Member is FieldInfo
+        || ((PropertyInfo)Member).GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
+
+    public bool HasSetter => Member is FieldInfo { IsInitOnly: false } or PropertyInfo { CanWrite: true };
+
+    /// <summary>Whether it can be assigned after its object is constructed.</summary>
+    public bool IsAssignable { get; } = Member is FieldInfo { IsInitOnly: false }
+        || (Member as PropertyInfo)?.SetMethod?.ReturnParameter.GetRequiredCustomModifiers().Length == 0;
+
+    public bool HasConverter => Json?.CustomConverter is not null;
+
+    public bool IsLoaded => Role is MemberRole.Settable or MemberRole.NonPublicSetter or MemberRole.Populated;
+
+    public object? GetValue(object owner)
+    {
+        if (Json?.Get is { } get)
+        {
+            return get(owner);
+        }
+
+        return Member is FieldInfo stored ? stored.GetValue(owner) : ((PropertyInfo)Member).GetValue(owner);
+    }
+
+    /// <summary>Returns the value in a new instance, which a getter may not expect; <see langword="null"/> if unknown.</summary>
+    public object? GetInitialValue(object? owner)
+    {
+        try
+        {
+            return owner is null ? null : GetValue(owner);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    // The generated setter of an init-only property throws, so this uses reflection.
+    public void SetValue(object owner, object? value)
+    {
+        if (Member is FieldInfo stored)
+        {
+            stored.SetValue(owner, value);
+        }
+        else
+        {
+            ((PropertyInfo)Member).SetValue(owner, value, BindingFlags.DoNotWrapExceptions, null, null, null);
+        }
+    }
+}

@@ -1,0 +1,180 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Classifies the members of a type by comparing its JSON contract with its declaration. Properties are computed on first use;
+/// if two threads compute one, either result will do.
+/// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A member without metadata is only left unchecked.")]
+[UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A member without metadata is only left unchecked.")]
+internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
+{
+    private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.DeclaredOnly;
+
+    public JsonTypeInfo Info => info;
+
+    /// <summary>The written members, and the public ones with storage. Ignored members are left out.</summary>
+    public MemberShape[] Members => field ??= [.. WrittenMembers(), .. UnwrittenMembers()];
+
+    /// <summary>The non-public fields that belong to no member and are not ignored. Native AOT hides them.</summary>
+    public MemberShape[] HiddenFields => field ??= FindHiddenFields();
+
+    /// <summary>A new instance, which shows what the initializers assign; <see langword="null"/> if there is none.</summary>
+    public object? Prototype => field ??= Construct();
+
+    /// <summary>The shape of a collection's items, or of a dictionary's values.</summary>
+    public TypeShape? Element => field ??= shapes.Find(info.ElementType);
+
+    public IEnumerable<TypeShape> DerivedTypes =>
+        (info.PolymorphismOptions?.DerivedTypes ?? []).Select(derived => shapes.Find(derived.DerivedType)).OfType<TypeShape>();
+
+    /// <summary>Whether it is a .NET type, such as BigInteger, whose properties only describe its content.</summary>
+    public bool IsOpaque { get; } = info.Kind == JsonTypeInfoKind.Object && !info.Type.IsAbstract
+        && TypeFacts.IsFramework(info.Type) && !TypeFacts.HoldsNoData(info.Type) && !TypeFacts.IsTuple(info.Type)
+        && info.Type.GetFields(Declared | BindingFlags.Public).Length == 0;
+
+    private IEnumerable<Type> DeclaringTypes => info.Kind == JsonTypeInfoKind.None ? [] : TypeFacts.WithBaseTypes(info.Type);
+
+    /// <summary>Returns a new instance, with default arguments; <see langword="null"/> if the constructor rejects them.</summary>
+    public object? Construct()
+    {
+        try
+        {
+            if (info.CreateObject is { } create)
+            {
+                return create();
+            }
+
+            ConstructorInfo? constructor = info.ConstructorAttributeProvider as ConstructorInfo;
+            return constructor?.Invoke(new object?[constructor.GetParameters().Length]);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns this shape and all that are read with it, through the given members.</summary>
+    public List<TypeShape> Reachable(Func<MemberShape, bool> follows)
+    {
+        List<TypeShape> found = [this];
+        for (int i = 0; i < found.Count; i++)
+        {
+            TypeShape shape = found[i];
+            IEnumerable<MemberShape> members = shape.Members.Where(member => follows(member) && !member.HasConverter);
+            TypeShape?[] next = [shape.Element, .. shape.DerivedTypes, .. members.Select(member => shapes.Find(member.Type))];
+            found.AddRange([.. next.OfType<TypeShape>().Except(found)]);
+        }
+
+        return found;
+    }
+
+    private static bool IsIgnored(MemberInfo member) => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
+        is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenReading or JsonIgnoreCondition.WhenWriting;
+
+    private IEnumerable<MemberShape> WrittenMembers()
+    {
+        foreach (JsonPropertyInfo property in info.Properties)
+        {
+            if (property.Get is not null && !property.IsExtensionData
+                && property.AttributeProvider is MemberInfo declaration && !IsIgnored(declaration))
+            {
+                MemberShape member = new(declaration, property, MemberRole.Computed);
+                yield return member with { Role = RoleOf(member, property) };
+            }
+        }
+    }
+
+    private IEnumerable<MemberShape> UnwrittenMembers()
+    {
+        List<string?> known = [.. info.Properties.Where(property => property.Get is not null || property.Set is null)
+            .Select(property => (property.AttributeProvider as MemberInfo)?.Name)];
+        foreach (Type type in DeclaringTypes)
+        {
+            MemberInfo[] properties = TypeFacts.IsFramework(type) ? [] : type.GetProperties(Declared | BindingFlags.Public);
+            foreach (MemberInfo declaration in properties.Concat(type.GetFields(Declared | BindingFlags.Public)))
+            {
+                MemberShape member = new(declaration, null, MemberRole.Unwritten);
+                if (member.HasStorage && !known.Contains(member.Name) && !IsIgnored(declaration)
+                    && ((member.HasSetter && member.Type == typeof(object)) || !TypeFacts.HoldsNoData(member.Type)))
+                {
+                    yield return member;
+                }
+            }
+        }
+    }
+
+    private MemberRole RoleOf(MemberShape member, JsonPropertyInfo property)
+    {
+        if (IsOpaque)
+        {
+            return MemberRole.Computed;
+        }
+
+        if (property.Set is not null || property.AssociatedParameter is not null)
+        {
+            return MemberRole.Settable;
+        }
+
+        if (member.HasSetter)
+        {
+            return MemberRole.NonPublicSetter;
+        }
+
+        if (CanPopulate(member))
+        {
+            return MemberRole.Populated;
+        }
+
+        return member.HasStorage ? MemberRole.GetOnly : MemberRole.Computed;
+    }
+
+    private bool CanPopulate(MemberShape member)
+    {
+        JsonTypeInfoKind kind = shapes.Find(member.Type)?.Info.Kind ?? JsonTypeInfoKind.None;
+        if (member.Type.IsValueType || member.HasConverter || (kind == JsonTypeInfoKind.None && !member.Type.IsSZArray))
+        {
+            return false;
+        }
+
+        if (member.GetInitialValue(Prototype) is not { } initial)
+        {
+            return member.HasStorage;
+        }
+
+        bool isSharedConstant = ReferenceEquals(initial, member.GetInitialValue(Construct()));
+        if (isSharedConstant)
+        {
+            return false;
+        }
+
+        if (member.HasStorage)
+        {
+            return kind == JsonTypeInfoKind.Object || CollectionItems.IsMutable(initial);
+        }
+
+        // A getter such as "Items => _items" returns the same collection each time, unlike one that computes it.
+        return CollectionItems.IsMutable(initial) && CollectionItems.IsEmpty(initial)
+            && ReferenceEquals(initial, member.GetInitialValue(Prototype));
+    }
+
+    private MemberShape[] FindHiddenFields()
+    {
+        Type[] types = [.. DeclaringTypes.Where(type => !TypeFacts.IsFramework(type))];
+        IEnumerable<string> ignored = types
+            .SelectMany(type => type.GetProperties(Declared | BindingFlags.Public | BindingFlags.NonPublic))
+            .Where(property => IsIgnored(property) || property.IsDefined(typeof(JsonExtensionDataAttribute)))
+            .Select(property => property.Name);
+        SortedSet<string> owners = new(
+            Members.Where(member => member.Role != MemberRole.Computed).Select(member => member.Name).Concat(ignored),
+            StringComparer.OrdinalIgnoreCase);
+        return [.. types.SelectMany(type => type.GetFields(Declared | BindingFlags.NonPublic))
+            .Where(stored => !IsIgnored(stored) && !TypeFacts.HoldsNoData(stored.FieldType))
+            .Select(stored => new MemberShape(stored, null, MemberRole.Unwritten))
+            .Where(hidden => !owners.Contains(hidden.Name) && !owners.Contains(hidden.Name.Split('_')[^1]))];
+    }
+}

@@ -1,0 +1,44 @@
+using System.Buffers;
+using System.Text;
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>A typed state machine whose state is its last command.</summary>
+/// <typeparam name="T">The type of the state and the commands.</typeparam>
+internal class StateHolder<T>(T state, RaftSerializer? serializer = null)
+    : TypedStateMachine<T, T, int, int, int>(serializer ?? Shapes.ShapeJson.Default, state)
+{
+    public T Value
+    {
+        get => State;
+        set => State = value;
+    }
+
+    public string TakeSnapshot()
+    {
+        using ISnapshotSource source = ((IStateMachine)this).Capture()!;
+        return Encoding.UTF8.GetString(source.ReadAll(100));
+    }
+
+    public T LoadSnapshot(string snapshot)
+    {
+        using ISnapshotSink sink = ((IStateMachine)this).BeginRestore();
+        sink.Write(Encoding.UTF8.GetBytes(snapshot));
+        sink.Verify();
+        sink.Commit();
+        return State;
+    }
+
+    public T ApplyJson(string command)
+    {
+        Apply(new(new(1), new(1), default, default, Encoding.UTF8.GetBytes(command)), new ArrayBufferWriter<byte>());
+        return State;
+    }
+
+    protected override int Apply(T command, in AppliedEntry entry)
+    {
+        State = command;
+        return 0;
+    }
+}
