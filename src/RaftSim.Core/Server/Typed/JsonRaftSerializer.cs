@@ -88,8 +88,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
 
-    internal override string? FindDifference<T>(T live, T copy) =>
-        new StateComparison(_shapes).Compare(live, copy, RootOf<T>().Shape);
+    internal override string? FindDifference<T>(T live, T copy, bool lacksCaches) =>
+        new StateComparison(_shapes, lacksCaches).Compare(live, copy, RootOf<T>().Shape);
 
     private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
         JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;

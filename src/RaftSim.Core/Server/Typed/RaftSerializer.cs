@@ -79,8 +79,13 @@ public abstract class RaftSerializer
 
     /// <summary>Describes how a deserialized copy differs from a state; <see langword="null"/> if it is not known to.</summary>
     /// <typeparam name="T">The declared type of the state.</typeparam>
-    internal virtual string? FindDifference<T>(T live, T copy)
+    internal virtual string? FindDifference<T>(T live, T copy, bool lacksCaches)
     {
+        if (lacksCaches)
+        {
+            return null;
+        }
+
         // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
         ulong? wanted = Digest.OfJson(ToBytes(live));
         return wanted is null || wanted == Digest.OfJson(ToBytes(copy)) ? null : " is saved as other JSON once it is loaded";

@@ -147,7 +147,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         string? difference;
         try
         {
-            difference = _serializer.FindDifference(State, ReadState(snapshot));
+            difference = _serializer.FindDifference(State, ReadState(snapshot), lacksCaches: IsOverride(Restored));
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -199,7 +199,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     }
 
     private static bool IsOverride(Delegate method) =>
-        method.Method.DeclaringType != typeof(TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResult>);
+        method.Method.DeclaringType!.Assembly != typeof(SimpleStateMachine).Assembly;
 
     private TState ReadState(ReadOnlyMemory<byte> snapshot)
     {

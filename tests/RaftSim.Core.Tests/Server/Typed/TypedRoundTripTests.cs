@@ -124,6 +124,14 @@ public sealed class TypedRoundTripTests
     }
 
     [Fact]
+    public void A_cache_that_Restored_rebuilds_does_not_prevent_snapshots()
+    {
+        Rebuilding machine = new();
+        machine.Restored(default, RestoreReason.Start);
+        Assert.Equal("""{"Prefix":"","Issued":1}""", machine.TakeSnapshot());
+    }
+
+    [Fact]
     public void The_remedies_for_fields_and_cycles_work()
     {
         StateHolder<Box<(int, int)>> tuple = new(new() { Value = (1, 2) }, RemedyJson.Default);
@@ -158,6 +166,11 @@ public sealed class TypedRoundTripTests
             Assert.Equal(json, JsonSerializer.Serialize(copy, typeof(T), ShapeJson.Default));
             check(copy);
         }
+    }
+
+    private sealed class Rebuilding() : StateHolder<PrivateField>(new())
+    {
+        public override void Restored(LogIndex index, RestoreReason reason) => State.Issue();
     }
 
     private sealed class CustomLoad<T>(T initial, Func<T, T> repair) : StateHolder<T>(initial)

@@ -9,7 +9,9 @@ namespace RaftSim.Server;
 /// Compares a live state with the copy that its snapshot loads as. A difference is a path and a reason, such as
 /// <c>.Items[2] loads as another value</c>. It contains no keys or values, because it is logged.
 /// </summary>
-internal sealed class StateComparison(TypeShapes shapes)
+/// <param name="shapes">The types of the state.</param>
+/// <param name="lacksCaches">Whether the copy may lack caches, which the state machine rebuilds after a restore.</param>
+internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
 {
     private const string OtherValue = " loads as another value";
 
@@ -134,9 +136,9 @@ internal sealed class StateComparison(TypeShapes shapes)
     }
 
     // A hidden field may be a cache, unless its object loads nothing from which to compute it.
-    private static string? CompareHiddenFields(object live, object copy, TypeShape shape)
+    private string? CompareHiddenFields(object live, object copy, TypeShape shape)
     {
-        if (shape.Element is not null || Array.Exists(shape.Members, member => member.IsLoaded))
+        if (lacksCaches || shape.Element is not null || Array.Exists(shape.Members, member => member.IsLoaded))
         {
             return null;
         }
@@ -168,7 +170,7 @@ internal sealed class StateComparison(TypeShapes shapes)
         foreach (MemberShape member in shape.Members)
         {
             bool isSkipped = member.Role == MemberRole.Computed
-                ? member.HasConverter || !mayHideFields
+                ? member.HasConverter || lacksCaches || !mayHideFields
                 : member.HasConverter && member.IsLoaded;
             if (!isSkipped && CompareMember(live, copy, member) is { } difference)
             {

@@ -68,6 +68,6 @@ internal sealed class ComparerRestorer(TypeShapes shapes)
 
     // A getter without storage or a setter is not called, because it may cache what it computes from an incomplete object.
     private IEnumerable<MemberShape> NestedMembers(TypeShape shape) => shape.Members
-        .Where(member => member.IsLoaded && !member.HasConverter && (member.HasStorage || member.HasSetter))
-        .Where(member => shapes.Find(member.Type)?.Info.Kind != JsonTypeInfoKind.None);
+        .Where(member => member.IsLoaded && !member.HasConverter && (member.HasStorage || member.HasSetter)
+            && shapes.Find(member.Type)?.Info.Kind != JsonTypeInfoKind.None);
 }

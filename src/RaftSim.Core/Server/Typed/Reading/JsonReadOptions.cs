@@ -52,6 +52,6 @@ internal sealed class JsonReadOptions
             info.OnDeserialized = Reverse + info.OnDeserialized;
         }
 
-        static void Reverse(object stack) => CollectionItems.Replace(stack, Enumerable.Reverse(CollectionItems.ToArray(stack)));
+        static void Reverse(object stack) => CollectionItems.Replace(stack, CollectionItems.ToArray(stack).Reverse());
     }
 }

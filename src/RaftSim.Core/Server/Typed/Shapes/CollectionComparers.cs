@@ -29,7 +29,7 @@ internal static class CollectionComparers
         if (ReferenceEquals(comparer, StringComparer.Ordinal))
         {
             // The default order of strings is ordinal only without culture data.
-            bool hasCultures = Comparer<string>.Default.Compare("a", "B") < 0;
+            bool hasCultures = StringComparer.InvariantCulture.Compare("a", "B") < 0;
             return IsSorted(collection) && hasCultures ? comparer : null;
         }
 
