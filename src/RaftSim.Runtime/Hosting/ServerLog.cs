@@ -66,8 +66,11 @@ internal static partial class ServerLog
     private static partial void Raised(
         ILogger logger, LogLevel level, string server, string text, ServerEventKind kind, Term term);
 
-    public static void Raised(ILogger logger, string server, in ServerEvent raised) =>
-        Raised(logger, LevelOf(raised), server, raised.Text, raised.Kind, raised.Term);
+    public static void Raised(ILogger logger, string server, in ServerEvent raised)
+    {
+        LogLevel level = LevelOf(raised);
+        Raised(logger, level, server, raised.Text, raised.Kind, raised.Term);
+    }
 
     private static LogLevel LevelOf(in ServerEvent raised)
     {
