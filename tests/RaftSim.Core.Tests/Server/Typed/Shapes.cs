@@ -62,7 +62,7 @@ internal static partial class Shapes
         public void Increment() => History.Push(Count++);
     }
 
-    internal struct Point
+    internal record struct Point
     {
         public int X { get; internal set; }
     }

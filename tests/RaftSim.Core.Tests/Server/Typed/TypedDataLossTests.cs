@@ -102,6 +102,7 @@ public sealed class TypedDataLossTests
         AssertReported(new Box<T> { Value = value }, ">.Value", remedy);
 
     private static void AssertReported<T>(T state, string member, string remedy)
+        where T : class
     {
         string problem = Assert.Single(new StateHolder<T>(state).FindTypeProblems());
         Assert.Contains(member, problem, StringComparison.Ordinal);
@@ -110,6 +111,7 @@ public sealed class TypedDataLossTests
     }
 
     private static void AssertNoSnapshot<T>(T state, string reason)
+        where T : class
     {
         StateHolder<T> machine = new(default!) { Value = state };
         Assert.Contains(reason, Assert.ThrowsAny<Exception>(machine.TakeSnapshot).Message, StringComparison.Ordinal);
