@@ -86,13 +86,27 @@ public sealed class SimScenarioTests
     [Fact]
     public void Wiped_and_removed_servers_come_back()
     {
+        using StringWriter trace = new();
         SimulationResult result = SimScenario.Parse("""
             for 30s
             at 3s wipe s2
             at 4s restart s2
             at 20s remove s0 s1
-            """).Run().RequireSuccess();
+            """).Run(trace).RequireSuccess();
         Assert.Equal(1, result.Faults[FaultKind.Wipe]);
+        IEnumerable<string> configurations = trace.ToString().Split('\n')
+            .Where(static line => line.Contains(" s0 ConfigurationChanged: ", StringComparison.Ordinal))
+            .Select(static line => line.Split(": ")[^1]);
+        Assert.Equal(
+            [
+                "s0, s1",
+                "s0, s1, s2 (non-voter)",
+                "s0, s2 (non-voter)",
+                "s0, s2 (non-voter), s1 (non-voter)",
+                "s0, s2, s1 (non-voter)",
+                "s0, s2, s1",
+            ],
+            configurations);
     }
 
     [Fact]
