@@ -20,8 +20,12 @@ public sealed class ServerView
         int[] NumbersOf(Suffrage suffrage) =>
         [
             .. Enumerable.Range(0, cluster.Count).Where(server =>
-                Array.Exists(configured, one => one.Suffrage == suffrage && one.Address == cluster.AddressOf(server))),
+                Array.Exists(configured, one => one.Suffrage == suffrage && IsEntryOf(server, one))),
         ];
+
+        bool IsEntryOf(int server, ConfiguredServer entry) => cluster.OthersAtAddressOf(server).Any()
+            ? entry.Disk == cluster.StateOf(server).Disk
+            : entry.Address == cluster.AddressOf(server);
     }
 
     /// <summary>The server number that steps refer to.</summary>

@@ -48,9 +48,9 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
 
     private async Task<bool> HasConvergedAsync()
     {
-        for (int server = 0; server < _cluster.Count; server++)
+        foreach (int server in Enumerable.Range(0, _cluster.Count).Where(run.ReturnsAtHealing))
         {
-            await run.StartAsync(server);
+            await run.StartAtAddressAsync(server);
         }
 
         if (_cluster.Leader is not int leader || await run.GetHealthAsync() is not { } health || HasPendingPromotion(health))

@@ -36,6 +36,15 @@ internal sealed class RaftInvariants
         }
     }
 
+    /// <summary>Returns the number of voters in a server's latest sample.</summary>
+    public int VoterCountOf(string server)
+    {
+        lock (_gate)
+        {
+            return _latest.TryGetValue(server, out var latest) ? latest.Sample.Voters.Count : 0;
+        }
+    }
+
     /// <summary>Samples a server. Only its loop may call this.</summary>
     public void Observe(string server, ServerNode node)
     {

@@ -8,7 +8,12 @@ namespace RaftSim.Testing;
 /// <summary>The Raft state of one server.</summary>
 internal readonly record struct NodeState(
     ServerId Id, RaftRole Role, Term Term, LogIndex LastIndex, LogIndex Applied, Configuration Configuration,
-    LogIndex ConfigurationIndex);
+    LogIndex ConfigurationIndex, DiskId Disk)
+{
+    /// <summary>Returns the server's entry in a configuration. After a wipe, its former entry does not count.</summary>
+    public ConfiguredServer? EntryIn(Configuration configuration) =>
+        configuration.TryFind(Id, out ConfiguredServer entry) && entry.Disk == Disk ? entry : null;
+}
 
 /// <summary>
 /// The operations that a schedule needs of a target. <see cref="ScheduleRun"/> calls them only where they apply. Requests and
@@ -66,6 +71,16 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     public abstract void Send(int server, ServerRequest request, Action<ServerReply> responded);
 
     public abstract ServerAddress AddressOf(int server);
+
+    /// <summary>Returns the other servers that have the address of a server. At most one server runs at an address.</summary>
+    public IEnumerable<int> OthersAtAddressOf(int server) =>
+        Enumerable.Range(0, Count).Where(other => other != server && AddressOf(other) == AddressOf(server));
+
+    /// <summary>Sets the address of the server that is added next.</summary>
+    public abstract void SetNextAddress(ServerAddress address);
+
+    /// <summary>Returns whether a server's engine has added or removed a voter ahead of its configuration.</summary>
+    public virtual bool IsChangingVoters(int server) => false;
 
     public abstract bool IsRunning(int server);
 

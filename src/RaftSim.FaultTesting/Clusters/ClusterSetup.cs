@@ -21,9 +21,9 @@ internal sealed record ClusterSetup(
     public Func<FaultClient, string, Task<string>>? Client { get; init; }
 
     /// <summary>The maximum number of servers that the schedule can start.</summary>
-    public int Capacity { get; init; } =
-        Math.Min(
-            LocalCluster.ServersMax, Schedule.Servers + Schedule.Steps.Count(static step => step.Kind == FaultStepKind.Join));
+    public int Capacity { get; init; } = Math.Min(
+        LocalCluster.ServersMax,
+        Schedule.Servers + Schedule.Steps.Count(static step => step.Kind is FaultStepKind.Join or FaultStepKind.Replace));
 
     /// <summary>Configures a server, so that elections, snapshots and pruning all happen within seconds.</summary>
     public RaftServerOptions ApplyTo(RaftServerOptions options, int server)

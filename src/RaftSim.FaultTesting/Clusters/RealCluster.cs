@@ -105,6 +105,16 @@ internal class RealCluster : ClusterDriver
 
     public override ServerAddress AddressOf(int server) => _addresses[server];
 
+    public override void SetNextAddress(ServerAddress address) => _addresses[Count] = address;
+
+    // A server that is starting or joining may lack either list.
+    public override bool IsChangingVoters(int server)
+    {
+        int counted = _invariants.VoterCountOf(Nodes.Servers[server].Name);
+        int configured = StateOf(server).Configuration.VoterCount;
+        return counted > 0 && configured > 0 && counted != configured;
+    }
+
     public override bool IsRunning(int server) => Nodes.Servers[server].IsRunning;
 
     public override NodeState StateOf(int server)
@@ -112,7 +122,7 @@ internal class RealCluster : ClusterDriver
         ServerStatus status = Nodes.Servers[server].Status;
         return new(
             status.Id, status.Role, status.Term, status.LastIndex, status.Applied, status.Configuration,
-                status.ConfigurationIndex);
+                status.ConfigurationIndex, status.Disk);
     }
 
     public override IStateMachine StateMachineOf(int server) => _observers[server].Machine!;

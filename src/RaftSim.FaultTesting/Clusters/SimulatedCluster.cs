@@ -58,6 +58,8 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     public override ServerAddress AddressOf(int server) => World.AddressOf(server);
 
+    public override void SetNextAddress(ServerAddress address) => World.Addresses.Move([Count], [address]);
+
     public override bool IsRunning(int server) => World.IsUp(server);
 
     public override NodeState StateOf(int server)
@@ -66,7 +68,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         RaftStatus status = World.At(server).Node?.Consensus?.Status ?? World.Status(server);
         return new(
             status.Self, status.Role, status.Term, status.LastIndex, status.Applied, status.Configuration,
-                status.ConfigurationIndex);
+                status.ConfigurationIndex, World.DiskOf(server));
     }
 
     public override IStateMachine StateMachineOf(int server) => World.StateMachine(server);
@@ -79,7 +81,16 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     public override Task FailDiskAsync(int server) => Do(() => World.FailNext(MarkFaulty(server), SimDiskFault.SyncFailure));
 
-    public override Task StartAsync(int server) => Do(() => World.Restart(server));
+    public override Task StartAsync(int server) => Do(() =>
+    {
+        if (OthersAtAddressOf(server).Any())
+        {
+            // The network routes an address to the server that has moved there last.
+            World.Network.Move(server, AddressOf(server), AddressOf(server));
+        }
+
+        World.Restart(server);
+    });
 
     public override bool InstallUpgrade(int server)
     {

@@ -34,8 +34,9 @@ public sealed class FaultScheduleGenerator
     public Gen<byte[]>? Queries { get; set; }
 
     /// <summary>
-    /// The relative frequency of each kind of step. A kind with the weight 0 does not occur. Without crashes there are no power
-    /// and disk faults either, unless their weights are changed or <see cref="Only"/> names them.
+    /// The relative frequency of each kind of step. A kind with the weight 0 does not occur. Nor do the kinds that include it,
+    /// unless their weights are changed or <see cref="Only"/> names them: power and disk faults include a crash,
+    /// <see cref="FaultStep.Replace"/> also a leave and a join, and <see cref="FaultStep.HealMajority"/> a partition.
     /// </summary>
     public IDictionary<FaultStepKind, int> Weights { get; } =
         Enum.GetValues<FaultStepKind>().ToDictionary(static kind => kind, DefaultWeightOf);
@@ -74,9 +75,11 @@ public sealed class FaultScheduleGenerator
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
             from steps in Gen.Frequency(WeightedSteps(servers, canApply)).ArrayOf(count)
             from start in Gen.Frequency(
-                (5, Gen.Constant<FaultStep[]>([])), (2, MissedChanges(servers)), (1, Gen.Constant(_deposedLeader)))
+                (5, Gen.Constant<FaultStep[]>([])), (2, MissedChanges(servers)), (1, Gen.Constant(_deposedLeader)),
+                (1, ReusedAddress(servers)))
+            from last in HealMajority(servers)
             let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
-            select new FaultSchedule(servers, (ulong)seed, fits ? [.. start, .. steps[start.Length..]] : steps);
+            select new FaultSchedule(servers, (ulong)seed, EndWith(last, fits ? [.. start, .. steps[start.Length..]] : steps));
     }
 
     private static int DefaultWeightOf(FaultStepKind kind) => kind switch
@@ -103,9 +106,33 @@ public sealed class FaultScheduleGenerator
             FaultStep.RefuseConnections(other, lagging), FaultStep.Wait(1_500),
         };
 
+    // A server misses a replacement, and then reaches only the removed server. Fewer than five could not commit the removal.
+    private static Gen<FaultStep[]> ReusedAddress(int servers) =>
+        from removed in Gen.Choose(0, servers - 1)
+        from lagging in Gen.Choose(0, servers - 1)
+        select new[]
+        {
+            servers < 5 ? FaultStep.Wait(50) : FaultStep.Partition(lagging), FaultStep.Replace(removed), FaultStep.Wait(700),
+            FaultStep.Join(), FaultStep.Heal(), FaultStep.Partition(lagging, removed), FaultStep.Wait(1_500),
+        };
+
+    private static Gen<FaultStep> HealMajority(int servers) =>
+        Gen.Shuffle(Enumerable.Range(0, servers + 1).ToArray()).Select(FaultStep.HealMajority);
+
+    private static FaultStepKind[] FaultsIn(FaultStepKind kind) => kind switch
+    {
+        FaultStepKind.CrashDuringWrite or FaultStepKind.PowerLoss or FaultStepKind.FailDisk or FaultStepKind.FillDisk =>
+            [FaultStepKind.Crash],
+        FaultStepKind.Replace => [FaultStepKind.Crash, FaultStepKind.Leave, FaultStepKind.Join],
+        FaultStepKind.HealMajority => [FaultStepKind.Partition],
+        _ => [],
+    };
+
+    private FaultStep[] EndWith(FaultStep last, FaultStep[] steps) =>
+        IsAllowed(last.Kind) && StepsMax > 1 ? [.. steps.Take(StepsMax - 1), last] : steps;
+
     private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0
-        && (kind is not (FaultStepKind.CrashDuringWrite or FaultStepKind.PowerLoss or FaultStepKind.FailDisk
-            or FaultStepKind.FillDisk) || _hasExplicitKinds || weight != DefaultWeightOf(kind) || IsAllowed(FaultStepKind.Crash));
+        && (_hasExplicitKinds || weight != DefaultWeightOf(kind) || FaultsIn(kind).All(IsAllowed));
 
     private string? Validate(Func<FaultStepKind, bool> canApply)
     {
@@ -187,6 +214,8 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.ResetConnections => Gen.Constant(FaultStep.ResetConnections()),
             FaultStepKind.SlowSync => any.Zip(Gen.Elements(20, 100, 500), FaultStep.SlowSync),
             FaultStepKind.Heal => Gen.Constant(FaultStep.Heal()),
+            FaultStepKind.HealMajority => HealMajority(servers),
+            FaultStepKind.Replace => any.Select(FaultStep.Replace),
             FaultStepKind.Join => Gen.Constant(FaultStep.Join()),
             FaultStepKind.Leave => any.Select(FaultStep.Leave),
             FaultStepKind.TransferLeadership => numbered.Select(FaultStep.TransferLeadership),

@@ -187,12 +187,28 @@ public sealed class FaultStep
     /// <summary>Ends all partitions, refusals, latency, loss and disk faults.</summary>
     public static FaultStep Heal() => new(FaultStepKind.Heal, Do(static run => run.Cluster.Heal()));
 
+    /// <summary>
+    /// Heals and starts only a majority of the voters, partitions it from the other servers, and waits until it completes a write
+    /// and a read. The run fails if it does not.
+    /// </summary>
+    /// <param name="preferred">The servers to choose first, in order. The others follow by their numbers.</param>
+    public static FaultStep HealMajority(params int[] preferred) => new(
+        FaultStepKind.HealMajority, run => new MajorityCheck(run, [.. preferred.Select(run.Resolve)]).RunAsync(),
+        [.. preferred.Select(PrintServer)]);
+
     /// <summary>Restarts a server that has left, or else starts a new joining server, up to nine in all.</summary>
     public static FaultStep Join() => new(FaultStepKind.Join, static run => run.JoinAsync());
 
     /// <summary>Sends a leave request to a server. If acknowledged, the server stays down until a <see cref="Join"/>.</summary>
     public static FaultStep Leave(int server) =>
         new(FaultStepKind.Leave, run => run.LeaveAsync(run.Resolve(server)), PrintServer(server));
+
+    /// <summary>
+    /// Crashes a server, and requests its removal. If that is acknowledged, a new server joins at its address. A later
+    /// <see cref="Join"/> crashes the new server, and restarts the removed one with its old data directory and address.
+    /// </summary>
+    public static FaultStep Replace(int server) =>
+        new(FaultStepKind.Replace, run => run.ReplaceAsync(run.Resolve(server)), PrintServer(server));
 
     /// <summary>Requests a leadership transfer to a server.</summary>
     public static FaultStep TransferLeadership(int to) => new(

@@ -80,4 +80,10 @@ public enum FaultStepKind
 
     /// <inheritdoc cref="FaultStep.Upgrade"/>
     Upgrade,
+
+    /// <inheritdoc cref="FaultStep.HealMajority"/>
+    HealMajority,
+
+    /// <inheritdoc cref="FaultStep.Replace"/>
+    Replace,
 }

@@ -12,6 +12,7 @@ internal sealed class ScheduleRun
     public const int ResponseTimeoutMilliseconds = 3_000;
 
     private const int StepWaitMilliseconds = 300;
+    private const int ElectionWaitMilliseconds = 1_000;
     private const int RecoveryTimeoutMilliseconds = 90_000;
 
     private readonly Dictionary<int, long> _pausedUntil = [];
@@ -71,7 +72,14 @@ internal sealed class ScheduleRun
     public IEnumerable<int> ExpectedMembers =>
         Enumerable.Range(0, Cluster.Setup.Schedule.Servers).All(_mayHaveLeft.Contains)
             ? []
-            : Enumerable.Range(0, Cluster.Count).Except(_mayHaveLeft).Where(KnowsMember);
+            : Enumerable.Range(0, Cluster.Count).Except(_mayHaveLeft).Where(ReturnsAtHealing).Where(KnowsMember);
+
+    /// <summary>
+    /// Returns whether healing starts a server. Of those that share an address, a quorum can need only the one admitted last.
+    /// </summary>
+    public bool ReturnsAtHealing(int server) => !_left.Contains(server)
+        && Cluster.OthersAtAddressOf(server).Except(_left).Append(server).OrderBy(LastAdmissionOf).ThenBy(static one => one)
+            .Last() == server;
 
     /// <summary>Starts the servers, and waits until they have formed a cluster.</summary>
     public async Task StartAsync()
@@ -162,10 +170,10 @@ internal sealed class ScheduleRun
         return Cluster.IsRunning(server) ? Cluster.CrashAsync(server) : Task.CompletedTask;
     }
 
-    /// <summary>Starts a server, unless it runs or has left.</summary>
+    /// <summary>Starts a server, unless it runs, has left, or another one runs at its address.</summary>
     public Task StartAsync(int server)
     {
-        if (Cluster.IsRunning(server) || _left.Contains(server))
+        if (Cluster.IsRunning(server) || _left.Contains(server) || Cluster.OthersAtAddressOf(server).Any(Cluster.IsRunning))
         {
             return Task.CompletedTask;
         }
@@ -174,10 +182,20 @@ internal sealed class ScheduleRun
         return Cluster.StartAsync(server);
     }
 
+    /// <summary>Starts a server, unless it runs or has left. Another one that runs at its address is crashed first.</summary>
+    public async Task StartAtAddressAsync(int server)
+    {
+        if (!_left.Contains(server))
+        {
+            await Task.WhenAll(Cluster.OthersAtAddressOf(server).Select(CrashAsync));
+            await StartAsync(server);
+        }
+    }
+
     public async Task RestartAsync(int server)
     {
         await CrashAsync(server);
-        await StartAsync(server);
+        await StartAtAddressAsync(server);
     }
 
     /// <summary>Crashes all servers at once, and starts them again.</summary>
@@ -212,9 +230,10 @@ internal sealed class ScheduleRun
 
     public void ResumeAll() => ResumeWhere(static _ => true);
 
-    // Servers that join later are on the other side.
-    public void Partition(int[] group)
+    // Servers that join later are on the other side. Those that share an address are on the same one.
+    public void Partition(int[] servers)
     {
+        int[] group = [.. servers, .. servers.SelectMany(Cluster.OthersAtAddressOf)];
         foreach (int outside in Enumerable.Range(0, Cluster.Setup.Capacity).Except(group))
         {
             foreach (int inside in group)
@@ -258,17 +277,38 @@ internal sealed class ScheduleRun
         {
             int former = _left.Min;
             _left.Remove(former);
-            await StartAsync(former);
+            await StartAtAddressAsync(former);
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
         {
-            if (_isUpgrading)
-            {
-                Cluster.InstallUpgrade(Cluster.Count);
-            }
+            await AddServerAsync();
+        }
+    }
 
-            await Cluster.AddServerAsync();
-            Clients.Start(Cluster.Count - 1);
+    /// <summary>Removes a server without its knowledge, unless it has left, and adds a new one at its address.</summary>
+    public async Task ReplaceAsync(int server)
+    {
+        ServerId id = Cluster.StateOf(server).Id;
+        if (id.IsNone || Cluster.Count == Cluster.Setup.Capacity || !Cluster.OthersAtAddressOf(server).All(_left.Contains))
+        {
+            return;
+        }
+
+        if (!_left.Contains(server))
+        {
+            await CrashAsync(server);
+            await WaitUntilAsync(() => Cluster.Leader is not null, ElectionWaitMilliseconds);
+            if (Cluster.Leader is int leader)
+            {
+                RemoveServerRequest removal = new(id.Value, null);
+                await RemoveAsync(server, RequestAsync(leader, removal, ResponseTimeoutMilliseconds));
+            }
+        }
+
+        if (_left.Contains(server))
+        {
+            Cluster.SetNextAddress(Cluster.AddressOf(server));
+            await AddServerAsync();
         }
     }
 
@@ -285,6 +325,33 @@ internal sealed class ScheduleRun
             Cluster.RecordLeave(server);
             await CrashAsync(server);
         }
+    }
+
+    private async Task AddServerAsync()
+    {
+        if (_isUpgrading)
+        {
+            Cluster.InstallUpgrade(Cluster.Count);
+        }
+
+        await Cluster.AddServerAsync();
+        Clients.Start(Cluster.Count - 1);
+    }
+
+    // Only a committed admission counts: one that was applied, or that a promotion has followed.
+    private LogIndex LastAdmissionOf(int server)
+    {
+        LogIndex last = LogIndex.Zero;
+        foreach (NodeState other in Enumerable.Range(0, Cluster.Count).Select(Cluster.StateOf))
+        {
+            if (Cluster.StateOf(server).EntryIn(other.Configuration) is { } entry
+                && (entry.AddedAt <= other.Applied || entry.Suffrage == Suffrage.Voter))
+            {
+                last = LogIndex.Max(last, entry.AddedAt);
+            }
+        }
+
+        return last;
     }
 
     // A server's peer list has the initial servers and all earlier ones. It knows later ones only from its configuration.

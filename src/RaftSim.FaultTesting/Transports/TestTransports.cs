@@ -5,10 +5,10 @@ using RaftSim.Server;
 namespace RaftSim.Testing;
 
 /// <summary>
-/// Opens the transport of one server. It is called again with the same address when the server restarts, after the earlier
-/// transport has been disposed.
+/// Opens the transport of one server. It is called again with the same address when the server restarts or is replaced,
+/// after the earlier transport has been disposed.
 /// </summary>
-/// <param name="address">Where the transport listens: IP:PORT on the loopback interface, which no other server has.</param>
+/// <param name="address">Where the transport listens: IP:PORT on the loopback interface, where no other server runs.</param>
 /// <param name="received">The callback for arriving messages.</param>
 public delegate ITransport TransportFactory(ServerAddress address, Action<Envelope> received);
 

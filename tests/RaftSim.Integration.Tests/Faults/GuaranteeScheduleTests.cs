@@ -19,6 +19,7 @@ public sealed class GuaranteeScheduleTests
         FaultStepKind.Wait, FaultStepKind.Crash, FaultStepKind.Restart, FaultStepKind.Pause, FaultStepKind.Partition,
         FaultStepKind.Block, FaultStepKind.Latency, FaultStepKind.Loss, FaultStepKind.Heal, FaultStepKind.TransferLeadership,
         FaultStepKind.CutStream, FaultStepKind.RefuseConnections, FaultStepKind.ResetConnections, FaultStepKind.SlowSync,
+        FaultStepKind.HealMajority,
     ];
 
     public static TheoryData<string> Targets => [Simulator, Engines.Builtin, Engines.DotNext];
@@ -30,8 +31,9 @@ public sealed class GuaranteeScheduleTests
     {
         ConfigurationHistory history = new();
         FaultStep race = new("Race()", history.RaceAsync);
+        FaultStep first = new("FirstRace()", run => run.RequireAsync("no read succeeded", () => history.RaceAsync(run)));
         await NewTest(target)
-            .RunAsync(Rewrite(schedule, [race, .. schedule.Steps.SelectMany(step => (FaultStep[])[step, race])]));
+            .RunAsync(Rewrite(schedule, [first, .. schedule.Steps.SelectMany(step => (FaultStep[])[step, race])]));
         history.RequireLinearizable();
     });
 
@@ -100,6 +102,7 @@ public sealed class GuaranteeScheduleTests
         {
             // Only on real nodes can a slow machine cause a further election.
             ServerView leader = cluster.Leader ?? cluster.Servers.MaxBy(static server => server.Term)!;
+            Assert.NotEmpty(leader.Voters);
             Assert.All(leader.Voters, voter => Assert.Equal(leader.Voters, cluster.Servers[voter].Voters));
         },
     }.ToProperty().CheckAsync(CountFor(target));
@@ -156,13 +159,14 @@ public sealed class GuaranteeScheduleTests
         public bool IsReadOnly(Operation operation) => operation.Written is null || operation.IsApplied == false;
 
         // One server reads the configuration, and all servers try to change it from that version at the same time.
-        public async Task RaceAsync(ScheduleRun run)
+        // Returns whether the read has succeeded.
+        public async Task<bool> RaceAsync(ScheduleRun run)
         {
             long calledAt = Interlocked.Increment(ref _clock);
             int reader = run.Resolve((int)calledAt);
             if (await run.RequestAsync(reader, new GetAutopilotConfigRequest(Stale: false)) is not AutopilotConfigReply read)
             {
-                return;
+                return false;
             }
 
             Add(new(new(read.Config.MaxTrailingLogs), calledAt, Interlocked.Increment(ref _clock)));
@@ -175,12 +179,15 @@ public sealed class GuaranteeScheduleTests
                     new(read.Config with { MaxTrailingLogs = _lastValue }, read.ModifyIndex.Value);
                 run.Cluster.Send(server, request, reply => Complete(position, reply));
             }
+
+            return true;
         }
 
         public void RequireLinearizable()
         {
             lock (_operations)
             {
+                Assert.NotEmpty(_operations);
                 HistoryVerdict verdict = HistorySearch.Judge(this, _operations);
                 Assert.True(verdict.IsLinearizable, $"{verdict}: {string.Join('\n', _operations)}");
             }

@@ -71,7 +71,9 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     public override async Task CheckConvergedAsync(ScheduleRun run)
     {
         await base.CheckConvergedAsync(run);
-        await run.RequireAsync("DotNext's members did not become the voters", () => Task.FromResult(run.Members.All(HasVoters)));
+        await run.RequireAsync(
+            "DotNext's members did not become the voters",
+            () => Task.FromResult(run.Members.Length > 0 && run.Members.All(HasVoters)));
 
         // A follower only forwards, so each earlier leader also has to serve as the leader.
         foreach (int server in run.Members.Where(server => !nodes.ChangesMembership && _led.ContainsKey(Nodes.Servers[server])))

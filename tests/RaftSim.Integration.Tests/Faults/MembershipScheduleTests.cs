@@ -53,7 +53,10 @@ public sealed class MembershipScheduleTests
     {
         Servers = Gen.Choose(2, 4),
         StepsMax = stepsMax,
-        Weights = { [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0, [FaultStepKind.Autopilot] = 0 },
+        Weights =
+        {
+            [FaultStepKind.Join] = 4, [FaultStepKind.Leave] = 0, [FaultStepKind.Autopilot] = 0, [FaultStepKind.Replace] = 8,
+        },
         CustomSteps =
         {
             (2, ReplicationSteps.AnyRefuse),

@@ -74,9 +74,7 @@ internal static class MembershipSteps
         (int receiver, ServerRequest? request) = change switch
         {
             MembershipChange.Leave => (server, new LeaveRequest()),
-            MembershipChange.Remove => (
-                context.Run.Resolve(server + 1 + variant),
-                new RemoveServerRequest(null, context.Cluster.AddressOf(server).Value)),
+            MembershipChange.Remove => (context.Run.Resolve(server + 1 + variant), RemovalOf(context.Cluster, server)),
             _ => (server, (ServerRequest?)null),
         };
 
@@ -107,6 +105,11 @@ internal static class MembershipSteps
 
         await (removal is null ? Task.CompletedTask : context.Run.RemoveAsync(server, removal));
     }
+
+    // A reused address may stand for another server.
+    private static RemoveServerRequest RemovalOf(ClusterDriver cluster, int server) => cluster.OthersAtAddressOf(server).Any()
+        ? new(cluster.StateOf(server).Id.Value, null)
+        : new(null, cluster.AddressOf(server).Value);
 
     // Returns the leader of the next change of a vote, which is cut off before it takes its next step.
     private static TaskCompletionSource<int> Watch(StepContext context, Interruption interruption)

@@ -32,6 +32,7 @@ public sealed class ScheduleTests
             LogGuards.Majority => Mostly(ReplicationSteps.AnyLoseMinority, servers: 5, stepsMax: 4),
             _ => Mostly(ReplicationSteps.AnyOvertake, servers: 3, stepsMax: 4),
         };
+        schedules.Weights[FaultStepKind.HealMajority] = 0;
         return ScheduleSearch.FindAsync(new() { Disabled = guard }, schedules.ToArbitrary().Generator);
     }
 

@@ -1,0 +1,42 @@
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Testing;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>Tests schedules in which servers return with an outdated term or configuration.</summary>
+[TestGroup(TestGroup.Bursty)]
+public sealed class ReturningServerTests
+{
+    // s1 votes for s0 twice, and cannot fetch its snapshot. So s1 has the higher term, and s2 the longer log.
+    [Theory]
+    [InlineData(Engines.DotNext)]
+    [LongData(Engines.Builtin)]
+    public Task A_majority_whose_terms_are_apart_elects_a_leader(string engine) => NewTest(engine).RunAsync(new(3, seed: 1,
+    [
+        FaultStep.Crash(1), FaultStep.Wait(2_000), FaultStep.Crash(2), FaultStep.RefuseConnections(1, 0), FaultStep.Restart(1),
+        FaultStep.Restart(0), FaultStep.Wait(1_500), FaultStep.Restart(0), FaultStep.Wait(1_500), FaultStep.Crash(0),
+        FaultStep.HealMajority(1, 2),
+    ]));
+
+    // s1 misses that s5 replaces s0, and that s3 and s4 leave. It hears of the new voters from s2, and then reaches only s0.
+    [Theory]
+    [InlineData(Engines.DotNext)]
+    [LongData(Engines.Builtin)]
+    public Task A_removed_server_does_not_vote_for_its_replacement(string engine) => NewTest(engine).RunAsync(new(5, seed: 1,
+    [
+        FaultStep.Crash(0), FaultStep.Wait(700), FaultStep.Crash(1), FaultStep.Replace(0), FaultStep.Wait(1_500),
+        FaultStep.Leave(3), FaultStep.Leave(4), FaultStep.Wait(700), FaultStep.Crash(5), FaultStep.Restart(2),
+        FaultStep.RefuseConnections(1, 2), FaultStep.Restart(1), FaultStep.Wait(200), FaultStep.Crash(2), FaultStep.Join(),
+        FaultStep.Wait(2_000),
+    ]));
+
+    private static FaultTest NewTest(string engine) => new()
+    {
+        Target = engine is Engines.Builtin ? FaultTarget.Builtin(TestTransports.Tcp) : FaultTarget.DotNext(TestTransports.Tcp),
+        Configure = static options =>
+        {
+            options.SystemTime = RunningTime.Clock;
+            TestBed.KeepDeadServers(options);
+        },
+    };
+}
