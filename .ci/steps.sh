@@ -5,7 +5,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # The verdict does not depend on the caller's language, terminal or cluster.
 export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive
 export DOTNET_CLI_UI_LANGUAGE=en DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDTERMINALLOGGER=off
-unset Lint LONG_TESTS RECORDINGS "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
+unset Lint FAULT_SEED LONG_TESTS RECORDINGS "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
 exec < /dev/null
 
 work=$(mktemp -d)
@@ -65,8 +65,8 @@ print_slowest_classes() {
     | sort -rn | awk 'NR <= 20 { printf "%3d:%02d  %s\n", $1 / 60, $1 % 60, $2 }'
 }
 
-# Prints the slowest classes, the time of each step, what failed, and the counts, and exits. A step that failed counts as one
-# failed test.
+# finish [NOTE]: prints the slowest classes, the time of each step, what failed, the note and the counts, and exits. A step that
+# failed counts as one failed test.
 finish() {
   local code seconds name passed failed
   read -r passed failed < <(awk '{ p += $1; f += $2 } END { print p + 0, f + 0 }' "$work/counts")
@@ -87,6 +87,7 @@ finish() {
   done < "$work/steps"
   awk '$1 != 0 { code = $1; $1 = $2 = ""; sub(/^ +/, "")
     print "FAILED: " $0 (code == 124 ? " (it did not end in time)" : " (exit code " code ")") }' "$work/steps"
+  [ -z "${1:-}" ] || echo "$1"
   echo "$passed passed, $failed failed"
   exit $((failed > 0))
 }

@@ -29,7 +29,7 @@ public sealed class RandomFaultTests(ITestOutputHelper output)
         ulong reads = 0;
         int byLease = 0;
         ulong fetched = 0;
-        for (ulong seed = 1; seed <= SeedsPerCase; seed++)
+        foreach (ulong seed in FaultSeeds.Take((int)SeedsPerCase))
         {
             try
             {

@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using FsCheck;
-using FsCheck.Xunit;
+using FsCheck.Fluent;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Client;
-using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Faults;
 
 namespace RaftSim.Integration.Tests.Client;
 
@@ -17,10 +17,11 @@ public sealed class LockSafetyTests
     private static readonly TimeSpan _step = TimeSpan.FromMilliseconds(250);
 
     // Without a synchronization context, the clients continue on the thread that advances the time.
-    [Property(Replay = "1,7", MaxTest = 30, QuietOnSuccess = true)]
-    public Task A_lock_has_one_holder_and_always_expires(DoNotSize<ulong> seed) => TestBed.OnThreadAsync(() => Run(seed.Item));
+    [Fact]
+    public Task A_lock_has_one_holder_and_always_expires() =>
+        Prop.ForAll<DoNotSize<ulong>>(static seed => Run(seed.Item)).CheckAsync(30);
 
-    private static int Run(ulong seed)
+    private static void Run(ulong seed)
     {
         FakeTimeProvider time = new();
         NomadLockModel nomad = new(time);
@@ -47,7 +48,6 @@ public sealed class LockSafetyTests
         time.Advance(_terms.Delay);
         dead.Cancel();
         Assert.False(nomad.IsLocked);
-        return tokens.Length;
     }
 
     // A holder may keep its handle for long after it has lost the lock.

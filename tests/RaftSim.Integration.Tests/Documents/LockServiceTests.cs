@@ -16,7 +16,7 @@ public sealed class LockServiceTests
     public void The_lock_service_keeps_its_invariants()
     {
         Campaign campaign = new(new PageCode(Page).Load(Machine));
-        campaign.Run(Repeats.Of(2, 2_000));
+        campaign.Run(Repeats.Of(2, 2_000), FaultSeeds.First);
         Assert.NotEqual(0, campaign.Renewals);
         Assert.NotEqual(0, campaign.Releases);
     }
@@ -44,7 +44,7 @@ public sealed class LockServiceTests
 
         public int Releases { get; private set; }
 
-        public void Run(int seeds)
+        public void Run(int seeds, ulong firstSeed = 1)
         {
             Workload workload = Workload.Of(
                 static random => Command(random.Below(Locks), 2, random.Below(5) == 0 ? random.Below(100) : null),
@@ -59,7 +59,7 @@ public sealed class LockServiceTests
                 .InOrder("lease-lasts", static done => Grant.Of(done)?.Name, static (earlier, later) =>
                     Grant.Of(later)!.Shown is not null || later.Restores > earlier.Restores
                     || later.AppliedAt >= earlier.AskedAt + TimeSpan.FromSeconds(Grant.Of(earlier)!.Seconds))
-                .Run(seeds);
+                .Run(seeds, firstSeed);
         }
 
         private static byte[] Command(ulong name, int seconds, ulong? fence) => Encoding.UTF8.GetBytes(fence is null

@@ -34,7 +34,7 @@ public sealed class SqliteStoreTests
         ServiceTest<SqliteStore> test = new(static () => new SqliteStore(), _puts) { Duration = duration };
         int seeds = Repeats.Of(1, 200);
 
-        Assert.Equal(test.Run(seeds).TraceSum, test.Run(seeds).TraceSum);
+        Assert.Equal(test.Run(seeds, FaultSeeds.First).TraceSum, test.Run(seeds, FaultSeeds.First).TraceSum);
     }
 
     [Theory]

@@ -4,7 +4,7 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Runs generated schedules, from fixed seeds.</summary>
+/// <summary>Runs generated schedules.</summary>
 internal static class ScheduleSearch
 {
     private const int Runners = 3;
@@ -15,7 +15,7 @@ internal static class ScheduleSearch
     /// </summary>
     public static Task CheckAsync(this Property property, int count) => Task.WhenAll(Enumerable.Range(0, count)
         .CountBy(static schedule => schedule % Runners)
-        .Select(share => RunAsync(property, count: share.Value, seed: (ulong)share.Key + 1)));
+        .Select(share => RunAsync(property, count: share.Value, runner: (ulong)share.Key)));
 
     /// <summary>
     /// Requires that a schedule finds a planted bug, without shrinking it. The search needs a race, which a slow machine wins
@@ -36,9 +36,10 @@ internal static class ScheduleSearch
         Assert.Fail($"{SchedulesMax} schedules without {setup.Disabled} found nothing");
     }
 
-    private static Task<bool> RunAsync(Property property, int count, ulong seed) => Hosting.TestBed.OnThreadAsync(() =>
+    private static Task<bool> RunAsync(Property property, int count, ulong runner) => Hosting.TestBed.OnThreadAsync(() =>
     {
-        property.Check(Config.QuickThrowOnFailure.WithMaxTest(count).WithReplay(seed, 7).WithQuietOnSuccess(true));
+        Config config = Config.QuickThrowOnFailure.WithMaxTest(count).WithQuietOnSuccess(true);
+        FaultSeeds.Check(seed => property.Check(config.WithReplay(seed + runner, 7)));
         return true;
     });
 }

@@ -22,9 +22,9 @@ public sealed class SimulatedLockTests : IDisposable
     public void Locks_survive_all_faults()
     {
         SortedSet<string> reached = new(StringComparer.Ordinal);
-        for (int seed = 1; seed <= Repeats.Of(1, 200); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(1, 200)))
         {
-            SimulationResult result = SimWorld.Swarm((ulong)seed, VariableWorld.Adjust).Run(Duration.Seconds(60));
+            SimulationResult result = SimWorld.Swarm(seed, VariableWorld.Adjust).Run(Duration.Seconds(60));
             result.RequireSuccess();
             reached.UnionWith(result.Sometimes);
         }

@@ -24,9 +24,9 @@ public sealed class AddedMachineAdapterTests
     public void The_upgrade_survives_all_faults()
     {
         List<ServerReply?> replies = [];
-        for (int seed = 1; seed <= Repeats.Of(3, 200); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(3, 200)))
         {
-            SimWorld world = SimWorld.Swarm((ulong)seed, options => options with
+            SimWorld world = SimWorld.Swarm(seed, options => options with
             {
                 StateMachine = _options.StateMachine,
                 UpgradedStateMachine = _options.UpgradedStateMachine,

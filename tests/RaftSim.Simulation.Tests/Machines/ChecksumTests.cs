@@ -151,10 +151,10 @@ public sealed class ChecksumTests
     public void Reports_are_right_under_all_faults(bool hasChecksum)
     {
         int found = 0;
-        for (int seed = 1; seed <= Repeats.Of(4, 200); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(4, 200)))
         {
             SimWorld world = SimWorld.Swarm(
-                (ulong)seed, options => options with { StateMachine = () => new DivergingMachine(hasChecksum) });
+                seed, options => options with { StateMachine = () => new DivergingMachine(hasChecksum) });
             world.RunFor(Duration.Seconds(5));
             Drift(world, 0);
             world.Run(Duration.Seconds(20)).RequireSuccess();

@@ -14,10 +14,10 @@ public sealed class ClusterTimeTests
     public void Alarms_ring_alike_under_all_faults()
     {
         int rings = 0;
-        for (int seed = 1; seed <= Repeats.Of(4, 200); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(4, 200)))
         {
             SimWorld world = SimWorld.Swarm(
-                (ulong)seed, options => options with { StateMachine = () => new AlarmMachine(_ => rings++), Workload = _alarms });
+                seed, options => options with { StateMachine = () => new AlarmMachine(_ => rings++), Workload = _alarms });
             world.Run(Duration.Seconds(20)).RequireSuccess();
         }
 

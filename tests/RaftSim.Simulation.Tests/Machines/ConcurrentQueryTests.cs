@@ -12,9 +12,9 @@ public sealed class ConcurrentQueryTests
     public void Queries_overlap_commands_and_stay_linearizable()
     {
         int overlaps = 0;
-        for (int seed = 1; seed <= Repeats.Of(3, 150); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(3, 150)))
         {
-            SimWorld world = SimWorld.Swarm((ulong)seed, options => options with
+            SimWorld world = SimWorld.Swarm(seed, options => options with
             {
                 StateMachine = () => new Counter(keepsState: true, () => overlaps++),
                 Workload = _counting,

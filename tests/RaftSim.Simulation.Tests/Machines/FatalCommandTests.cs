@@ -16,9 +16,9 @@ public sealed class FatalCommandTests
     public void Fatal_commands_are_skipped_under_all_faults()
     {
         bool hasSkipped = false;
-        for (int seed = 1; seed <= Repeats.Of(3, 150); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(3, 150)))
         {
-            SimWorld world = SimWorld.Swarm((ulong)seed, options => options with
+            SimWorld world = SimWorld.Swarm(seed, options => options with
             {
                 StateMachine = () => new Sum(() => true),
                 Workload = Workload.Of(random => [(byte)(1 + random.Below(9))]) with { SessionsPerMille = 600 },

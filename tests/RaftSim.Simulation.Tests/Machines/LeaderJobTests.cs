@@ -13,9 +13,9 @@ public sealed class LeaderJobTests
     [Fact]
     public void Jobs_keep_their_invariants_under_all_faults()
     {
-        for (int seed = 1; seed <= Repeats.Of(4, 400); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(4, 400)))
         {
-            SimulationResult result = SimWorld.Swarm((ulong)seed, options => options with { LeaderJob = BitConverter.GetBytes })
+            SimulationResult result = SimWorld.Swarm(seed, options => options with { LeaderJob = BitConverter.GetBytes })
                 .Run(Duration.Seconds(30));
             result.RequireSuccess();
             Assert.True(seed > 4 || result.Judged["leader-jobs"]);

@@ -18,7 +18,7 @@ public sealed class MachineUpgradeTests
     public void An_upgrade_survives_all_faults()
     {
         List<SimRequest> requests = [];
-        for (int seed = 1; seed <= Repeats.Of(3, 200); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(3, 200)))
         {
             SimWorld world = Swarm(seed, _twoVersions.StateMachine, _twoVersions.UpgradedStateMachine!);
             world.Run(Duration.Seconds(20)).RequireSuccess();
@@ -35,7 +35,7 @@ public sealed class MachineUpgradeTests
     public void A_forgotten_version_is_found(bool validates, string checker) => Assert.Equal(
         checker,
         Enumerable.Range(1, 10)
-            .Select(seed => Swarm(seed, () => new UngatedMachine(1, validates), () => new UngatedMachine(2, validates)))
+            .Select(seed => Swarm((ulong)seed, () => new UngatedMachine(1, validates), () => new UngatedMachine(2, validates)))
             .Select(world => world.Run(Duration.Seconds(20)).Violation?.Checker)
             .FirstOrDefault(found => found is not null));
 
@@ -143,8 +143,8 @@ public sealed class MachineUpgradeTests
         Assert.True(world.RunUntil(() => world.Status(2).LastIndex > LogIndex.Zero, Duration.Seconds(20)));
     }
 
-    private static SimWorld Swarm(int seed, Func<IStateMachine> old, Func<IStateMachine> next) => SimWorld.Swarm(
-        (ulong)seed,
+    private static SimWorld Swarm(ulong seed, Func<IStateMachine> old, Func<IStateMachine> next) => SimWorld.Swarm(
+        seed,
         options => options with
         {
             StateMachine = old,

@@ -13,10 +13,10 @@ public sealed class MalformedCommandTests
     public void Malformed_commands_are_refused_under_all_faults()
     {
         List<SimRequest> refused = [];
-        for (int seed = 1; seed <= Repeats.Of(2, 150); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(2, 150)))
         {
             SimWorld world = SimWorld.Swarm(
-                (ulong)seed, options => options with { StateMachine = () => new Divider(() => true), Workload = _halfMalformed });
+                seed, options => options with { StateMachine = () => new Divider(() => true), Workload = _halfMalformed });
             world.Run(Duration.Seconds(15)).RequireSuccess();
             refused.AddRange(world.Requests.Where(request => request.Reply is ErrorReply { Reason: ReasonCode.CommandRefused }));
         }

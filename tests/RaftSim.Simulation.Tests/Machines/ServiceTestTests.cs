@@ -27,7 +27,7 @@ public sealed class ServiceTestTests
     public void A_correct_lock_passes()
     {
         int seeds = Repeats.Of(3, 300);
-        Assert.Equal((ulong)seeds, TestOf(LockBug.None).Run(seeds).Worlds);
+        Assert.Equal((ulong)seeds, TestOf(LockBug.None).Run(seeds, FaultSeeds.First).Worlds);
     }
 
     [Theory]

@@ -19,8 +19,8 @@ public sealed class StateOnDiskTests
     {
         SimulationResult[] results =
         [
-            .. Enumerable.Range(1, Repeats.Of(3, 300)).Select(seed => SimWorld
-                .Swarm((ulong)seed, options => options with { StateMachine = () => new DiskTallyMachine(Millis(syncMillis)) })
+            .. FaultSeeds.Take(Repeats.Of(3, 300)).Select(seed => SimWorld
+                .Swarm(seed, options => options with { StateMachine = () => new DiskTallyMachine(Millis(syncMillis)) })
                 .Run(Duration.Seconds(30)).RequireSuccess()),
         ];
 
@@ -138,7 +138,7 @@ public sealed class StateOnDiskTests
             },
             _counts);
 
-        test.Run(Repeats.Of(2, 200));
+        test.Run(Repeats.Of(2, 200), FaultSeeds.First);
 
         Assert.DoesNotContain(counters, static counter => Directory.Exists(counter.Folder));
     }

@@ -20,8 +20,9 @@ public sealed class WatchTests
     public void Readers_follow_under_all_faults()
     {
         List<WatchReply> replies = [];
-        for (ulong seed = 1; seed <= (ulong)Repeats.Of(4, 200) || (seed <= 40 && !replies.Exists(one => one.IsLost)); seed++)
+        for (int run = 0; run < Repeats.Of(4, 200) || (run < 40 && !replies.Exists(one => one.IsLost)); run++)
         {
+            ulong seed = FaultSeeds.First + (ulong)run;
             SimWorld world =
                 SimWorld.Swarm(seed, options => options with { StateMachine = () => new EventMachine(), Workload = _news });
             world.Run(Duration.Seconds(20)).RequireSuccess();

@@ -16,10 +16,10 @@ public sealed class NomadSafetyTests
     [Fact]
     public void The_model_keeps_its_entries_and_recovers()
     {
-        for (int seed = 1; seed <= Repeats.Of(12, 1000); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(12, 1000)))
         {
-            string scenario = ScenarioOf(new Prng((ulong)seed));
-            RunStory report = SimScenario.Parse(scenario).Tell((ulong)seed);
+            string scenario = ScenarioOf(new Prng(seed));
+            RunStory report = SimScenario.Parse(scenario).Tell(seed);
             Assert.True(report.Broken.Count == 0, $"seed {seed}:\n{scenario}\n{string.Join('\n', report.Lines)}");
         }
     }

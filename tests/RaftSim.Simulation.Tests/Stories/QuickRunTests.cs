@@ -55,7 +55,7 @@ public sealed class QuickRunTests
             from steps in Gen.Choose(1, 3).SelectMany(count => step.ArrayOf(count))
             select $"servers {servers}\nautopilot {setting}\nfor 50s\n{string.Join('\n', steps)}";
         Prop.ForAll(scenarios.ToArbitrary(), Gen.Choose(1, 1_000).ToArbitrary(), AssertSame)
-            .Check(Property.Config.WithMaxTest(Repeats.Of(10, 1_000)));
+            .Explore(Repeats.Of(10, 1_000));
 
         static void AssertSame(string scenarioText, int seed) => Compare(scenarioText, (ulong)seed);
     }

@@ -17,7 +17,7 @@ public sealed class ReportConsistencyTests
     [InlineData("nomad-enterprise", 100, 10, 500)]
     public void A_summary_never_contradicts_its_reports(string product, int seconds, int quick, int full) =>
         Prop.ForAll(RandomScenarios.About(product, seconds).ToArbitrary(), Check)
-            .Check(Property.Config.WithMaxTest(Repeats.Of(quick, full)));
+            .Explore(Repeats.Of(quick, full));
 
     private static void Check(RandomScenario scenarioText)
     {

@@ -194,9 +194,9 @@ public sealed class PagedLogTests
     [Fact]
     public void The_smallest_bound_holds_under_all_faults()
     {
-        for (int seed = 1; seed <= Repeats.Of(2, 300); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(2, 300)))
         {
-            SimWorld.Swarm((ulong)seed, options => options with
+            SimWorld.Swarm(seed, options => options with
             {
                 Configure = (server, drawn) => options.Configure(server, drawn) with { LogMemoryBytes = MemoryBytes },
                 CheckersOf = BoundOf,

@@ -31,14 +31,14 @@ public sealed class ScheduleTests
                 Weights = { [FaultStepKind.Command] = 5, [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0 },
                 CustomSteps =
                 {
-                    (1, Gen.Choose(0, 4).Select(Wipe)),
+                    (2, Gen.Choose(0, 4).Select(Wipe)),
                     (1, Gen.Choose(0, 4).Select(Remove)),
                     (1, Gen.Choose(0, 11).Select(Disorder)),
                 },
             },
         };
 
-        test.ToProperty().Check(Property.Config.WithMaxTest(_count));
+        test.ToProperty().Explore(_count);
 
         Assert.Equal(_count, results.Count);
         Assert.True(results.Sum(result => result.Elections) > 2 * _count, "hardly an election was held");

@@ -40,6 +40,10 @@ public sealed class ServiceBugTests
     }
 
     [Fact]
-    public void The_correct_service_passes() => Assert.Null(
-        Search.Run(Bug.None, FaultTarget.Simulator, Repeats.Of(quick: 30, full: 1_000), seed: 1).Failure?.Message);
+    public void The_correct_service_passes() => FaultSeeds.Check(static seed =>
+    {
+        Search search = Search.Run(Bug.None, FaultTarget.Simulator, Repeats.Of(quick: 30, full: 1_000), seed);
+
+        Assert.True(search.Failure is null, search.Failure?.Message);
+    });
 }

@@ -52,7 +52,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [MemberData(nameof(Kinds))]
     public void Every_kind_of_fault_alone_is_survived(FaultKind kind)
     {
-        for (ulong seed = 2_000; seed < 2_000 + (ulong)Repeats.Of(quick: 1, full: 3); seed++)
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(quick: 1, full: 3)))
         {
             SimWorld.Swarm(seed, faults: FaultPlan.Of(kind)).Run(Duration.Seconds(20)).RequireSuccess();
         }
