@@ -15,12 +15,14 @@ internal sealed partial record Search(FaultTestException? Failure, int Schedules
     /// <summary>The steps of the shrunk schedule, where each step of a client counts.</summary>
     public int Steps => Failure is null ? 0 : Step().Count(Failure.Schedule.ToString());
 
-    public static Search Run(Bug bug, FaultTarget target, int schedules, ulong seed)
+    public static Search Run(Bug bug, FaultTarget target, int schedules, ulong seed) =>
+        Run(StoreTest.Of(bug, target), schedules, seed);
+
+    public static Search Run(FaultTest<Store> test, int schedules, ulong seed)
     {
         TimeSpan before = Environment.CpuUsage.TotalTime;
         Recorder recorder = new();
-        StoreTest.Of(bug, target).ToProperty()
-            .Check(Config.Quick.WithMaxTest(schedules).WithReplay(seed, 7).WithRunner(recorder));
+        test.ToProperty().Check(Config.Quick.WithMaxTest(schedules).WithReplay(seed, 7).WithRunner(recorder));
         return new(recorder.Failure, recorder.Schedules, Environment.CpuUsage.TotalTime - before);
     }
 

@@ -1,3 +1,5 @@
+using System.Text;
+using FsCheck.Fluent;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.ServiceBugs;
 using RaftSim.Testing;
@@ -35,7 +37,12 @@ public sealed class ServiceBugTests
     [InlineData(Engines.DotNext)]
     public async Task The_model_finds_a_wrong_result_and_the_simulator_shrinks_it(string engine)
     {
-        Search search = await TestBed.OnThreadAsync(() => Search.Run(Bug.WrongResult, TargetOf(engine), schedules: 30, seed: 1));
+        // Sequential commands have the same results on the simulator. After a race, real nodes would shrink for minutes.
+        FaultTest<Store> test = StoreTest.Of(Bug.WrongResult, TargetOf(engine));
+        test.Schedules.Only(FaultStepKind.Command);
+        test.Schedules.Commands = Gen.Elements("push 1", "push 2", "push 3", "pop", "pop").Select(Encoding.UTF8.GetBytes);
+
+        Search search = await TestBed.OnThreadAsync(() => Search.Run(test, schedules: 30, seed: 1));
 
         Assert.Matches(
             "^On .* nodes, after healing: the history of the key \"queue\" is not linearizable", search.Failure?.Message);
