@@ -117,11 +117,18 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
         File.WriteAllBytes(file, checkpoint);
     }
 
-    private bool HasVoters(int server) => _nodes.GetValueOrDefault(server)?.Members.List.HasExactly(
+    // Only a server that has been a member from the start is named by its address alone.
+    private static string NameOf(ConfiguredServer server, DotNextNode node)
+    {
+        string joined = NamedConfiguration.NewName(server.Address, server.Disk);
+        return node.MemberNames.Contains(joined, StringComparer.Ordinal) ? joined : server.Address.Value;
+    }
+
+    private bool HasVoters(int server) => _nodes.TryGetValue(server, out DotNextNode? node) && node.Members.List.HasExactly(
     [
         .. StateOf(server).Configuration.Servers.ToArray().Where(static one => one.Suffrage == Suffrage.Voter)
-            .Select(static one => one.Address.Value),
-    ]) is true;
+            .Select(one => NameOf(one, node)),
+    ]);
 
     private void Instrument(int server, DotNextNode node)
     {
