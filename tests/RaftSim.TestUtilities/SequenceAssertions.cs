@@ -6,6 +6,7 @@ namespace RaftSim.TestUtilities;
 internal static class SequenceAssertions
 {
     /// <summary>Asserts that there is at least one item, and that each passes the check.</summary>
+    /// <typeparam name="T">The type of the items.</typeparam>
     public static void AssertEach<T>(
         IEnumerable<T> items, Action<T> check, [CallerArgumentExpression(nameof(items))] string expression = "") =>
         Assert.All(NonEmpty(items, expression), check);
@@ -16,9 +17,11 @@ internal static class SequenceAssertions
         Assert.AllAsync(NonEmpty(items, expression), check);
 
     /// <summary>Asserts that each item passes the check, where the case or the timing decides whether there are any.</summary>
+    /// <typeparam name="T">The type of the items.</typeparam>
     public static void AssertEachIfAny<T>(IEnumerable<T> items, Action<T> check) => Assert.All(items, check);
 
     /// <summary>Enumerates the items lazily for a loop or a query, and fails at the end if there were none.</summary>
+    /// <typeparam name="T">The type of the items.</typeparam>
     public static IEnumerable<T> NonEmpty<T>(
         IEnumerable<T> items, [CallerArgumentExpression(nameof(items))] string expression = "")
     {

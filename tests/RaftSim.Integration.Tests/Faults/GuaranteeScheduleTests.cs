@@ -48,7 +48,7 @@ public sealed class GuaranteeScheduleTests
             Configure = options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = (ulong)minQuorum },
 
             // Two voters cannot lose one without losing their quorum.
-            AfterEachStep = cluster => Assert.All(
+            AfterEachStep = cluster => AssertEach(
                 cluster.Servers, server => Assert.InRange(server.Voters.Count, Math.Max(minQuorum, 2), schedule.Servers)),
         };
         return test.RunAsync(Rewrite(schedule, [.. schedule.Steps, new("KillMinority()", async run =>
@@ -102,8 +102,7 @@ public sealed class GuaranteeScheduleTests
         {
             // Only on real nodes can a slow machine cause a further election.
             ServerView leader = cluster.Leader ?? cluster.Servers.MaxBy(static server => server.Term)!;
-            Assert.NotEmpty(leader.Voters);
-            Assert.All(leader.Voters, voter => Assert.Equal(leader.Voters, cluster.Servers[voter].Voters));
+            AssertEach(leader.Voters, voter => Assert.Equal(leader.Voters, cluster.Servers[voter].Voters));
         },
     }.ToProperty().CheckAsync(CountFor(target));
 

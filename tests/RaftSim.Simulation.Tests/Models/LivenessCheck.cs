@@ -13,7 +13,7 @@ internal sealed class LivenessCheck(MembershipModel model)
     private readonly HashSet<(UInt128, long)> _checked = [];
 
     /// <summary>Returns a step that names a majority without a leader; <see langword="null"/> if there is none.</summary>
-    public ModelStep? FindViolation(in ModelState state)
+    public ModelStep? FindViolation(ModelState state)
     {
         if (_checked.Contains(Restarted(state, AllServers).ToKey()))
         {
@@ -53,7 +53,7 @@ internal sealed class LivenessCheck(MembershipModel model)
     }
 
     // A server reaches only those in its committed configuration.
-    private static int ReachedBy(in ModelState state, int server, int connected) =>
+    private static int ReachedBy(ModelState state, int server, int connected) =>
         IsIn(server, connected) ? connected & state.ConfiguredAt(state.Servers[server].Commit) : 0;
 
     // Chooses a commit index and a list for this server and those after it.
@@ -145,7 +145,7 @@ internal sealed class LivenessCheck(MembershipModel model)
     }
 
     // DotNext's rules. The winner of a pre-vote gets the same votes, at the latest in the term after the next.
-    private bool WinsPreVote(in ModelState state, int server, int reached)
+    private bool WinsPreVote(ModelState state, int server, int reached)
     {
         if (!IsIn(server, reached))
         {

@@ -41,7 +41,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     public bool Has(MembershipRules rule) => (Omitted & rule) == MembershipRules.None;
 
     /// <summary>Whether an entry is a list that any server may have stored, also without the entry.</summary>
-    public bool MayBeStored(in ModelState state, int entry) => state.Entries[entry].Members != 0
+    public bool MayBeStored(ModelState state, int entry) => state.Entries[entry].Members != 0
         && (state.Contains(state.Committed, entry) || !Has(MembershipRules.AdvertiseCommitted));
 
     /// <summary>Returns the servers whose votes a candidate counts; none if it may not campaign.</summary>
@@ -49,7 +49,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     /// <param name="server">The candidate.</param>
     /// <param name="list">The list that it has stored.</param>
     /// <param name="commit">The last entry that it knows to be committed.</param>
-    public int VotersOf(in ModelState state, int server, int list, int commit)
+    public int VotersOf(ModelState state, int server, int list, int commit)
     {
         int resolvedAt = commit;
         if (Has(MembershipRules.ResolveByOwnLog))
@@ -68,7 +68,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     /// <summary>Returns the last entry that the log ending with <paramref name="last"/> proves to be committed.</summary>
-    public int ProvenCommit(in ModelState state, int last)
+    public int ProvenCommit(ModelState state, int last)
     {
         List<MembershipEntry> entries = [];
         for (int id = state.MembershipAt(last); id > 0; id = state.MembershipAt(state.Entries[id].Parent))
@@ -104,7 +104,7 @@ internal sealed record MembershipModel(int Terms, int Changes, int Commands)
     }
 
     // Returns the last entry of a log that is not beyond an index.
-    private static int EntryAt(in ModelState state, int last, long index)
+    private static int EntryAt(ModelState state, int last, long index)
     {
         int entry = last;
         while (entry > 0 && state.Entries[entry].Index > index)

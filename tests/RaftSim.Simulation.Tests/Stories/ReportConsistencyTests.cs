@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Simulation.Stories;
 using static RaftSim.Simulation.Tests.Stories.ReportReader;
