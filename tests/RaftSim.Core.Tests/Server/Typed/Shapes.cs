@@ -191,6 +191,33 @@ internal static partial class Shapes
         public void Add(int entry) => _entries.Add(entry);
     }
 
+    internal sealed class Wrapped
+    {
+        private readonly List<int> _items = [];
+
+        public Wrapped() => Items = _items.AsReadOnly();
+
+        public IReadOnlyList<int> Items { get; }
+
+        public void Add(int item) => _items.Add(item);
+    }
+
+    internal readonly struct Money(int cents)
+    {
+        public int Amount { get; } = cents;
+    }
+
+    internal record struct Route(int Id)
+    {
+        public List<int> Stops { get; } = [];
+    }
+
+    internal sealed class Extensible
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement> Rest { get; } = [];
+    }
+
     internal sealed class Cached
     {
         public readonly List<short> Limits = [1];
@@ -257,7 +284,8 @@ internal static partial class Shapes
     [JsonSerializable(typeof(Box<Dictionary<string, int>>)), JsonSerializable(typeof(Box<ICollection<int>>))]
     [JsonSerializable(typeof(List<ConcurrentStack<int>>)), JsonSerializable(typeof(List<Ticket>))]
     [JsonSerializable(typeof(List<Box<int>>)), JsonSerializable(typeof(List<List<int>>))]
-    [JsonSerializable(typeof(Encapsulated)), JsonSerializable(typeof(Cached))]
+    [JsonSerializable(typeof(Encapsulated)), JsonSerializable(typeof(Cached)), JsonSerializable(typeof(Wrapped))]
+    [JsonSerializable(typeof(Box<Money>)), JsonSerializable(typeof(Box<Route>)), JsonSerializable(typeof(Extensible))]
     internal sealed partial class ShapeJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(

@@ -69,13 +69,23 @@ public sealed class TypedDataLossTests
     }
 
     [Fact]
-    public void Shared_mutable_objects_get_no_snapshot()
+    public void A_stored_view_of_a_private_field_is_reported()
     {
-        Box<int> box = new();
-        AssertNoSnapshot<List<Box<int>>>([box, box], "State[1] is shared");
-        List<int> list = [];
-        AssertNoSnapshot<List<List<int>>>([list, list], "State[1] is shared");
+        Wrapped wrapped = new();
+        wrapped.Add(1);
+        AssertReported(wrapped, "Wrapped._items", "public property");
     }
+
+    [Fact]
+    public void Get_only_members_of_a_struct_are_reported()
+    {
+        AssertReported(new Box<Money> { Value = new(1) }, "Money.Amount", "JsonConstructor");
+        AssertReported(new Box<Route> { Value = new(1) }, "Route.Stops", "JsonConstructor");
+    }
+
+    [Fact]
+    public void Get_only_extension_data_is_reported() =>
+        AssertReported(new Extensible { Rest = { ["a"] = JsonElement.Parse("1") } }, "Extensible.Rest", "setter");
 
     [Fact]
     public void The_JSON_of_a_custom_serializer_is_checked()

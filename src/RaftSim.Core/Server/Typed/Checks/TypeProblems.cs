@@ -109,7 +109,11 @@ internal sealed class TypeProblems(TypeShapes shapes)
         object? initial = member.GetInitialValue(owner.Prototype);
         bool isRandom = initial is IComparable && !initial.Equals(member.GetInitialValue(owner.Construct()));
         bool mayChange = initial is JsonNode || (member.HasConverter && initial is not (ValueType or string));
-        return isParameter || isRandom || mayChange;
+        bool isLeftUnset = owner.Info.CreateObject is not null && owner.Info.Type.GetConstructors().Any(HasParameters)
+            && (initial is null || (initial is ValueType && IsZero(initial)));
+        return isParameter || isRandom || mayChange || isLeftUnset || member.Json!.IsExtensionData;
+
+        static bool HasParameters(ConstructorInfo constructor) => constructor.GetParameters().Length > 0;
     }
 
     private static bool LosesDefault(TypeShape owner, MemberShape member)

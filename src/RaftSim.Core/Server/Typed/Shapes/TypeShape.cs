@@ -80,7 +80,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
-            if (property.Get is not null && !property.IsExtensionData
+            if (property.Get is not null && (!property.IsExtensionData || property.Set is null)
                 && property.AttributeProvider is MemberInfo declaration && !IsIgnored(declaration))
             {
                 MemberShape member = new(declaration, property, MemberRole.Computed);
@@ -125,7 +125,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             return MemberRole.NonPublicSetter;
         }
 
-        if (CanPopulate(member))
+        if (!property.IsExtensionData && CanPopulate(member))
         {
             return MemberRole.Populated;
         }
@@ -143,7 +143,8 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
         if (member.GetInitialValue(Prototype) is not { } initial)
         {
-            return member.HasStorage;
+            // Only a constructor's arguments could give it a value.
+            return member.HasStorage && info.CreateObject is null;
         }
 
         bool isSharedConstant = ReferenceEquals(initial, member.GetInitialValue(Construct()));
@@ -170,11 +171,13 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             .Where(property => IsIgnored(property) || property.IsDefined(typeof(JsonExtensionDataAttribute)))
             .Select(property => property.Name);
         SortedSet<string> owners = new(
-            Members.Where(member => member.Role != MemberRole.Computed).Select(member => member.Name).Concat(ignored),
+            Members.Where(member => member.Role is not (MemberRole.Computed or MemberRole.GetOnly))
+                .Select(member => member.Name).Concat(ignored),
             StringComparer.OrdinalIgnoreCase);
         return [.. types.SelectMany(type => type.GetFields(Declared | BindingFlags.NonPublic))
             .Where(stored => !IsIgnored(stored) && !TypeFacts.HoldsNoData(stored.FieldType))
             .Select(stored => new MemberShape(stored, null, MemberRole.Unwritten))
+            .Where(hidden => !Members.Where(member => member.HasStorage).Select(member => member.Name).Contains(hidden.Name))
             .Where(hidden => !owners.Contains(hidden.Name) && !owners.Contains(hidden.Name.Split('_')[^1]))];
     }
 }
