@@ -44,5 +44,12 @@ public sealed class TypedResultTests
         Assert.Null(Read<Ticket?>("null"));
     }
 
+    [Fact]
+    public void A_discriminator_is_not_an_unknown_member_of_a_projection()
+    {
+        Assert.Equal(new("a", 0), Read<Dog>("""{"$type":"dog","Name":"a"}"""));
+        Assert.Throws<JsonException>(() => Read<Box<Animal>>("""{"$type":"denied"}"""));
+    }
+
     private static T Read<T>(string json) => RaftSerializer.Json(ShapeJson.Default).ReadResult<T>(Encoding.UTF8.GetBytes(json));
 }

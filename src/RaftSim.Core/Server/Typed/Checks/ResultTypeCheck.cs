@@ -30,7 +30,8 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
     /// <param name="comparesMembers">Whether an object without a discriminator is recognized by its members.</param>
     public void Require(ReadOnlyMemory<byte> json, TypeShape shape, bool comparesMembers)
     {
-        if (shape.Info.Kind == JsonTypeInfoKind.None)
+        // The serializer itself checks scalars and polymorphic types.
+        if ((shape.Element ?? shape).Info is { Kind: JsonTypeInfoKind.None } or { PolymorphismOptions: not null })
         {
             return;
         }
@@ -55,6 +56,11 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         StringComparer comparer =
             shape.Info.Options.PropertyNameCaseInsensitive ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
         int known = shape.Info.Properties.Count(property => names.Contains(property.Name, comparer));
+        if (known > 0)
+        {
+            names.Remove("$type");
+        }
+
         bool hasUnknown = names.Count > known;
         foreach (JsonPropertyInfo property in shape.Members.Where(member => member.IsLoaded).Select(member => member.Json!))
         {
@@ -114,17 +120,24 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
             throw Mismatch(shape, $"its {present[0].Name} is {json.GetProperty(present[0].Name).GetRawText()}");
         }
 
-        if (present.Length == 0 && comparesMembers)
-        {
-            RequireMembers(json, shape);
-        }
-
+        bool lacksMembers = false;
         foreach (MemberShape member in shape.Members)
         {
-            if (member.IsLoaded && !member.HasConverter && json.TryGetProperty(member.Json!.Name, out JsonElement value))
+            if (!member.IsLoaded)
+            {
+                continue;
+            }
+
+            lacksMembers |= !json.TryGetProperty(member.Json!.Name, out JsonElement value);
+            if (value.ValueKind is JsonValueKind.Object or JsonValueKind.Array && !member.HasConverter)
             {
                 Require(value, shapes.Find(member.Type), comparesMembers);
             }
+        }
+
+        if (lacksMembers && present.Length == 0 && comparesMembers)
+        {
+            RequireMembers(json, shape);
         }
     }
 
