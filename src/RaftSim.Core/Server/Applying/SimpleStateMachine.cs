@@ -95,6 +95,8 @@ public abstract class SimpleStateMachine : IStateMachine
 
     ISnapshotSink IStateMachine.BeginRestore() => new Sink(this);
 
+    void IStateMachine.Restored(LogIndex index, RestoreReason reason) => CompleteRestore(() => Restored(index, reason));
+
     /// <summary>Describes the members of the user's types that do not survive serialization.</summary>
     internal virtual IEnumerable<string> FindTypeProblems() => [];
 
@@ -123,6 +125,8 @@ public abstract class SimpleStateMachine : IStateMachine
     }
 
     private protected virtual void LoadSnapshot(ReadOnlyMemory<byte> snapshot) => Load(snapshot);
+
+    private protected virtual void CompleteRestore(Action restored) => restored();
 
     private void RollBack(ReadOnlyMemory<byte> state)
     {

@@ -23,6 +23,7 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private readonly ResultTypeCheck _typeCheck;
     private readonly JsonReadOptions _plain;
     private readonly JsonReadOptions? _repairing;
+    private readonly JsonSerializerOptions _loadedMembers;
 
     private JsonRaftSerializer(JsonSerializerContext context, bool repairs)
     {
@@ -31,6 +32,12 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         _typeCheck = new(_shapes);
         _plain = new(context, _shapes, repairs: false);
         _repairing = repairs ? new(context, _shapes, repairs: true) : null;
+        _loadedMembers = new(context.Options)
+        {
+            TypeInfoResolver = context.WithAddedModifier(info => RepairTrial.RemoveUnloadedMembers(info, _shapes)),
+            WriteIndented = false,
+        };
+        _loadedMembers.MakeReadOnly();
     }
 
     // If two threads create it, either result will do.
@@ -84,6 +91,9 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override bool HasRepairs<T>() => RootOf<T>().HasRepairs;
 
+    internal override byte[] LoadedMembersToBytes<T>(T value) =>
+        JsonSerializer.SerializeToUtf8Bytes(value, (JsonTypeInfo<T>)_loadedMembers.GetTypeInfo(typeof(T)));
+
     internal override Func<object, object>? ComparersOf<T>(T initial) => new ComparerRestorer(_shapes).For(initial, typeof(T));
 
     internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
@@ -102,9 +112,13 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         return request;
     }
 
-    private T Read<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, JsonReadOptions, T> read) => HasRepairs<T>()
-        ? RepairTrial.Read(bytes, () => read(bytes, _plain), () => read(bytes, _repairing!), value => ToBytes(value))
-        : read(bytes, _plain);
+    private T Read<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, JsonReadOptions, T> read)
+    {
+        RootType root = RootOf<T>();
+        return root.NeedsTrial
+            ? RepairTrial.Read(bytes, () => read(bytes, _plain), () => read(bytes, _repairing!), one => LoadedMembersToBytes(one))
+            : read(bytes, root.HasRepairs ? _repairing! : _plain);
+    }
 
     private RootType RootOf<T>() => _roots.GetOrAdd(typeof(T), static (_, self) => self.Describe(self.InfoOf<T>()), this);
 
@@ -112,11 +126,11 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     {
         TypeShape shape = _shapes.Find(info.Type)!;
         bool hasRepairs = _repairing is not null && JsonReadOptions.HasRepairs(shape, _shapes);
-        return new(shape, hasRepairs, _typeCheck.HasDerivedTypes(shape));
+        return new(shape, hasRepairs, hasRepairs && RepairTrial.IsNeeded(shape, _shapes), _typeCheck.HasDerivedTypes(shape));
     }
 
     private JsonTypeInfo<T> InfoOf<T>() => _context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>
         ?? throw new NotSupportedException($"{_context.GetType().Name} needs a JsonSerializable attribute for {typeof(T)}");
 
-    private sealed record RootType(TypeShape Shape, bool HasRepairs, bool HasDerivedTypes);
+    private sealed record RootType(TypeShape Shape, bool HasRepairs, bool NeedsTrial, bool HasDerivedTypes);
 }

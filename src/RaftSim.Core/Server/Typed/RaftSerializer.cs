@@ -71,6 +71,10 @@ public abstract class RaftSerializer
     /// <typeparam name="T">The declared type of the values.</typeparam>
     internal virtual bool HasRepairs<T>() => false;
 
+    /// <summary>Serializes a value without its computed members, for a <see cref="RepairTrial"/>.</summary>
+    /// <typeparam name="T">The declared type of the value.</typeparam>
+    internal virtual byte[] LoadedMembersToBytes<T>(T value) => ToBytes(value);
+
     /// <inheritdoc cref="ComparerRestorer.For"/>
     internal virtual Func<object, object>? ComparersOf<T>(T initial) => null;
 

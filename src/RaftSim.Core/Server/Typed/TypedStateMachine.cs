@@ -19,6 +19,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private readonly RaftSerializer _serializer;
     private readonly Func<object, object>? _restoreComparers;
     private ulong? _schemaHash;
+    private ReadOnlyMemory<byte> _loadedSnapshot;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
     /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
@@ -48,6 +49,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     // Such a Load may have side effects and its own format, so it cannot be tried on a copy.
     private bool HasCustomLoad => IsOverride(Load);
+
+    private bool HasCustomFormat => HasCustomLoad && IsOverride(Save);
 
     /// <inheritdoc/>
     public sealed override void ValidateCommand(ReadOnlyMemory<byte> command)
@@ -129,7 +132,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     internal sealed override IEnumerable<string> FindTypeProblems()
     {
         List<Type> types = [typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
-        if (!HasCustomLoad || !IsOverride(Save))
+        if (!HasCustomFormat)
         {
             types.Insert(0, typeof(TState));
         }
@@ -175,31 +178,80 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
-        if (!HasCustomLoad || !_serializer.HasRepairs<TState>())
+        if (HasCustomLoad && _serializer.HasRepairs<TState>())
+        {
+            LoadByTrial(snapshot, restored: null);
+        }
+        else
         {
             Load(snapshot);
+        }
+
+        if (IsOverride(Restored) && !HasCustomFormat && _serializer.HasRepairs<TState>())
+        {
+            _loadedSnapshot = snapshot;
+        }
+    }
+
+    // Restored may fill a get-only index that it expects to be empty. It runs again only if it changes the state or throws.
+    private protected sealed override void CompleteRestore(Action restored)
+    {
+        ReadOnlyMemory<byte> snapshot = _loadedSnapshot;
+        _loadedSnapshot = default;
+        if (snapshot.IsEmpty)
+        {
+            restored();
             return;
         }
 
-        RepairTrial.Read(snapshot, () => LoadWith(_serializer.WithoutRepairs), () => LoadWith(_serializer), _ => SaveToBytes());
-
-        TState LoadWith(RaftSerializer serializer)
+        try
         {
-            Serializer = serializer;
-            try
+            ReadOnlyMemory<byte> before = SaveForTrial();
+            restored();
+            if (!before.Span.SequenceEqual(SaveForTrial().Span))
             {
-                Load(snapshot);
-                return State;
+                LoadByTrial(snapshot, restored);
             }
-            finally
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The plain reading must rebuild everything, or an unrelated failure would drop data.
+            Load(snapshot);
+            ulong complete = Digest.OfState(SaveForTrial().Span);
+            LoadWith(_serializer.WithoutRepairs, snapshot, restored);
+            if (Digest.OfState(SaveForTrial().Span) != complete)
             {
-                Serializer = _serializer;
+                throw;
             }
         }
     }
 
     private static bool IsOverride(Delegate method) =>
         method.Method.DeclaringType!.Assembly != typeof(SimpleStateMachine).Assembly;
+
+    private ReadOnlyMemory<byte> SaveForTrial() => HasCustomFormat ? SaveToBytes() : _serializer.LoadedMembersToBytes(State);
+
+    private void LoadByTrial(ReadOnlyMemory<byte> snapshot, Action? restored) => RepairTrial.Read(
+        snapshot,
+        () => LoadWith(_serializer.WithoutRepairs, snapshot, restored),
+        () => LoadWith(_serializer, snapshot, restored),
+        _ => SaveForTrial());
+
+    private TState LoadWith(RaftSerializer serializer, ReadOnlyMemory<byte> snapshot, Action? restored)
+    {
+        Serializer = serializer;
+        try
+        {
+            Load(snapshot);
+        }
+        finally
+        {
+            Serializer = _serializer;
+        }
+
+        restored?.Invoke();
+        return State;
+    }
 
     private TState ReadState(ReadOnlyMemory<byte> snapshot)
     {

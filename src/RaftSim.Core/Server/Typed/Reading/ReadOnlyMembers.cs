@@ -30,9 +30,7 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
-            MemberShape? member = shapes.Find(info.Type)?.Members
-                .FirstOrDefault(one => string.Equals(one.Json?.Name, property.Name, StringComparison.Ordinal));
-            if (member is not null && AppliesTo(member))
+            if (shapes.Find(info.Type)?.MemberOf(property) is { } member && AppliesTo(member))
             {
                 property.ObjectCreationHandling = JsonObjectCreationHandling.Replace;
                 property.Set = (owner, value) => Assign(member, owner, value);

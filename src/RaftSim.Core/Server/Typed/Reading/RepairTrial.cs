@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
 
@@ -11,6 +12,23 @@ namespace RaftSim.Server;
 internal static class RepairTrial
 {
     private const int JsonDepthMax = 1_000;
+
+    /// <summary>Whether reading a type runs code of the user that could repair it.</summary>
+    public static bool IsNeeded(TypeShape root, TypeShapes shapes) => root.Reachable(member => member.IsLoaded).Exists(shape =>
+        JsonReadOptions.HasRepairs(shape, shapes) && (shape.Info.OnDeserialized is not null || shape.Members.Any(
+            member => member.IsLoaded && (!member.IsPlain || member.Json!.AssociatedParameter is not null))));
+
+    /// <summary>A contract modifier for the trial. A computed member may read a clock, and all servers must agree.</summary>
+    public static void RemoveUnloadedMembers(JsonTypeInfo info, TypeShapes shapes)
+    {
+        foreach (JsonPropertyInfo property in info.Properties.ToArray())
+        {
+            if (shapes.Find(info.Type)?.MemberOf(property) is { IsLoaded: false })
+            {
+                info.Properties.Remove(property);
+            }
+        }
+    }
 
     /// <summary>Returns the better reading, which is also the last one that was run.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
@@ -46,7 +64,12 @@ internal static class RepairTrial
                 return true;
             }
 
-            // Another version wrote the bytes, or hash order differs. For that reason, order only breaks a tie.
+            if (repaired.Span.SequenceEqual(plain.Span))
+            {
+                return false;
+            }
+
+            // Hash order may differ from the stored one, so order only breaks a tie.
             int gain = Gain(stored, plain, repaired, isOrdered: false);
             if (gain == 0)
             {
@@ -54,7 +77,7 @@ internal static class RepairTrial
             }
 
             // A client may spell names or numbers in another way, so that nothing which the repairs have read matches.
-            return gain > 0 || (gain == 0 && !repaired.Span.SequenceEqual(plain.Span));
+            return gain >= 0;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -21,6 +21,10 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
 
     public bool HasSetter => Member is FieldInfo { IsInitOnly: false } or PropertyInfo { CanWrite: true };
 
+    /// <summary>Whether neither reading nor assigning it runs the user's code.</summary>
+    public bool IsPlain => HasStorage && !HasConverter
+        && (Member as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != false;
+
     /// <summary>Whether it can be assigned after its object is constructed.</summary>
     public bool IsAssignable { get; } = Member is FieldInfo { IsInitOnly: false }
         || (Member as PropertyInfo)?.SetMethod?.ReturnParameter.GetRequiredCustomModifiers().Length == 0;

@@ -39,6 +39,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
     private IEnumerable<Type> DeclaringTypes => info.Kind == JsonTypeInfoKind.None ? [] : TypeFacts.WithBaseTypes(info.Type);
 
+    /// <summary>Returns the member for a property of any contract of this type.</summary>
+    public MemberShape? MemberOf(JsonPropertyInfo property) =>
+        Array.Find(Members, member => string.Equals(member.Json?.Name, property.Name, StringComparison.Ordinal));
+
     /// <summary>Returns a new instance, with default arguments; <see langword="null"/> if the constructor rejects them.</summary>
     public object? Construct()
     {
@@ -160,8 +164,14 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
         // A getter such as "Items => _items" returns the same collection each time, unlike one that computes it.
         return CollectionItems.IsMutable(initial) && CollectionItems.IsEmpty(initial)
-            && ReferenceEquals(initial, member.GetInitialValue(Prototype));
+            && ReferenceEquals(initial, member.GetInitialValue(Prototype)) && !IsHeldByProperty(initial);
     }
+
+    // An alias such as "Current => IsFlipped ? Back : Front" may return another member while its object is read.
+    private bool IsHeldByProperty(object initial) => info.Properties
+        .Where(property => property is { Get: not null, AttributeProvider: MemberInfo })
+        .Select(property => new MemberShape((MemberInfo)property.AttributeProvider!, property, MemberRole.Computed))
+        .Any(other => (other.HasStorage || other.HasSetter) && ReferenceEquals(initial, other.GetInitialValue(Prototype)));
 
     private MemberShape[] FindHiddenFields()
     {
