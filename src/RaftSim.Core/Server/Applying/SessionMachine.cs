@@ -72,6 +72,7 @@ public sealed class SessionMachine(IStateMachine machine)
     internal void ReportTypeProblems(Action<string> report)
     {
         _events.OnTypeProblem = report;
+        (Inner as SimpleStateMachine)?.OnTypeProblem = report;
         foreach (string problem in (Inner as SimpleStateMachine)?.FindTypeProblems() ?? [])
         {
             report(problem);

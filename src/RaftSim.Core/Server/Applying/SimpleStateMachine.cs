@@ -68,6 +68,9 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>
     internal virtual ulong StateFormat => 0;
 
+    /// <summary>Receives the possible losses that the check of a snapshot finds.</summary>
+    internal Action<string>? OnTypeProblem { get; set; }
+
     /// <summary>
     /// Returns a checksum of what <see cref="Save"/> writes, for <see cref="GetStateChecksum"/>. Equal states must be saved as
     /// equal bytes, except that the order of members and items in JSON is ignored.

@@ -98,8 +98,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
 
-    internal override string? FindDifference<T>(T live, T copy, bool lacksCaches) =>
-        new StateComparison(_shapes, lacksCaches).Compare(live, copy, RootOf<T>().Shape);
+    internal override string? FindDifference<T>(T live, T copy, bool lacksCaches, Action<MemberShape?, string> warn) =>
+        new StateComparison(_shapes, lacksCaches, warn).Compare(live, copy, RootOf<T>().Shape);
 
     private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
         JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;

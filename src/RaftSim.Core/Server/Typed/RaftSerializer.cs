@@ -83,7 +83,7 @@ public abstract class RaftSerializer
 
     /// <summary>Describes how a deserialized copy differs from a state; <see langword="null"/> if it is not known to.</summary>
     /// <typeparam name="T">The declared type of the state.</typeparam>
-    internal virtual string? FindDifference<T>(T live, T copy, bool lacksCaches)
+    internal virtual string? FindDifference<T>(T live, T copy, bool lacksCaches, Action<MemberShape?, string> warn)
     {
         if (lacksCaches)
         {

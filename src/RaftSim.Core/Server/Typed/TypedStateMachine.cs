@@ -18,6 +18,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     private readonly RaftSerializer _serializer;
     private readonly Func<object, object>? _restoreComparers;
+    private readonly List<object?> _warnedOf = [];
     private ulong? _schemaHash;
     private ReadOnlyMemory<byte> _loadedSnapshot;
 
@@ -142,7 +143,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     private protected sealed override void CheckSnapshot(ReadOnlyMemory<byte> snapshot)
     {
-        if (HasCustomLoad)
+        if (HasCustomFormat)
         {
             return;
         }
@@ -150,17 +151,29 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         string? difference;
         try
         {
-            difference = _serializer.FindDifference(State, ReadState(snapshot), lacksCaches: IsOverride(Restored));
+            difference = _serializer.FindDifference(State, ReadState(snapshot), lacksCaches: IsOverride(Restored), WarnOnce);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException && HasCustomLoad)
+        {
+            difference = $" cannot be loaded: {e.Message}";
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new LossySnapshotException($"{nameof(State)} cannot be loaded: {e.Message}", e);
         }
 
-        if (difference is not null)
+        if (difference is null)
+        {
+            return;
+        }
+
+        bool mayBeIntended = HasCustomLoad || (IsOverride(Save) && !snapshot.Span.SequenceEqual(_serializer.ToBytes(State)));
+        if (!mayBeIntended)
         {
             throw new LossySnapshotException(nameof(State) + difference);
         }
+
+        WarnOnce(this, $"{difference}; make sure that your {(HasCustomLoad ? nameof(Load) : nameof(Save))} allows for that");
     }
 
     private protected sealed override void VerifySnapshot(ReadOnlyMemory<byte> snapshot)
@@ -228,6 +241,15 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     private static bool IsOverride(Delegate method) =>
         method.Method.DeclaringType!.Assembly != typeof(SimpleStateMachine).Assembly;
+
+    private void WarnOnce(object? subject, string problem)
+    {
+        if (OnTypeProblem is not null && !_warnedOf.Contains(subject))
+        {
+            _warnedOf.Add(subject);
+            OnTypeProblem(nameof(State) + problem);
+        }
+    }
 
     private ReadOnlyMemory<byte> SaveForTrial() => HasCustomFormat ? SaveToBytes() : _serializer.LoadedMembersToBytes(State);
 

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -11,11 +12,14 @@ namespace RaftSim.Server;
 /// </summary>
 /// <param name="shapes">The types of the state.</param>
 /// <param name="lacksCaches">Whether the copy may lack caches, which the state machine rebuilds after a restore.</param>
-internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
+/// <param name="warn">Receives the differences that need not be a loss, each with its member.</param>
+internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches, Action<MemberShape?, string> warn)
 {
     private const string OtherValue = " loads as another value";
 
     private readonly Lookup<object, object> _copies = new(ReferenceEqualityComparer.Instance);
+    private readonly List<MemberShape> _path = [];
+    private int _sharedDepth;
 
     /// <summary>Returns the first difference; <see langword="null"/> if there is none.</summary>
     /// <param name="live">A value of the live state.</param>
@@ -44,22 +48,27 @@ internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
             shape = shapes.Find(live.GetType()) ?? shape;
         }
 
-        if (live is not ValueType && !_copies.Add(live, copy))
+        if (live is ValueType || _copies.Add(live, copy))
         {
-            return ReferenceEquals(_copies[live], copy) || !IsMutable(live, shape, isInitOnly)
-                ? null
-                : " is shared with another member, but loads as a separate object: keep it in one place and refer to it by a "
-                    + "key, make it immutable, or set ReferenceHandler to Preserve";
+            return CompareContent(live, copy, shape);
         }
 
-        if (shape.IsOpaque)
+        if (ReferenceEquals(_copies[live], copy))
         {
-            return CompareOpaque(live, copy, shape);
+            return null;
         }
 
-        // The serializer's MaxDepth does not limit links through unwritten members.
-        RuntimeHelpers.EnsureSufficientExecutionStack();
-        return CompareMembers(live, copy, shape) ?? CompareItems(live, copy, shape) ?? CompareHiddenFields(live, copy, shape);
+        if (_sharedDepth == 0 && IsMutable(live, shape, isInitOnly))
+        {
+            Warn(" holds a shared object, which loads as separate copies: if it is ever changed, keep it in one place and "
+                + "refer to it by a key, or set ReferenceHandler to Preserve");
+        }
+
+        _copies[live] = copy;
+        _sharedDepth++;
+        string? difference = CompareContent(live, copy, shape);
+        _sharedDepth--;
+        return difference;
     }
 
     private static string OtherType(object live, object copy) =>
@@ -135,6 +144,26 @@ internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
         return isSame ? null : " loads with another comparer: pass the comparer in the initializer of a property";
     }
 
+    private static bool HasIgnoredData(TypeShape shape) => shape.Info.Properties.Any(property =>
+        property is { Get: null, AttributeProvider: MemberInfo ignored }
+        && new MemberShape(ignored, null, MemberRole.Unwritten) is { HasStorage: true } or { HasSetter: true });
+
+    private void Warn(string reason) =>
+        warn(_path.LastOrDefault(), string.Concat(_path.Select(member => $".{member.Name}")) + reason);
+
+    private string? CompareContent(object live, object copy, TypeShape shape)
+    {
+        // The serializer's MaxDepth does not limit links through unwritten members.
+        RuntimeHelpers.EnsureSufficientExecutionStack();
+        return shape.IsOpaque
+            ? CompareOpaque(live, copy, shape)
+            : CompareMembers(live, copy, shape) ?? CompareItems(live, copy, shape) ?? CompareHiddenFields(live, copy, shape);
+    }
+
+    private bool MayBeDerived(TypeShape owner, MemberShape member) => member.Role == MemberRole.Computed
+        ? HasIgnoredData(owner)
+        : lacksCaches && !member.IsLoaded && Array.Exists(owner.Members, other => other.IsLoaded);
+
     // A hidden field may be a cache, unless its object loads nothing from which to compute it.
     private string? CompareHiddenFields(object live, object copy, TypeShape shape)
     {
@@ -172,7 +201,16 @@ internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
             bool isSkipped = member.Role == MemberRole.Computed
                 ? member.HasConverter || lacksCaches || !mayHideFields
                 : member.HasConverter && member.IsLoaded;
-            if (!isSkipped && CompareMember(live, copy, member) is { } difference)
+            _path.Add(member);
+            string? difference = isSkipped ? null : CompareMember(live, copy, member);
+            if (difference is not null && MayBeDerived(shape, member))
+            {
+                Warn($"{difference}: save its data in a public property, or mark it [JsonIgnore] if it is derived");
+                difference = null;
+            }
+
+            _path.RemoveAt(_path.Count - 1);
+            if (difference is not null)
             {
                 return $".{member.Name}{difference}";
             }
@@ -208,7 +246,17 @@ internal sealed class StateComparison(TypeShapes shapes, bool lacksCaches)
 
         if (CompareComparers(live, copy, shape.Info.Type) is { } otherComparer)
         {
-            return otherComparer;
+            if (!lacksCaches)
+            {
+                return otherComparer;
+            }
+
+            // Restored may set the comparer. Until then, the items may have another order.
+            Warn(otherComparer);
+            if (live is not IDictionary)
+            {
+                return null;
+            }
         }
 
         if (shape.Info.Kind == JsonTypeInfoKind.Dictionary)
