@@ -62,7 +62,7 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <inheritdoc/>
     public virtual ulong? GetStateChecksum() => null;
 
-    /// <inheritdoc/>
+    /// <inheritdoc cref="IStateMachine.Restored"/>
     public virtual void Restored(LogIndex index, RestoreReason reason) { }
 
     /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>

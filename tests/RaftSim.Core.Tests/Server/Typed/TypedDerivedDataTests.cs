@@ -47,8 +47,15 @@ public sealed partial class TypedDerivedDataTests
     }
 
     [Fact]
-    public void A_Restored_that_rejects_the_items_does_not_drop_them() => Assert.Throws<ArgumentOutOfRangeException>(
-        () => Restore("""{"Copy":[1]}""", state => ArgumentOutOfRangeException.ThrowIfNotEqual(state.Copy.Count, 0)));
+    public void A_Restored_that_rejects_the_items_does_not_drop_them() => Assert.Throws<ArgumentException>(
+        () => Restore("""{"Copy":[1,1]}""", state => state.Copy.ForEach(item => state.Index.Add(item, 0))));
+
+    [Fact]
+    public void A_constant_keeps_what_JSON_lacks()
+    {
+        StateHolder<Zoo> machine = new(new(), DerivedJson.Default);
+        Assert.IsType<Dog>(machine.LoadSnapshot(machine.TakeSnapshot()).Animals.Single());
+    }
 
     private static Ledger Restore(string snapshot, Action<Ledger> restored)
     {
@@ -70,6 +77,11 @@ public sealed partial class TypedDerivedDataTests
         public List<int> Copy { get; } = [];
 
         public Dictionary<int, int> Index { get; } = [];
+    }
+
+    private sealed class Zoo
+    {
+        public List<Animal> Animals { get; } = [new Dog("a", 1)];
     }
 
     private sealed class Buffers
@@ -97,5 +109,6 @@ public sealed partial class TypedDerivedDataTests
     }
 
     [JsonSerializable(typeof(Ledger)), JsonSerializable(typeof(Buffers)), JsonSerializable(typeof(Catalog))]
+    [JsonSerializable(typeof(Zoo))]
     private sealed partial class DerivedJson : JsonSerializerContext;
 }

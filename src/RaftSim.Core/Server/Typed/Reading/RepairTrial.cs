@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -14,9 +15,9 @@ internal static class RepairTrial
     private const int JsonDepthMax = 1_000;
 
     /// <summary>Whether reading a type runs code of the user that could repair it.</summary>
-    public static bool IsNeeded(TypeShape root, TypeShapes shapes) => root.Reachable(member => member.IsLoaded).Exists(shape =>
-        JsonReadOptions.HasRepairs(shape, shapes) && (shape.Info.OnDeserialized is not null || shape.Members.Any(
-            member => member.IsLoaded && (!member.IsPlain || member.Json!.AssociatedParameter is not null))));
+    public static bool IsNeeded(TypeShape root, TypeShapes shapes) => root.Reachable(member => member.IsLoaded)
+        .Exists(shape => JsonReadOptions.HasRepairs(shape, shapes)
+            && (shape.Info.OnDeserialized is not null || shape.Members.Any(one => one.IsLoaded && MayRepair(shape, one))));
 
     /// <summary>A contract modifier for the trial. A computed member may read a clock, and all servers must agree.</summary>
     public static void RemoveUnloadedMembers(JsonTypeInfo info, TypeShapes shapes)
@@ -53,6 +54,12 @@ internal static class RepairTrial
         T value = repaired();
         return IsCloser(() => write(value), plainBytes, stored) ? value : plain();
     }
+
+    // An initializer may build a constant that JSON describes only in part.
+    private static bool MayRepair(TypeShape owner, MemberShape member) =>
+        !member.IsPlain || member.Json!.AssociatedParameter is not null
+        || (member.Role != MemberRole.Settable && member.GetInitialValue(owner.Prototype)
+            is not (null or IComparable or (not ValueType and ICollection { Count: 0 })));
 
     private static bool IsCloser(Func<ReadOnlyMemory<byte>> write, ReadOnlyMemory<byte> plain, ReadOnlyMemory<byte> stored)
     {

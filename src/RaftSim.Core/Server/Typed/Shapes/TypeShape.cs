@@ -187,7 +187,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         return [.. types.SelectMany(type => type.GetFields(Declared | BindingFlags.NonPublic))
             .Where(stored => !IsIgnored(stored) && !TypeFacts.HoldsNoData(stored.FieldType))
             .Select(stored => new MemberShape(stored, null, MemberRole.Unwritten))
-            .Where(hidden => !Members.Where(member => member.HasStorage).Select(member => member.Name).Contains(hidden.Name))
-            .Where(hidden => !owners.Contains(hidden.Name) && !owners.Contains(hidden.Name.Split('_')[^1]))];
+            .Where(hidden => !owners.Contains(hidden.Name) && !owners.Contains(hidden.Name.Split('_')[^1])
+                && !Members.Any(one => one.HasStorage && string.Equals(one.Name, hidden.Name, StringComparison.Ordinal)))];
     }
 }
