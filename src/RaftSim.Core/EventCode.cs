@@ -196,7 +196,7 @@ public enum ReasonCode : byte
     /// <summary>The policy requires it, or no longer does.</summary>
     Policy,
 
-    /// <summary>A setting disables it.</summary>
+    /// <summary>A setting or the state machine disables it.</summary>
     SwitchedOff,
 
     /// <summary>A tag is missing or malformed.</summary>

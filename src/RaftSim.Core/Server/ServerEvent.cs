@@ -62,7 +62,4 @@ public readonly record struct ServerEvent(ServerEventKind Kind, string Text, Ser
 
     /// <summary>Why autopilot found a server unhealthy or issued an action; null for other events.</summary>
     internal EventReason? Reason { get; init; }
-
-    /// <summary>Whether it is logged as an error.</summary>
-    internal bool IsError { get; init; }
 }

@@ -74,7 +74,7 @@ internal static partial class ServerLog
 
     private static LogLevel LevelOf(in ServerEvent raised)
     {
-        if (raised.IsError)
+        if (raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed, Reason: ReasonCode.None })
         {
             return LogLevel.Error;
         }

@@ -17,10 +17,6 @@ internal sealed class Reporter(ThisServer self, IServerEvents host)
         ServerEventKind kind, in EventCode code, string text, ServerId subject = default, EventReason? reason = null) =>
         host.Raised(new(kind, text, subject, self.HasConsensus ? self.Raft.Term : Term.Zero) { Code = code, Reason = reason });
 
-    /// <summary>Raises an event that is logged as an error.</summary>
-    public void RaiseError(ServerEventKind kind, in EventCode code, string text) =>
-        host.Raised(new(kind, text, Term: self.Raft.Term) { Code = code, IsError = true });
-
     /// <summary>Reports each distinct refusal once per incarnation, because a refused peer retries every second.</summary>
     public void ReportRefusal(EventAction action, ReasonCode reason, string text, ServerId subject)
     {

@@ -162,16 +162,9 @@ internal sealed class SnapshotTaker(
             _isUnsupported = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
             _notBefore = now + _backoff;
             Abort();
-            EventCode code = new(EventAction.TakeSnapshot, EventPhase.Failed);
-            string text = $"no snapshot of index {snapshot.Through} was taken: {result.Error}";
-            if (_isUnsupported)
-            {
-                events.Raise(ServerEventKind.Snapshot, code, text);
-            }
-            else
-            {
-                events.RaiseError(ServerEventKind.Snapshot, code, text);
-            }
+            ReasonCode reason = _isUnsupported ? ReasonCode.SwitchedOff : ReasonCode.None;
+            events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, reason),
+                $"no snapshot of index {snapshot.Through} was taken: {result.Error}");
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {

@@ -46,7 +46,7 @@ public sealed class OwnSnapshotScriptTests
         cluster.World.RunFor(_retry + Soon);
         cluster.Write(1);
         Assert.True(cluster[0].Count(MachineCall.Capture) == 1
-            && cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Failed) is [_],
+            && cluster.Events(0, EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.SwitchedOff) is [_],
             "the lack of snapshots is not found and reported once");
         RequireNoSave(cluster, "does not support snapshots");
         cluster.Start(0, new() { TakesNone = true });
