@@ -181,8 +181,8 @@ public sealed class StateOnDiskTests
     }
 
     [Fact]
-    public void A_state_moves_from_memory_to_disk() => AssertEach(Enumerable.Range(1, Repeats.Of(2, 200)), static seed => SimWorld
-        .Swarm((ulong)seed, static options => options with
+    public void A_state_moves_from_memory_to_disk() => AssertEach(FaultSeeds.Take(Repeats.Of(2, 200)), static seed => SimWorld
+        .Swarm(seed, static options => options with
         {
             StateMachine = static () => new TallyMachine(),
             UpgradedStateMachine = static () => new DiskTallyMachine(Duration.Zero),
@@ -196,8 +196,8 @@ public sealed class StateOnDiskTests
     [InlineData("upgrades", 1)]
     [InlineData("fatal commands", 11)]
     public void A_feature_works_with_a_state_on_disk(string feature, int firstSeed) => AssertEach(
-        Enumerable.Range(firstSeed, Repeats.Of(1, 200)),
-        seed => SimWorld.Swarm((ulong)seed, options => DiskServices.Of(feature, options))
+        FaultSeeds.Take(Repeats.Of(1, 200)),
+        seed => SimWorld.Swarm(seed + (ulong)firstSeed - 1, options => DiskServices.Of(feature, options))
             .Runner.RunAndClose(Duration.Seconds(20)).RequireSuccess());
 
     private static Duration Millis(int count) => Duration.Milliseconds(count);
