@@ -270,12 +270,17 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         await _appendLock.WaitAsync(token).ConfigureAwait(false);
         try
         {
+            await DropConflictingTailAsync(startIndex, entry.Term, token).ConfigureAwait(false);
             await _flushLock.WaitAsync(token).ConfigureAwait(false);
             try
             {
                 await _entries.FlushAllAsync(token).ConfigureAwait(false);
                 await AppendAsync(entry, startIndex, token).ConfigureAwait(false);
-                Volatile.Write(ref _lastTerm, entry.Term);
+                if (LastEntryIndex == LastCommittedEntryIndex)
+                {
+                    Volatile.Write(ref _lastTerm, entry.Term);
+                }
+
                 Membership.DropThrough(LastCommittedEntryIndex);
             }
             finally
@@ -364,6 +369,27 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
         if (proven > LastCommittedEntryIndex)
         {
             await FlushAndCommitAsync(proven, token).ConfigureAwait(false);
+        }
+    }
+
+    // DotNext keeps the entries after a snapshot even if the log conflicts with its last entry (unlike dissertation §5.1). Only
+    // an overwrite truncates its log. The conflicting entry can never be committed, so an empty one of its term replaces it.
+    private async ValueTask DropConflictingTailAsync(long snapshotIndex, long snapshotTerm, CancellationToken token)
+    {
+        if (snapshotIndex <= LastCommittedEntryIndex || snapshotIndex >= LastEntryIndex)
+        {
+            return;
+        }
+
+        long[] terms = await ReadAsync(TermReader.Instance, snapshotIndex, snapshotIndex, token).ConfigureAwait(false);
+        if (terms[0] != snapshotTerm)
+        {
+            LogEntryProducer<EmptyLogEntry> empty = new(new EmptyLogEntry { Term = terms[0] });
+            await using (empty.ConfigureAwait(false))
+            {
+                NewEntries<EmptyLogEntry> replacement = new(empty, snapshotIndex, _directory);
+                await AppendNewAsync(replacement, skipCommitted: false, token).ConfigureAwait(false);
+            }
         }
     }
 

@@ -48,6 +48,29 @@ public sealed class SnapshotPositionTests
         Assert.Equal((20, 20, 3), (node.Entries.Snapshot?.Index, node.Log.LastEntryIndex, node.Log.LastTerm));
     }
 
+    // The snapshot ends at index 2 in term 3.
+    [Theory]
+    [InlineData(new long[] { 1, 1, 1, 1 }, 2, 3)]
+    [InlineData(new long[] { 1, 4, 4, 4 }, 2, 3)]
+    [InlineData(new long[] { 1, 3, 3, 4 }, 4, 4)]
+    public async Task The_entries_after_a_snapshot_stay_only_if_the_log_has_its_last_entry(long[] terms, long last, long lastTerm)
+    {
+        await using EngineHost host = new(1);
+        await using (DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial))
+        {
+            await ReceiveAsync(node.Log, 1, terms);
+            Task request = await RequestAsync(host, node, At(2), CancellationToken.None);
+
+            node.Entries.SnapshotInstalled(At(2));
+            await request.WaitAsync(TestBed.Timeout);
+
+            Assert.Equal((last, lastTerm), (node.Log.LastEntryIndex, node.Log.LastTerm));
+        }
+
+        await using DotNextNode restarted = new(host.Services, host.Options, DiskOf(1), At(2), initial: null);
+        Assert.Equal((last, lastTerm), (restarted.Log.LastEntryIndex, restarted.Log.LastTerm));
+    }
+
     [Fact]
     public async Task A_snapshot_is_offered_until_the_server_has_its_entries()
     {
