@@ -381,8 +381,9 @@ internal sealed class GatedLog : WriteAheadLog, IPersistentState, IAuditTrail<IR
             return;
         }
 
+        // For an index that a published snapshot includes, DotNext returns the term of that snapshot.
         long[] terms = await ReadAsync(TermReader.Instance, snapshotIndex, snapshotIndex, token).ConfigureAwait(false);
-        if (terms[0] != snapshotTerm)
+        if (terms[0] != snapshotTerm && snapshotIndex > (long)_entries.LogStart.Index.Value)
         {
             LogEntryProducer<EmptyLogEntry> empty = new(new EmptyLogEntry { Term = terms[0] });
             await using (empty.ConfigureAwait(false))

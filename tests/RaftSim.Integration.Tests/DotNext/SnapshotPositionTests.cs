@@ -71,6 +71,23 @@ public sealed class SnapshotPositionTests
         Assert.Equal((last, lastTerm), (restarted.Log.LastEntryIndex, restarted.Log.LastTerm));
     }
 
+    // A cancelled request can leave a snapshot published that is ahead of the commit index.
+    [Fact]
+    public async Task An_older_snapshot_does_not_conflict_with_a_published_one()
+    {
+        await using EngineHost host = new(1);
+        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
+        await ReceiveAsync(node.Log, 1, 1, 2, 3, 3);
+        node.Entries.SnapshotInstalled(At(3));
+        node.Entries.PublishIfReady(commit: new(3), trailing: 0);
+
+        await ((IAuditTrail<IRaftLogEntry>)node.Log)
+            .AppendAsync<IRaftLogEntry>(new PlaceholderSnapshot(new(new(2), new(2))), 2, CancellationToken.None)
+            .AsTask().WaitAsync(TestBed.Timeout);
+
+        Assert.Equal((3, 4), (node.Log.LastCommittedEntryIndex, node.Log.LastEntryIndex));
+    }
+
     [Fact]
     public async Task A_snapshot_is_offered_until_the_server_has_its_entries()
     {
