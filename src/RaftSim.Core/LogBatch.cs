@@ -22,4 +22,15 @@ public readonly record struct LogBatch(
 {
     /// <summary>If set, the log is reset: all of it is dropped first, and the entries start after this position.</summary>
     public LogPosition? RestartAt { get; init; }
+
+    /// <summary>
+    /// What a custom engine stores besides term and vote; the latest value wins. Once a batch has it, every later one must, so
+    /// that it outlives the deletion of segments.
+    /// </summary>
+    internal byte[]? EngineState { get; init; }
+
+    /// <summary>
+    /// Whether a custom engine takes over the log, which so far has only recorded its bootstrap. The term then starts again, too.
+    /// </summary>
+    internal bool StartsOver => EngineState is not null && RestartAt == default(LogPosition);
 }

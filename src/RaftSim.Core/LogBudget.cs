@@ -34,6 +34,26 @@ internal readonly record struct LogBudget(long Bytes)
     /// <summary>Returns the memory cost of an entry, in bytes.</summary>
     public static long CostOf(in LogEntry entry) => entry.Payload.Length + EntryOverheadBytes;
 
+    /// <summary>
+    /// Returns how many of the first entries fit into the remaining bytes, and deducts their cost. The very first entry of a
+    /// batch or a message always fits.
+    /// </summary>
+    public static int CountWithin(ReadOnlySpan<LogEntry> entries, ref long bytesLeft, bool isFirst)
+    {
+        for (int i = 0; i < entries.Length; i++)
+        {
+            long bytes = LogBudget.CostOf(entries[i]);
+            if (bytes > bytesLeft && (i > 0 || !isFirst))
+            {
+                return i;
+            }
+
+            bytesLeft -= bytes;
+        }
+
+        return entries.Length;
+    }
+
     /// <summary>Returns the total memory cost of the entries, in bytes.</summary>
     public static long CostOf(ReadOnlySpan<LogEntry> entries)
     {

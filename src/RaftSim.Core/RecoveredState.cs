@@ -29,6 +29,9 @@ public sealed record RecoveredState
     /// <summary>The entries after <see cref="LogStart"/>, without gaps.</summary>
     public IReadOnlyList<LogEntry> Entries { get; init; } = [];
 
+    /// <inheritdoc cref="LogBatch.EngineState"/>
+    internal byte[]? EngineState { get; init; }
+
     /// <summary>Replaces <see cref="Entries"/> if they are too large to load into memory.</summary>
     internal UnloadedLog? Unloaded { get; init; }
 

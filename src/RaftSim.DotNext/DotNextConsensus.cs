@@ -10,10 +10,8 @@ namespace RaftSim.DotNext;
 /// DotNext runs on its own threads. Its results become visible only at the next <see cref="Tick"/> or
 /// <see cref="TryTakeReady"/>, so that no state changes in the middle of a step.
 /// </summary>
-internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDisposable
+internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledConsensus, IAsyncDisposable
 {
-    // The payload of the no-op entry, which shows that a leader has committed an entry in its term.
-    private static readonly byte[] _noop = [0];
     private static readonly Duration _heartbeatInterval = Duration.Milliseconds(50);
 
     // DotNext raises no event when a new member list takes effect, and commands are blocked until then, so it is polled.
@@ -29,6 +27,9 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     private readonly PeerTracker _peers;
     private readonly StandbyController _standby;
     private readonly List<RaftMessage> _messages = [];
+
+    // Sent once the leader's node has stopped. A heartbeat that overtook them would make the voters refuse the successor.
+    private readonly List<RaftMessage> _transferMessages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
     private Leadership? _leadership;
     private MonoTime? _lastLedAt;
@@ -45,7 +46,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         _now = start.Now;
         _committed = new(start.Disk);
         _bootstrap = new(start, services, engine, _committed);
-        _cursor = new(_committed);
+        _cursor = new(_committed, _options);
         _peers = new(services.Name, EngineLog.LoggerOf(services), _options.ElectionTimeout);
         _standby = new(_options.ElectionTimeout);
         if (start.Recovered.Snapshot is { } snapshot)
@@ -73,8 +74,8 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public LogIndex Commit => _cursor.Delivered;
 
-    /// <summary>Always the default, because DotNext manages the log.</summary>
-    public LogPosition LogStart => default;
+    /// <inheritdoc/>
+    public LogPosition LogStart => Node?.Log.Start ?? default;
 
     /// <inheritdoc/>
     public LogPosition SnapshotEnd => _cursor.Snapshot;
@@ -100,7 +101,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public MonoTime NextDeadline => _leadership switch
     {
-        { HasProposed: true } => _now,
         { Membership.IsChangingMembers: true } => MonoTime.Min(_heartbeatAt, _now + _membersPollInterval),
         _ => _heartbeatAt,
     };
@@ -124,18 +124,18 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         ConfigurationIndex = ConfigurationIndex,
         LeaderContact = LeaderContact(),
         TransferTarget = TransferTarget,
-        LogStart = Node?.Entries.LogStart ?? default,
+        LogStart = LogStart,
         Snapshot = SnapshotEnd,
     };
 
     /// <inheritdoc/>
-    bool IConsensus.IsReplaying => _bootstrap.IsReplaying(Commit);
+    LogIndex IConsensus.KnownCommit => LastCommitted;
 
     /// <inheritdoc/>
     bool IConsensus.HasApplyBacklog => Commit < LastCommitted;
 
     /// <inheritdoc/>
-    public bool HasCapacity => !IsChangingMembers;
+    public bool HasCapacity => !IsChangingMembers && Node is not { Log.HasCapacity: false };
 
     /// <inheritdoc/>
     public ConfigurationChange? UnrecordedChange => HasCommittedThisTerm ? _leadership!.Membership.UnrecordedChange : null;
@@ -152,10 +152,7 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     private bool IsChangingMembers => _leadership is { Membership.IsChangingMembers: true };
 
     // Can be ahead of Commit, because entries are delivered only as fast as they are applied (backpressure).
-    private LogIndex LastCommitted => LogIndex.Max(Commit, Node?.Entries.Queue.Last ?? default);
-
-    // Capped at half of the snapshot interval, because with more the log would never be compacted.
-    private ulong TrailingEntries => Math.Min(_options.TrailingEntries, _options.SnapshotEntries / 2);
+    private LogIndex LastCommitted => Node?.Log.ServerCommit ?? default;
 
     /// <inheritdoc/>
     public void Tick(MonoTime now)
@@ -186,6 +183,10 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             case RaftMessageKind.StandBy when !((long)message.Term.Value < Node?.Term):
                 _standby.Begin(Node, message.Term, _now);
                 break;
+            case RaftMessageKind.TimeoutNow when Node is { IsStarted: true } node && (long)message.Term.Value == node.Term
+                && MayCampaign(node):
+                _standby.Succeed(node, _now);
+                break;
         }
     }
 
@@ -196,16 +197,27 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
 
         // Take the confirmed reads before reading the commit index, so that it covers every entry that they waited for.
         ulong[] reads = _leadership?.Reads.TakeConfirmed() ?? [];
-        _heartbeatAt = _bootstrap.TryEndReplay() ? _now : _heartbeatAt;
-        LogEntry[] entries = _cursor.Advance(Node);
+        LogEntry[] entries = _cursor.Advance(Node?.Log);
         RecordDelivered(entries);
+        if (_bootstrap.IsReadyToStart(Commit))
+        {
+            _heartbeatAt = _now;
+        }
+
+        if (Node is { IsStarted: true })
+        {
+            _messages.AddRange(_transferMessages);
+            _transferMessages.Clear();
+        }
+
         _slices[0] = entries;
         RaftMessage[] messages = [.. _messages];
         _messages.Clear();
-        LogBatch? write = _bootstrap.TakeWrite();
+        LogBatch? write = Node?.Log.TakeWrite(_now);
+        Node?.BeginScheduledRound();
 
         // A new leader may need this server to commit its first entry, so fetching the snapshot must not wait for that commit.
-        SnapshotOffer? offer = _cursor.TakeOffer(Node, Leader.IsNone ? _peers.LeaderElect : Leader);
+        SnapshotOffer? offer = _cursor.TakeOffer(Node?.Log, Leader.IsNone ? _peers.LeaderElect : Leader);
         ready = new()
         {
             Write = write,
@@ -224,7 +236,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public ProposeOutcome ChangeConfiguration(in ConfigurationChange change, MonoTime now)
     {
-        _leadership?.AppendProposed();
         if (CheckCanPropose() is { } rejection)
         {
             return rejection;
@@ -247,7 +258,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     /// <inheritdoc/>
     public ProposeOutcome TransferLeadership(ServerId? target, MonoTime now)
     {
-        _leadership?.AppendProposed();
         ProposeOutcome outcome =
             IsLeader ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
         StepDownIfReady();
@@ -263,12 +273,12 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         }
 
         _leadership!.Reads.Add(context);
+        Node!.ScheduleRound();
         return ProposeResult.Accepted;
     }
 
     /// <inheritdoc/>
-    public bool IsOfTerm(LogIndex index, Term term) =>
-        _committed.TermAt(index) is { } found ? found == term : index <= SnapshotEnd.Index;
+    public bool IsOfTerm(LogIndex index, Term term) => Node?.Log.IsOfTerm(index, term) ?? false;
 
     /// <inheritdoc/>
     public IReadOnlyList<ProgressStatus> GetProgress() => IsLeader ? _leadership.GetProgress() : [];
@@ -277,7 +287,21 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     public void Applied(LogIndex through, MonoTime now) => _cursor.Applied = LogIndex.Max(_cursor.Applied, through);
 
     /// <inheritdoc/>
-    public void WriteCompleted(ulong sequence, MonoTime now) => _bootstrap.WriteCompleted(sequence);
+    public void WriteCompleted(ulong sequence, MonoTime now)
+    {
+        Node!.Log.WriteCompleted(sequence, now);
+        Node.CommitIfLeader();
+    }
+
+    /// <inheritdoc/>
+    public bool TryTakeRead(out LogIndex first, out LogIndex last)
+    {
+        first = last = default;
+        return Node is { } node && node.Log.TryTakeRead(out first, out last);
+    }
+
+    /// <inheritdoc/>
+    public void ReadCompleted(LogEntry[] entries) => Node!.Log.ReadCompleted(entries);
 
     /// <summary>Does nothing, because DotNext sends the entries itself.</summary>
     public void ReportUnreachable(ServerId server, MonoTime now)
@@ -294,8 +318,11 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     public void SnapshotTaken(SnapshotHandle snapshot, MonoTime now)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
-        _cursor.Snapshot = snapshot.Last;
-        Node!.Entries.SnapshotStored(snapshot.Last, Commit, TrailingEntries);
+        if (snapshot.Last.Index > SnapshotEnd.Index)
+        {
+            _cursor.Snapshot = snapshot.Last;
+            Node!.Log.SnapshotStored(snapshot.Last);
+        }
     }
 
     /// <inheritdoc/>
@@ -306,12 +333,12 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
         {
             _cursor.Restore(snapshot);
             UpdateRoutes(Node!);
-            Node!.Entries.SnapshotInstalled(snapshot.Last);
+            Node!.Log.SnapshotStored(snapshot.Last);
         }
     }
 
     /// <inheritdoc/>
-    public RaftSample? Sample(LogIndex from) => Node is { IsStarted: true } node ? LogSampler.Sample(node, from) : null;
+    public RaftSample? Sample(LogIndex from) => Node is { IsStarted: true } node ? node.Log.Sample(from, node.MemberNames) : null;
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => Node?.DisposeAsync() ?? ValueTask.CompletedTask;
@@ -332,7 +359,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             return;
         }
 
-        _leadership?.AppendProposed();
         long term = node.Term;
         bool isLeader;
         try
@@ -354,8 +380,8 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
 
         if (isLeader && _leadership is null)
         {
-            _leadership = new Leadership(node, _committed, Term, _start);
-            node.Append(EntryKind.Noop, _noop, Term);
+            _leadership = new Leadership(node, _committed, Term, _start, _now);
+            node.Append(EntryKind.Noop, EntryKinds.NoopPayload, Term);
         }
 
         _leadership?.Membership.Advance();
@@ -404,8 +430,6 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
                 _leadership.HasCommitted = true;
             }
         }
-
-        Node?.Entries.PublishIfReady(Commit, TrailingEntries);
     }
 
     private void SendHeartbeats()
@@ -458,13 +482,16 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
     {
         _peers.RecordResponse(message, _now);
         _bootstrap.RecordResponse(message.Disk);
-        _leadership?.RecordResponse(message.Disk);
+        _leadership?.Monitor.RecordResponse(message.Disk, _now);
         long term = PeerHeartbeat.TermOf(message);
         if (Leader.IsNone && Node is { IsStarted: true } node && PeerHeartbeat.ShouldAdoptTerm(node.Term, term))
         {
             _ = node.ObserveTermIfLeaderlessAsync(term);
         }
     }
+
+    private bool MayCampaign(DotNextNode node) =>
+        !IsDisplaced && _committed.LocalName is { } name && node.MayCampaignAs(name) && !node.IsDiskStalled;
 
     private void UpdateRoutes(DotNextNode node) =>
         node.Connections.Routes = _committed.RoutesTo(node.MemberNames, _start.AddressOf, _services.Address);
@@ -477,24 +504,31 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
             return;
         }
 
-        if (node.FindFault() is { } fault)
+        node.Log.Tick();
+        node.CommitIfLeader();
+        UpdateRoutes(node);
+        bool mayCampaign = MayCampaign(node);
+        _bootstrap.StartIfReady(node, Commit, mayCampaign);
+        if (!node.IsStarted)
         {
-            _services.Fail(DotNextNode.LogFailure(fault));
             return;
         }
 
-        UpdateRoutes(node);
-        bool mayCampaign = !IsDisplaced && _committed.LocalName is { } name && node.MayCampaignAs(name);
-        _bootstrap.StartIfReady(node, Commit, mayCampaign);
-        if (node.IsStarted)
+        if (node.ElectedToken is { IsCancellationRequested: false } elected)
         {
-            _leadership?.Reconcile(HasNonVoters, _now);
-            StepDownIfReady();
-            _standby.Apply(node, Leader.IsNone ? null : Term, mayCampaign || _leadership is not null, _now);
+            node.Replicators.ProbeIdleMembers(elected);
         }
+
+        _leadership?.Reconcile(HasNonVoters, _now);
+        if (_leadership is not null && _leadership.StepDownIfUnfit(_now))
+        {
+            EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, _options.ElectionTimeout);
+        }
+
+        _standby.Apply(node, Leader.IsNone ? null : Term, mayCampaign || _leadership is not null, _now);
+        StepDownIfReady();
     }
 
-    // DotNext cannot transfer leadership to a given server, so all other servers enter standby and only the target campaigns.
     private void StepDownIfReady()
     {
         if (!IsLeader || !_leadership.TryStepDown(_now))
@@ -504,9 +538,10 @@ internal sealed class DotNextConsensus : IConsensus, ISampledConsensus, IAsyncDi
 
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Id != TransferTarget && server.Id != _start.Id)
+            if (server.Id != _start.Id)
             {
-                _messages.Add(new() { Kind = RaftMessageKind.StandBy, From = _start.Id, To = server.Id, Term = Term });
+                RaftMessageKind kind = server.Id == TransferTarget ? RaftMessageKind.TimeoutNow : RaftMessageKind.StandBy;
+                _transferMessages.Add(new() { Kind = kind, From = _start.Id, To = server.Id, Term = Term });
             }
         }
 

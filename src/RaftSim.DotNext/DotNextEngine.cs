@@ -60,17 +60,6 @@ public sealed class DotNextEngine : IRaftEngine
             EngineLog.IgnoredSetting(
                 logger, services.Name, nameof(options.InflightAppendsMax), "it sends one message to a follower at a time");
         }
-
-        if (options.TrailingBytes != _defaults.TrailingBytes)
-        {
-            EngineLog.IgnoredSetting(
-                logger, services.Name, nameof(options.TrailingBytes), "only TrailingEntries limits the log before a snapshot");
-        }
-
-        if (options.SegmentBytes != _defaults.SegmentBytes)
-        {
-            EngineLog.IgnoredSetting(logger, services.Name, nameof(options.SegmentBytes), "its log has files of a fixed size");
-        }
     }
 }
 
@@ -83,6 +72,9 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
     public bool HasNonVoters => _consensus?.HasNonVoters ?? true;
 
     /// <inheritdoc/>
+    bool IConsensusEngine.IsLogPaged => true;
+
+    /// <inheritdoc/>
     public IConsensus Start(ConsensusStart start)
     {
         if (_consensus is null)
@@ -90,7 +82,16 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
             DotNextEngine.WarnAboutIgnoredSettings(start.Options, services);
         }
 
-        return _consensus = new DotNextConsensus(start, services, engine);
+        try
+        {
+            return _consensus = new DotNextConsensus(start, services, engine);
+        }
+        catch (ServerFailedException e)
+        {
+            // Reported as it is. The exception also ends this step of the server, which could otherwise bootstrap a cluster.
+            services.Fail(e);
+            throw;
+        }
     }
 
     /// <inheritdoc/>

@@ -59,10 +59,4 @@ public sealed record EngineServices
 
     /// <summary>Creates loggers.</summary>
     public required ILoggerFactory Loggers { get; init; }
-
-    /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
-    internal Action? BeforeSync { get; init; }
-
-    /// <summary>Receives the durations of the engine's syncs.</summary>
-    internal SyncMonitor Syncs { get; init; } = SyncMonitor.None;
 }

@@ -9,6 +9,10 @@ namespace RaftSim.Raft;
 /// </summary>
 internal sealed class Durability(LogIndex recoveredLast)
 {
+    // A batch is written as one frame of the log. Half of the frame limit leaves room for the non-payload overhead.
+    private const long BatchBytesMax = Limits.LogFrameBytesMax / 2;
+
+    private ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[4];
     private Batch[] _inFlight = new Batch[8];
     private int _start;
     private int _count;
@@ -102,6 +106,43 @@ internal sealed class Durability(LogIndex recoveredLast)
         {
             _inFlight[(_start + i) % _inFlight.Length].Last = start.Index;
         }
+    }
+
+    /// <summary>
+    /// Issues a batch with everything since the last one, as far as it fits: this is the group commit. Its entries are valid
+    /// until the next call.
+    /// </summary>
+    public LogBatch TakeBatch(RaftLog log, in HardState current, LogBudget budget)
+    {
+        HardState? hardState = _hardStateIsDirty ? current : null;
+        LogIndex? truncateFrom = TruncateFrom;
+        LogPosition? restartAt = RestartAt;
+        LogIndex last = FirstUnwritten.Previous;
+        long bytesLeft = Math.Min(BatchBytesMax, budget.Page);
+        int count = 0;
+        Array.Clear(_slices);
+        while (last < log.LastIndex)
+        {
+            ReadOnlyMemory<LogEntry> slice = log.Slice(last.Next, log.LastIndex);
+            int fitting = LogBudget.CountWithin(slice.Span, ref bytesLeft, isFirst: count == 0);
+            if (fitting == 0)
+            {
+                break;
+            }
+
+            if (count == _slices.Length)
+            {
+                Array.Resize(ref _slices, count * 2);
+            }
+
+            _slices[count++] = slice[..fitting];
+            last += (ulong)fitting;
+        }
+
+        return new LogBatch(Issue(last), Cluster: null, hardState, truncateFrom, _slices.AsMemory(0, count))
+        {
+            RestartAt = restartAt,
+        };
     }
 
     /// <summary>

@@ -48,10 +48,8 @@ public interface IConsensus
     /// </summary>
     bool HasCommittedThisTerm { get; }
 
-    /// <summary>
-    /// Whether the entries that were known to be committed at startup are still being delivered to the state machine.
-    /// </summary>
-    internal bool IsReplaying => false;
+    /// <summary>The commit index, for an engine whose <see cref="Commit"/> advances only as it delivers the entries.</summary>
+    internal LogIndex KnownCommit => Commit;
 
     /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
     internal bool HasApplyBacklog => false;

@@ -95,11 +95,20 @@ internal sealed class RaftLog(LogBudget budget)
         LastTerm = start.Term;
     }
 
-    /// <summary>Initializes an empty log with entries that are only on disk.</summary>
-    public void AppendUnloaded(UnloadedLog log)
+    /// <summary>Replaces the log with a recovered one.</summary>
+    public void Load(RecoveredState recovered)
     {
-        _unloaded.Append(log.Runs);
-        (LastIndex, LastTerm) = log.Last;
+        Restart(recovered.LogStart);
+        if (recovered.Unloaded is { } unloaded)
+        {
+            _unloaded.Append(unloaded.Runs);
+            (LastIndex, LastTerm) = unloaded.Last;
+        }
+
+        foreach (LogEntry entry in recovered.Entries)
+        {
+            Append(entry);
+        }
     }
 
     /// <summary>Evicts the oldest chunks while the memory budget is exceeded, but only if their entries are durable.</summary>
@@ -151,6 +160,33 @@ internal sealed class RaftLog(LogBudget budget)
         DropChunks(dropped);
         _unloaded.Compact(through);
         _pages.Clear();
+    }
+
+    /// <summary>
+    /// Compacts what a snapshot covers, except for the trailing entries. It never goes beyond the durable index: entries that
+    /// are not in a batch yet still have to be written.
+    /// </summary>
+    public void CompactBefore(LogIndex snapshotEnd, LogIndex durable, RaftOptions options)
+    {
+        LogIndex through = LogIndex.Min(snapshotEnd, durable);
+        ulong kept = snapshotEnd - through;
+        long bytes = 0;
+        while (through > Start.Index && kept < options.TrailingEntries)
+        {
+            bytes += BytesAt(through);
+            if (bytes > options.TrailingBytes)
+            {
+                break;
+            }
+
+            through = through.Previous;
+            kept++;
+        }
+
+        if (through > Start.Index)
+        {
+            Compact(through);
+        }
     }
 
     /// <summary>Appends the next entry. Its term must be at least that of the last one.</summary>

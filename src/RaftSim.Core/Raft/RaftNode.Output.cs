@@ -5,11 +5,7 @@ namespace RaftSim.Raft;
 // The engine's output: messages that depend only on durable state, one batch to write, and committed entries.
 public sealed partial class RaftNode
 {
-    // A batch is written as one frame of the log. Half of the frame limit leaves room for the non-payload overhead.
-    private const long BatchBytesMax = Limits.LogFrameBytesMax / 2;
-
     private readonly Inflights _unapplied;
-    private ReadOnlyMemory<LogEntry>[] _writeSlices = new ReadOnlyMemory<LogEntry>[4];
     private ReadOnlyMemory<LogEntry>[] _committedSlices = new ReadOnlyMemory<LogEntry>[4];
     private LogIndex _delivered;
 
@@ -66,55 +62,16 @@ public sealed partial class RaftNode
     // never wait.
     private void Post(in RaftMessage message) => _outbox.Post(message, _durability.HardStateBarrier, _durability.Durable);
 
-    // Puts everything since the last batch into one batch: this is the group commit.
     private LogBatch TakeBatch()
     {
-        HardState? hardState = _durability.HardStateIsDirty ? new HardState(_term, _vote) : null;
-        LogIndex? truncateFrom = _durability.TruncateFrom;
-        LogPosition? restartAt = _durability.RestartAt;
+        LogBatch batch = _durability.TakeBatch(_log, new HardState(_term, _vote), _options.Budget);
         LogIndex last = _durability.FirstUnwritten.Previous;
-        long bytesLeft = Math.Min(BatchBytesMax, _options.Budget.Page);
-        int count = 0;
-        Array.Clear(_writeSlices);
-        while (last < _log.LastIndex)
-        {
-            ReadOnlyMemory<LogEntry> slice = _log.Slice(last.Next, _log.LastIndex);
-            int fitting = CountWithin(slice.Span, ref bytesLeft, isFirst: count == 0);
-            if (fitting == 0)
-            {
-                break;
-            }
-
-            Add(ref _writeSlices, count++, slice[..fitting]);
-            last += (ulong)fitting;
-        }
-
-        ulong sequence = _durability.Issue(last);
         if (last < _log.LastIndex)
         {
-            _outbox.Postpone(sequence, last);
+            _outbox.Postpone(batch.Sequence, last);
         }
 
-        return new LogBatch(sequence, Cluster: null, hardState, truncateFrom, _writeSlices.AsMemory(0, count))
-        {
-            RestartAt = restartAt,
-        };
-    }
-
-    private static int CountWithin(ReadOnlySpan<LogEntry> entries, ref long bytesLeft, bool isFirst)
-    {
-        for (int i = 0; i < entries.Length; i++)
-        {
-            long bytes = LogBudget.CostOf(entries[i]);
-            if (bytes > bytesLeft && (i > 0 || !isFirst))
-            {
-                return i;
-            }
-
-            bytesLeft -= bytes;
-        }
-
-        return entries.Length;
+        return batch;
     }
 
     // §10.2.1: an entry is committed once it is durable on a quorum, whether or not that includes this server.
@@ -124,7 +81,12 @@ public sealed partial class RaftNode
         Array.Clear(_committedSlices);
         while (NextToDeliver() is { IsEmpty: false } slice)
         {
-            Add(ref _committedSlices, count++, slice);
+            if (count == _committedSlices.Length)
+            {
+                Array.Resize(ref _committedSlices, count * 2);
+            }
+
+            _committedSlices[count++] = slice;
             _delivered += (ulong)slice.Length;
             _unapplied.Add(_delivered, LogBudget.CostOf(slice.Span));
         }
@@ -143,16 +105,8 @@ public sealed partial class RaftNode
 
         ReadOnlyMemory<LogEntry> slice = _log.Slice(_delivered.Next, last);
         long freeBytes = _unapplied.FreeBytes;
-        return freeBytes >= _options.Budget.Page ? slice : slice[..CountWithin(slice.Span, ref freeBytes, isFirst: true)];
-    }
-
-    private static void Add(ref ReadOnlyMemory<LogEntry>[] slices, int position, ReadOnlyMemory<LogEntry> slice)
-    {
-        if (position == slices.Length)
-        {
-            Array.Resize(ref slices, position * 2);
-        }
-
-        slices[position] = slice;
+        return freeBytes >= _options.Budget.Page
+            ? slice
+            : slice[..LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true)];
     }
 }

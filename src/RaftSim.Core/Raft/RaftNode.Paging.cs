@@ -9,7 +9,7 @@ namespace RaftSim.Raft;
 //    new leader acts only once it has received a committed entry of its term (Reads, Leadership). Autopilot pauses while newer
 //    settings are committed but not delivered.
 // 5. Liveness, if an entry is larger than its share of the budget. Every share holds at least one entry.
-public sealed partial class RaftNode
+public sealed partial class RaftNode : IPagedConsensus
 {
     /// <summary>Whether the entries that are not durable yet fit the budget, so that more commands may be proposed.</summary>
     internal bool HasWriteCapacity => _log.BytesAfter(_durability.DurableIndex) < _options.Budget.Window;
@@ -29,13 +29,9 @@ public sealed partial class RaftNode
     /// <summary>All entries that the log keeps in memory.</summary>
     internal IEnumerable<ReadOnlyMemory<LogEntry>> EntriesInMemory => _log.InMemory;
 
-    /// <summary>
-    /// Returns a range of durable entries to read from disk. Report the result with <see cref="ReadCompleted"/>.
-    /// </summary>
-    internal bool TryTakeRead(out LogIndex first, out LogIndex last) => _log.TryBeginRead(out first, out last);
+    bool IPagedConsensus.TryTakeRead(out LogIndex first, out LogIndex last) => _log.TryBeginRead(out first, out last);
 
-    /// <summary>Accepts a non-empty prefix of the entries that <see cref="TryTakeRead"/> requested.</summary>
-    internal void ReadCompleted(LogEntry[] entries)
+    void IPagedConsensus.ReadCompleted(LogEntry[] entries)
     {
         _log.EndRead(entries);
 

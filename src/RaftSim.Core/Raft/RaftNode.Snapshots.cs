@@ -94,29 +94,7 @@ public sealed partial class RaftNode
         _configurations.Restart(snapshot.ConfigurationIndex, _options.Codec.Decode(snapshot.Configuration));
     }
 
-    // Compacts the log, but never beyond the durable index: entries that are not in a batch yet still have to be written.
-    private void CompactLog()
-    {
-        LogIndex through = LogIndex.Min(SnapshotEnd.Index, _durability.DurableIndex);
-        ulong kept = SnapshotEnd.Index - through;
-        long bytes = 0;
-        while (through > _log.Start.Index && kept < _options.TrailingEntries)
-        {
-            bytes += _log.BytesAt(through);
-            if (bytes > _options.TrailingBytes)
-            {
-                break;
-            }
-
-            through = through.Previous;
-            kept++;
-        }
-
-        if (through > _log.Start.Index)
-        {
-            _log.Compact(through);
-        }
-    }
+    private void CompactLog() => _log.CompactBefore(SnapshotEnd.Index, _durability.DurableIndex, _options);
 
     // ---- Leader ----
 
@@ -172,7 +150,7 @@ public sealed partial class RaftNode
 
     private void Recover(RecoveredState recovered)
     {
-        _log.Restart(recovered.LogStart);
+        _log.Load(recovered);
         if (recovered.Snapshot is { } snapshot)
         {
             _snapshot = snapshot;
@@ -182,16 +160,6 @@ public sealed partial class RaftNode
 
         Invariant.Require(recovered.LogStart.Index <= SnapshotEnd.Index,
             "a snapshot must cover the entries before the start of the log");
-        if (recovered.Unloaded is { } unloaded)
-        {
-            _log.AppendUnloaded(unloaded);
-        }
-
-        foreach (LogEntry entry in recovered.Entries)
-        {
-            _log.Append(entry);
-        }
-
         foreach (LogEntry entry in recovered.LoadedEntries)
         {
             if (entry.Kind == EntryKind.Configuration && entry.Index > _configurations.LatestIndex)

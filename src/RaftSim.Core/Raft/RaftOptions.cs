@@ -101,7 +101,7 @@ public sealed record RaftOptions
     /// </summary>
     internal bool PiggybacksCommit { get; init; }
 
-    /// <summary>The memory budget for the log. With a limit, the host must serve <see cref="RaftNode.TryTakeRead"/>.</summary>
+    /// <summary>The memory budget for the log. With a limit, the host must serve <see cref="IPagedConsensus"/>.</summary>
     internal LogBudget Budget { get; init; } = LogBudget.Unlimited;
 
     /// <summary>Returns an entry that is only on disk, if the host can do that without blocking.</summary>

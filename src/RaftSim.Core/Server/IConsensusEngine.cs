@@ -13,6 +13,9 @@ public interface IConsensusEngine
     /// </summary>
     bool HasNonVoters { get; }
 
+    /// <summary>Whether the engine is an <see cref="IPagedConsensus"/>, so that its log may be of any length.</summary>
+    internal bool IsLogPaged => false;
+
     /// <summary>
     /// Starts from the server's persisted state. It is called again after this server has written the first configuration of a
     /// new cluster. The state then contains only that entry, and the consensus module that was started before is no longer used.
@@ -35,4 +38,7 @@ public sealed record ConsensusStart(
     /// not before <see cref="IConsensusEngine.Start"/> has returned.
     /// </summary>
     public Func<ServerId, ServerAddress> AddressOf { get; init; } = static _ => default;
+
+    /// <inheritdoc cref="RaftOptions.DeliversOnlyDurable"/>
+    internal bool DeliversOnlyDurable { get; init; }
 }

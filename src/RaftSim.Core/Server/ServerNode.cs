@@ -535,8 +535,11 @@ public sealed class ServerNode
         {
             Self = Id, Disk = Disk, PiggybacksCommit = true, DeliversOnlyDurable = _self.HasStateOnDisk,
         };
-        IConsensus raft = _engine?.Start(new ConsensusStart(options, Id, Disk, recovered, now) { AddressOf = _members.AddressOf })
-            ?? new RaftNode(raftOptions, recovered, _prng.Derive(RaftStream), now);
+        ConsensusStart start = new(options, Id, Disk, recovered, now)
+        {
+            AddressOf = _members.AddressOf, DeliversOnlyDurable = raftOptions.DeliversOnlyDurable,
+        };
+        IConsensus raft = _engine?.Start(start) ?? new RaftNode(raftOptions, recovered, _prng.Derive(RaftStream), now);
         _self.Start(raft, now);
         _changes.Start();
         _members.Start(now);

@@ -27,6 +27,7 @@ internal sealed class FrameBuffer
         TruncateFrom = 4,
         Entries = 8,
         RestartAt = 16,
+        EngineState = 32,
     }
 
     /// <summary>Whether no frame is waiting.</summary>
@@ -134,6 +135,7 @@ internal sealed class FrameBuffer
             : 0;
         length += batch.RestartAt is null ? 0 : 2 * sizeof(ulong);
         length += batch.TruncateFrom is null ? 0 : sizeof(ulong);
+        length += batch.EngineState is { } state ? sizeof(int) + state.Length : 0;
         entries = 0;
         foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
         {
@@ -190,6 +192,14 @@ internal sealed class FrameBuffer
             parts |= (byte)Parts.TruncateFrom;
             BinaryPrimitives.WriteUInt64LittleEndian(body[at..], from.Value);
             at += 8;
+        }
+
+        if (batch.EngineState is { } state)
+        {
+            parts |= (byte)Parts.EngineState;
+            BinaryPrimitives.WriteInt32LittleEndian(body[at..], state.Length);
+            state.CopyTo(body[(at + sizeof(int))..]);
+            at += sizeof(int) + state.Length;
         }
 
         if (entries > 0)

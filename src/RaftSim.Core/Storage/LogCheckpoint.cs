@@ -23,7 +23,7 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
     /// </summary>
     internal LogCheckpoint With(in LogBatch batch)
     {
-        if (batch.HardState is { } hard)
+        if (batch.HardState is { } hard && !batch.StartsOver)
         {
             Invariant.Require(hard.Term >= HardState.Term, "the stored term must not decrease");
         }

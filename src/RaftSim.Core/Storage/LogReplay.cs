@@ -16,6 +16,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
     private ulong _count;
     private ClusterId _cluster;
     private HardState _hardState;
+    private byte[]? _engineState;
 
     // The position before the first entry. The term is 0 if it is not known.
     private LogPosition _start;
@@ -64,7 +65,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
             _entries.RemoveAll(entry => entry.Index == _start.Index);
         }
 
-        RecoveredState state = new() { Cluster = _cluster, HardState = _hardState, LogStart = _start };
+        RecoveredState state = new() { Cluster = _cluster, HardState = _hardState, LogStart = _start, EngineState = _engineState };
         return _outline is null
             ? state with { Entries = _entries }
             : state with { Unloaded = new UnloadedLog(LogCheckpoint.Last, _outline.Runs, _entries) };
@@ -90,7 +91,8 @@ internal sealed class LogReplay(LogPaging? paging = null)
         BodyReader reader = new(body);
         FrameBuffer.Parts parts = (FrameBuffer.Parts)reader.Byte();
         const FrameBuffer.Parts knownParts = FrameBuffer.Parts.Cluster | FrameBuffer.Parts.HardState
-            | FrameBuffer.Parts.RestartAt | FrameBuffer.Parts.TruncateFrom | FrameBuffer.Parts.Entries;
+            | FrameBuffer.Parts.RestartAt | FrameBuffer.Parts.TruncateFrom | FrameBuffer.Parts.Entries
+            | FrameBuffer.Parts.EngineState;
         if ((parts & ~knownParts) != FrameBuffer.Parts.None)
         {
             return $"the batch has parts that this program does not know ({parts:x})";
@@ -101,11 +103,13 @@ internal sealed class LogReplay(LogPaging? paging = null)
             _cluster = new(reader.UInt64(), reader.UInt64());
         }
 
+        // See LogBatch.StartsOver.
+        bool startsOver = _engineState is null && parts.HasFlag(FrameBuffer.Parts.EngineState | FrameBuffer.Parts.RestartAt);
         if (parts.HasFlag(FrameBuffer.Parts.HardState))
         {
             Term term = new(reader.UInt64());
             ServerId vote = new(Encoding.UTF8.GetString(reader.Bytes(reader.UInt16())));
-            if (term < _hardState.Term)
+            if (term < _hardState.Term && !startsOver)
             {
                 return $"term {term} comes after term {_hardState.Term}";
             }
@@ -122,6 +126,11 @@ internal sealed class LogReplay(LogPaging? paging = null)
         if (parts.HasFlag(FrameBuffer.Parts.TruncateFrom) && Truncate(new(reader.UInt64())) is { } truncateError)
         {
             return truncateError;
+        }
+
+        if (parts.HasFlag(FrameBuffer.Parts.EngineState))
+        {
+            _engineState = reader.Bytes(reader.Int32()).ToArray();
         }
 
         AppendedFrom = LastIndex.Next;

@@ -95,6 +95,7 @@ internal sealed class PageReader(long pageBytesMax)
 
         reader.Bytes(parts.HasFlag(FrameBuffer.Parts.RestartAt) ? 2 * sizeof(ulong) : 0);
         reader.Bytes(parts.HasFlag(FrameBuffer.Parts.TruncateFrom) ? sizeof(ulong) : 0);
+        reader.Bytes(parts.HasFlag(FrameBuffer.Parts.EngineState) ? reader.Int32() : 0);
         int count = reader.Int32();
         for (LogIndex index = new(reader.UInt64()); count-- > 0 && _next <= _last; index = index.Next)
         {

@@ -142,6 +142,10 @@ public sealed partial class WriteAheadLog
     {
         LogReplay replay = _chain.Replay;
         _pages.Extents.Add(new(_chain.Number, offset, offset + replay.FrameBytes, replay.AppendedFrom, replay.LastIndex));
+        if (replay.LastBatchOrdinal == replay.NextOrdinal - 1)
+        {
+            _lastBatchSegment = _chain.Number;
+        }
     }
 
     // Repairs three things before the log is used. Frames not proven to be synced may exist only in the page cache, where a
@@ -191,6 +195,7 @@ public sealed partial class WriteAheadLog
     {
         _readBytes = [];
         _recovered = _chain.Replay.ToState();
+        _hasEngineState = _recovered.EngineState is not null;
         _chain = new();
         _phase = Phase.Open;
         _events.Enqueue(new(WriteAheadLogEventKind.Opened));

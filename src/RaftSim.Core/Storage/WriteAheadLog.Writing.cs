@@ -163,6 +163,7 @@ public sealed partial class WriteAheadLog
         _flushing = false;
         _markUnsynced = false;
         _syncedThrough = _flushingThrough;
+        _lastBatchSegment = _segmentNumber;
         _events.Enqueue(new(WriteAheadLogEventKind.Durable, _flushingSequence));
     }
 

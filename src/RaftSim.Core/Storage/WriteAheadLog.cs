@@ -93,6 +93,10 @@ public sealed partial class WriteAheadLog
     private RecoveredState? _recovered;
     private Phase _phase;
 
+    // Unlike term and vote, an engine's state is not in the header of a segment. So the one with the last durable batch stays.
+    private bool _hasEngineState;
+    private ulong _lastBatchSegment;
+
     /// <summary>
     /// Creates a log; nothing is read before <see cref="Open"/>. Throws <see cref="ArgumentException"/> if the segment
     /// size is out of range, if an id is longer than 256 bytes, or if an id to store is missing.
@@ -203,6 +207,7 @@ public sealed partial class WriteAheadLog
         _queued.Add(batch, checkpoint);
         _appended = checkpoint;
         _lastSequence = batch.Sequence;
+        _hasEngineState |= batch.EngineState is not null;
         _recovered = null;
     }
 
@@ -229,7 +234,7 @@ public sealed partial class WriteAheadLog
     /// </summary>
     public void Release(LogIndex through)
     {
-        int keep = _phase == Phase.Open ? _segments.FindLastIndex(segment => segment.CoveredThrough <= through) : 0;
+        int keep = _phase == Phase.Open ? _segments.FindLastIndex(MayBeFirst) : 0;
         for (int i = 0; i < keep; i++)
         {
             _released.Enqueue(_segments[i].Number);
@@ -238,6 +243,9 @@ public sealed partial class WriteAheadLog
         _segments.RemoveRange(0, Math.Max(keep, 0));
         _pages.Extents.Release(through);
         DeleteReleased();
+
+        bool MayBeFirst((ulong Number, LogIndex CoveredThrough) segment) =>
+            segment.CoveredThrough <= through && (!_hasEngineState || segment.Number <= _lastBatchSegment);
     }
 
     // Deletes one segment at a time, oldest first, and continues only after a success. So a crash or a failure always leaves a

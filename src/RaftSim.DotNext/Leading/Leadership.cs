@@ -11,19 +11,15 @@ namespace RaftSim.DotNext;
 /// <param name="committed">The committed configuration.</param>
 /// <param name="term">The term.</param>
 /// <param name="start">The identity and the settings of this server.</param>
-internal sealed class Leadership(DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start)
+/// <param name="electedAt">The current time.</param>
+internal sealed class Leadership(
+    DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start, MonoTime electedAt)
 {
     private readonly ServerOptions _options = start.Options;
 
-    // The data directory ids of the servers that have responded to a heartbeat, which proves that their nodes are running.
-    private readonly HashSet<DiskId> _responded = [];
-
-    // The commands that were accepted in this iteration of the server loop, and the index of the last one.
-    private readonly List<BufferedEntry> _proposed = [];
-    private long _lastProposed;
-
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
+    private bool _diskHangs;
 
     /// <summary>The term.</summary>
     public Term Term => term;
@@ -31,11 +27,11 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Whether an entry of this term, and therefore every earlier entry, has been delivered to the server.</summary>
     public bool HasCommitted { get; set; }
 
-    /// <summary>Whether commands wait for <see cref="AppendProposed"/>.</summary>
-    public bool HasProposed => _proposed.Count > 0;
-
     /// <summary>The pending linearizable reads.</summary>
-    public PendingReads Reads { get; } = new(() => node.ConfirmReadAsync(term));
+    public PendingReads Reads { get; } = new(node.Replicators);
+
+    /// <summary>Detects the reasons to step down.</summary>
+    public LeaderMonitor Monitor { get; } = new(node, committed, start.Options.ElectionTimeout, electedAt);
 
     /// <summary>The membership changes of this term.</summary>
     public MembershipChanges Membership { get; } = new(node, committed, term, start.Options);
@@ -46,10 +42,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Returns the target of the transfer in progress; the default if there is none.</summary>
     public ServerId TransferTargetAt(MonoTime now) => now < _transfer.Until ? _transfer.Target : default;
 
-    /// <summary>Records that a server has responded to a heartbeat.</summary>
-    public void RecordResponse(DiskId from) => _responded.Add(from);
-
-    /// <summary>Accepts commands for <see cref="AppendProposed"/>, unless too many entries are not applied yet.</summary>
+    /// <summary>Appends commands, unless too many entries are not applied yet.</summary>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
     {
         if (Membership.IsChangingMembers)
@@ -57,42 +50,17 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             return new(ProposeResult.ChangePending, default, term, default);
         }
 
-        // Read the last index before checking leadership. In the other order, a new leader could truncate the log in between,
-        // and an index would be assigned twice.
-        long last = node.Log.LastEntryIndex + _proposed.Count;
-        if (!node.IsLeaderIn((long)term.Value))
-        {
-            return new(ProposeResult.NotLeader, default, term, start.Id);
-        }
-
         // DotNext's internal entries never reach the server, so they count as applied once it has applied all others.
-        long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (last - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
+        long appliedIndex = applied >= node.Log.ServerCommit ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
+        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
 
-        foreach (ref readonly Proposal proposal in batch)
-        {
-            _proposed.Add(new((long)term.Value, proposal.Payload) { CommandId = (int)EntryKind.Command });
-        }
-
-        _lastProposed = last + batch.Length;
-        return new(ProposeResult.Accepted, new((ulong)last + 1), term, default);
-    }
-
-    /// <summary>
-    /// Appends the accepted commands, so that they share one flush and one round of replication. Must be called before anything
-    /// else uses the end of the log. If the leadership has ended, they are lost like any entry that was not replicated.
-    /// </summary>
-    public void AppendProposed()
-    {
-        if (_proposed.Count > 0)
-        {
-            long first = (long)node.Append([.. _proposed]).Value;
-            Invariant.Require(first == 0 || first + _proposed.Count - 1 == _lastProposed, "commands must get their indexes");
-            _proposed.Clear();
-        }
+        LogIndex first = node.Append(EntryKind.Command, batch, term);
+        return first == LogIndex.Zero
+            ? new(ProposeResult.NotLeader, default, term, start.Id)
+            : new(ProposeResult.Accepted, first, term, default);
     }
 
     /// <inheritdoc cref="IConsensus.TransferLeadership"/>
@@ -137,6 +105,27 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         return true;
     }
 
+    /// <summary>
+    /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true
+    /// when it first finds the disk hanging.
+    /// </summary>
+    public bool StepDownIfUnfit(MonoTime now)
+    {
+        MonoTime deadline = Monitor.PollDiskDeadline(now);
+        bool hasHung = _diskHangs;
+        _diskHangs = now >= deadline;
+        if (!Monitor.HasQuorum(now) || (_diskHangs && now - deadline >= _options.ElectionTimeout))
+        {
+            _ = node.ResignAsync();
+        }
+        else if (_diskHangs)
+        {
+            BeginTransfer(null, now);
+        }
+
+        return _diskHangs && !hasHung;
+    }
+
     /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>
     public void Reconcile(bool hasNonVoters, MonoTime now)
     {
@@ -153,7 +142,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 
         IReadOnlyList<string> members = node.MemberNames;
         node.ReplicateTo(term, committed.Current.Servers
-            .Where(peer => !members.Contains(peer.Name, StringComparer.Ordinal) && _responded.Contains(peer.Server.Disk))
+            .Where(peer => !members.Contains(peer.Name, StringComparer.Ordinal) && Monitor.HasResponded(peer.Server.Disk))
             .Select(static peer => (peer.Name, peer.Server.Disk)));
     }
 

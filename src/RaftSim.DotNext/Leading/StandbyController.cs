@@ -1,22 +1,36 @@
 namespace RaftSim.DotNext;
 
-/// <summary>
-/// Prevents a node from campaigning while it is ineligible, and during a leadership transfer to another server.
-/// </summary>
+// DotNext has no leadership transfer, and a node refuses votes for an election timeout after it has heard from a leader. A node
+// that was just created votes at once. So in a transfer each voter replaces its node: the target with one that has a short
+// election timeout, and the others with one in standby. For Raft that is a restart, and no read relies on a lease.
+
+/// <summary>Decides whether and how soon a node campaigns. Used only by the server loop.</summary>
 /// <param name="electionTimeout">The election timeout.</param>
 internal sealed class StandbyController(Duration electionTimeout)
 {
     // The term of the leader that requested standby, and when the request expires even if no new leader was elected.
     private (Term Term, MonoTime Until)? _request;
 
-    /// <summary>Enters standby at the request of a leader.</summary>
+    // Set while the node has the short timeout. From then on it keeps that only for as long as it leads.
+    private MonoTime? _successorUntil;
+
+    /// <summary>Enters standby at the request of a leader, ready to vote for its successor.</summary>
     public void Begin(DotNextNode? node, Term term, MonoTime now)
     {
         _request = (term, now + (electionTimeout * 3));
-        if (node is { IsStarted: true })
+        if (node is { IsStarted: true, Name: { } name } && node.Members.List.Contains(name))
         {
-            _ = node.SetStandByAsync(true);
+            _successorUntil = null;
+            node.Start(name, StartRole.StandBy);
         }
+    }
+
+    /// <summary>Makes a running node campaign soon, at the request of a leader.</summary>
+    public void Succeed(DotNextNode node, MonoTime now)
+    {
+        _request = null;
+        _successorUntil = now + electionTimeout;
+        node.Start(node.Name!, StartRole.Successor);
     }
 
     /// <summary>Puts the node into standby or takes it out, as needed.</summary>
@@ -32,7 +46,12 @@ internal sealed class StandbyController(Duration electionTimeout)
         }
 
         bool standby = _request is not null || !mayCampaign;
-        if (standby != node.IsStandby)
+        if (now >= _successorUntil && node.ElectedToken.IsCancellationRequested)
+        {
+            _successorUntil = null;
+            node.Start(node.Name!, standby ? StartRole.StandBy : StartRole.Member);
+        }
+        else if (standby != node.IsStandby)
         {
             _ = node.SetStandByAsync(standby);
         }

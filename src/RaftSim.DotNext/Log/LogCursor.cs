@@ -1,4 +1,5 @@
 using RaftSim.Raft;
+using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
@@ -7,10 +8,18 @@ namespace RaftSim.DotNext;
 /// must fetch. Used only by the server loop.
 /// </summary>
 /// <param name="committed">The committed configuration, which advances with the cursor.</param>
-internal sealed class LogCursor(CommittedConfiguration committed)
+/// <param name="options">The settings.</param>
+internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions options)
 {
     private readonly List<LogEntry> _batch = [];
+    private readonly Inflights _unapplied = new(int.MaxValue, options.Raft.Budget.Window);
+
+    // The state machine waits at a command that is to be skipped, and the servers agree on that through later entries.
+    private readonly LogIndex _skipIndex = Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
     private LogPosition _delivered;
+
+    // Beyond the delivered entry if internal ones follow it.
+    private LogIndex _readThrough;
 
     // The configuration in effect before the last delivered batch.
     private (LogIndex Index, ReadOnlyMemory<byte> Payload) _configurationBefore;
@@ -28,18 +37,23 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     /// <summary>Whether the next snapshot offer is emitted even if it equals the previous one.</summary>
     public bool ShouldReoffer { get; set; }
 
-    /// <summary>Advances over the next committed entries, and returns them.</summary>
-    public LogEntry[] Advance(DotNextNode? node)
+    /// <summary>Advances over the next committed entries, as far as the budget for unapplied ones allows.</summary>
+    public LogEntry[] Advance(ReplicaLog? log)
     {
         _batch.Clear();
         _configurationBefore = (committed.Index, committed.Current.Payload);
-        node?.DrainTo(_batch, Applied);
-        foreach (LogEntry entry in _batch)
+        _unapplied.FreeThrough(Applied);
+        while (!_unapplied.IsFull && log?.ReadCommitted(_readThrough.Next) is { IsEmpty: false } slice)
         {
-            _delivered = new(entry.Index, entry.Term);
-            if (entry.Kind == EntryKind.Configuration)
+            long freeBytes = _unapplied.FreeBytes;
+            foreach (ref readonly LogEntry entry in slice.Span[..LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true)])
             {
-                committed.Adopt(entry.Index, entry.Term, entry.Payload);
+                Deliver(entry);
+            }
+
+            if (Applied >= _skipIndex && Applied < Delivered)
+            {
+                _unapplied.Add(Delivered, _unapplied.FreeBytes - freeBytes);
             }
         }
 
@@ -50,8 +64,8 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     public void Restore(SnapshotHandle snapshot)
     {
         Snapshot = _delivered = snapshot.Last;
-        Applied = snapshot.Last.Index;
-        committed.Adopt(snapshot.ConfigurationIndex, default, snapshot.Configuration);
+        Applied = _readThrough = snapshot.Last.Index;
+        committed.Adopt(snapshot.ConfigurationIndex, snapshot.Configuration);
     }
 
     /// <inheritdoc cref="IConsensus.DescribeSnapshot"/>
@@ -73,10 +87,9 @@ internal sealed class LogCursor(CommittedConfiguration committed)
     /// <summary>
     /// Returns the snapshot that the leader requires this server to fetch, if the offer is new or must be re-sent.
     /// </summary>
-    public SnapshotOffer? TakeOffer(DotNextNode? node, ServerId source)
+    public SnapshotOffer? TakeOffer(ReplicaLog? log, ServerId source)
     {
-        // A later leader may have sent the entries instead.
-        LogPosition? requested = node?.Entries.RequestedSnapshot is { } snapshot && snapshot.Index > Delivered ? snapshot : null;
+        LogPosition? requested = log?.RequestedSnapshot;
         bool shouldOffer = ShouldReoffer || requested != _offered;
         ShouldReoffer = false;
         if (!shouldOffer || source.IsNone)
@@ -86,5 +99,21 @@ internal sealed class LogCursor(CommittedConfiguration committed)
 
         _offered = requested;
         return requested is { } last ? new SnapshotOffer(source, last) : null;
+    }
+
+    private void Deliver(in LogEntry entry)
+    {
+        _readThrough = entry.Index;
+        if (EntryKinds.IsInternal(entry))
+        {
+            return;
+        }
+
+        _batch.Add(entry);
+        _delivered = new(entry.Index, entry.Term);
+        if (entry.Kind == EntryKind.Configuration)
+        {
+            committed.Adopt(entry.Index, entry.Payload);
+        }
     }
 }

@@ -8,19 +8,11 @@ namespace RaftSim.DotNext;
 /// <param name="localDisk">The id of this server's data directory.</param>
 internal sealed class CommittedConfiguration(DiskId localDisk)
 {
-    private const int TermsMax = 64;
-
-    // The terms of the latest configurations, by index.
-    private readonly SortedDictionary<LogIndex, Term> _terms = [];
-
     // The servers of all configurations so far, by name. An earlier release removed a server from the configuration first, so a
     // server that is no longer configured may still be a DotNext member.
     private readonly Dictionary<string, ConfiguredServer> _servers = new(StringComparer.Ordinal);
 
-    /// <summary>
-    /// The index of the initial configuration in the server's local log. Every configuration in DotNext's log has a higher
-    /// index.
-    /// </summary>
+    /// <summary>The index of the initial configuration. Every configuration in the log has a higher one.</summary>
     public static LogIndex FirstIndex => new(1);
 
     /// <summary>The configuration.</summary>
@@ -36,7 +28,7 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     public string? LocalName { get; private set; }
 
     /// <summary>Applies the next committed configuration.</summary>
-    public void Adopt(LogIndex index, Term term, ReadOnlyMemory<byte> payload)
+    public void Adopt(LogIndex index, ReadOnlyMemory<byte> payload)
     {
         Current = NamedConfiguration.Decode(payload);
         Index = index;
@@ -53,16 +45,7 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
         {
             _servers[name] = server;
         }
-
-        _terms[index] = term;
-        if (_terms.Count > TermsMax)
-        {
-            _terms.Remove(_terms.Keys.First());
-        }
     }
-
-    /// <summary>Returns the term of a recent configuration; <see langword="null"/> if none is known at this index.</summary>
-    public Term? TermAt(LogIndex index) => _terms.TryGetValue(index, out Term term) ? term : null;
 
     /// <summary>Builds the routing table for the configured servers and DotNext's members.</summary>
     /// <param name="members">The names of the members.</param>

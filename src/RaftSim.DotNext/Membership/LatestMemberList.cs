@@ -8,7 +8,7 @@ namespace RaftSim.DotNext;
 /// The member list that is stored at the moment when DotNext takes this from its queue of changes. If the queue held the lists
 /// themselves, a node whose members equal the stored ones could still change to an older list, in the middle of a campaign.
 /// </summary>
-internal sealed class LatestMemberList(MemberFile file) : IClusterConfiguration<EndPoint>
+internal sealed class LatestMemberList(MemberStore store) : IClusterConfiguration<EndPoint>
 {
     /// <inheritdoc/>
     public IReadOnlySet<EndPoint> Members => List.Members;
@@ -19,7 +19,7 @@ internal sealed class LatestMemberList(MemberFile file) : IClusterConfiguration<
     /// <inheritdoc/>
     public long? Length => List.Length;
 
-    private MemberList List => field ??= file.List;
+    private MemberList List => field ??= store.List;
 
     /// <inheritdoc/>
     public IClusterConfiguration<EndPoint> Add(EndPoint address) => List.Add(address);

@@ -1,8 +1,3 @@
-using System.Buffers;
-using DotNext.Net.Cluster.Consensus.Raft;
-using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
-using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
-
 namespace RaftSim.DotNext;
 
 /// <summary>A member list or a configuration in a log.</summary>
@@ -19,12 +14,17 @@ internal sealed record MembershipEntry(long Index, bool IsRecovered)
 
 /// <summary>
 /// The member lists and configurations in a log, from the last committed configuration on. Any thread may read them. They are
-/// updated under the lock of the log's tail, so they do not lag like the configuration that the server has received.
+/// updated under the lock of the log, so they do not lag like the configuration that the server has received.
 /// </summary>
-/// <param name="log">The log.</param>
-internal sealed class LoggedMembership(WriteAheadLog log)
+/// <param name="snapshot">The position after which entries are appended.</param>
+internal sealed class LoggedMembership(LogPosition snapshot)
 {
     private volatile MembershipEntry[] _entries = [];
+    private long _commit = (long)snapshot.Index.Value;
+
+    // The term of the last no-op or command. The terms alone do not show a recovery: if it is interrupted after it has stored its
+    // term, ordinary leaders continue from there. They begin with a no-op.
+    private long _leaderTerm = (long)snapshot.Term.Value;
 
     /// <summary>
     /// The index of the last entry that a later one proves to be committed; 0 for none. A leader appends one only when the
@@ -33,12 +33,6 @@ internal sealed class LoggedMembership(WriteAheadLog log)
     /// <remarks>Leaders without support for non-voters could append a configuration concurrently with a list.</remarks>
     public long ProvenCommit =>
         ProvenCommitOf(Array.FindAll(_entries, static entry => entry.Configuration is not { HasNonVoters: false }));
-
-    /// <summary>Whether an entry is a member list or a configuration.</summary>
-    /// <typeparam name="TEntry">The type of the entry.</typeparam>
-    public static bool Includes<TEntry>(TEntry entry)
-        where TEntry : IRaftLogEntry =>
-        entry.IsConfiguration || entry.CommandId == (int)EntryKind.Configuration;
 
     /// <summary>Returns <see cref="ProvenCommit"/> for these entries, which are in the order of their log.</summary>
     public static long ProvenCommitOf(IReadOnlyList<MembershipEntry> entries)
@@ -65,7 +59,7 @@ internal sealed class LoggedMembership(WriteAheadLog log)
     public bool Confirms((MemberList List, long Version) stored, string name, DiskId disk)
     {
         MembershipEntry[] entries = _entries;
-        long commit = Math.Max(MemberFile.Initial, log.LastCommittedEntryIndex);
+        long commit = Math.Max(MemberStore.Initial, Volatile.Read(ref _commit));
         if (stored.Version > commit && !Array.Exists(entries, IsStoredList))
         {
             return false;
@@ -80,47 +74,56 @@ internal sealed class LoggedMembership(WriteAheadLog log)
             entry.Index == stored.Version && entry.Members is { } logged && logged.HasExactly(stored.List.Names);
     }
 
-    /// <summary>Reads the entries after a committed index again.</summary>
-    public async ValueTask ReadAfterAsync(long committed)
+    /// <summary>Records the next entry of the log. Commands may be left out.</summary>
+    public void Append(in LogEntry entry)
     {
-        List<MembershipEntry> entries = [.. _entries.Where(entry => entry.Index <= committed)];
-        using (WriteAheadLog.LogEntryReader tail = await log.ReadAsync(committed, log.LastEntryIndex).ConfigureAwait(false))
+        long index = (long)entry.Index.Value;
+        long term = (long)entry.Term.Value;
+        bool isRecovered = MemberAdvertisement.SpansRecovery(_leaderTerm, term);
+        if (entry.Kind == EntryKind.Configuration)
         {
-            // The terms alone do not show a recovery: if it is interrupted after it has stored its term, ordinary leaders
-            // continue from there. They begin with a no-op.
-            long leaderTerm = 0;
-            foreach (DotNextEntry entry in tail)
-            {
-                if (entry.IsSnapshot || entry.Index == committed)
-                {
-                    leaderTerm = entry.Term;
-                }
-                else if (Includes(entry))
-                {
-                    entries.Add(Decode(entry, MemberAdvertisement.SpansRecovery(leaderTerm, entry.Term)));
-                }
-                else if (entry.CommandId is not null)
-                {
-                    leaderTerm = entry.Term;
-                }
-            }
+            _entries = [.. _entries, new(index, isRecovered) { Configuration = NamedConfiguration.TryDecode(entry.Payload) }];
+        }
+        else if (EntryKinds.IsMemberList(entry))
+        {
+            _entries = [.. _entries, new(index, isRecovered) { Members = MemberList.TryDecode(entry.Payload) }];
+        }
+        else if (!EntryKinds.IsInternal(entry))
+        {
+            _leaderTerm = term;
+        }
+    }
+
+    /// <summary>Advances the commit index. Returns the last member list that this commits, if any.</summary>
+    public MembershipEntry? Commit(long index)
+    {
+        long before = Interlocked.Exchange(ref _commit, index);
+        if (_entries is not [.., var last] || last.Index <= before)
+        {
+            return null;
         }
 
-        long first = LastConfiguration(entries, log.LastCommittedEntryIndex)?.Index ?? 0;
-        _entries = [.. entries.Where(entry => entry.Index >= first)];
+        MembershipEntry? list = _entries.LastOrDefault(entry => entry.Members is not null && entry.Index <= index);
+        long first = LastConfiguration(_entries, index)?.Index ?? 0;
+        _entries = Array.FindAll(_entries, entry => entry.Index >= first);
+        return list?.Index > before ? list : null;
     }
 
-    /// <summary>Drops the entries that an installed snapshot has replaced.</summary>
-    public void DropThrough(long index) => _entries = Array.FindAll(_entries, entry => entry.Index > index);
-
-    private static MembershipEntry? LastConfiguration(IReadOnlyList<MembershipEntry> entries, long through) =>
-        entries.LastOrDefault(entry => entry.Configuration is not null && entry.Index <= through);
-
-    private static MembershipEntry Decode(in DotNextEntry entry, bool isRecovered)
+    /// <summary>Drops the entries after the new end of the log.</summary>
+    public void TruncateAfter(LogPosition last)
     {
-        byte[] bytes = entry.TryGetPayload(out ReadOnlySequence<byte> payload) ? payload.ToArray() : [];
-        return entry.IsConfiguration
-            ? new(entry.Index, isRecovered) { Members = MemberList.TryDecode(bytes) }
-            : new(entry.Index, isRecovered) { Configuration = NamedConfiguration.TryDecode(bytes) };
+        _entries = Array.FindAll(_entries, entry => entry.Index <= (long)last.Index.Value);
+        _leaderTerm = Math.Min(_leaderTerm, (long)last.Term.Value);
     }
+
+    /// <summary>Drops all entries, because a snapshot has replaced them.</summary>
+    public void Restart(LogPosition start)
+    {
+        _entries = [];
+        _leaderTerm = (long)start.Term.Value;
+        Volatile.Write(ref _commit, (long)start.Index.Value);
+    }
+
+    private static MembershipEntry? LastConfiguration(MembershipEntry[] entries, long through) =>
+        Array.FindLast(entries, entry => entry.Configuration is not null && entry.Index <= through);
 }

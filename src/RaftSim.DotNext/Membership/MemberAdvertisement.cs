@@ -20,7 +20,7 @@ namespace RaftSim.DotNext;
 /// <summary>The member list that a leaderless server sends to its peers.</summary>
 /// <param name="List">The encoded <see cref="MemberList"/>.</param>
 /// <param name="Version">
-/// The index of its entry; <see cref="MemberFile.Provisional"/> unless that is known to be committed.
+/// The index of its entry; <see cref="MemberStore.Provisional"/> unless that is known to be committed.
 /// </param>
 /// <param name="LastTerm">The term of the sender's last entry. Earlier releases send 0.</param>
 internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Version, long LastTerm)
@@ -31,19 +31,19 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
     public static MemberAdvertisement? Of(DotNextNode node, ulong recipientLevel)
     {
         (MemberList list, long version) = node.Members.Current;
-        if (version <= MemberFile.Initial)
+        if (version <= MemberStore.Initial)
         {
             return null;
         }
 
         // Only an offline recovery stores a list that no leader has committed. A snapshot can bring it to other survivors.
-        GatedLog log = node.Log;
+        ReplicaLog log = node.Log;
         bool mayBeRecovered = log.Membership.At(version) is { IsRecovered: true } || SpansRecovery(log.LastTerm, node.Term);
 
         // A server that lags may still address a removed one, which in an earlier release would campaign under a reused name.
         bool mayRelay = !mayBeRecovered && recipientLevel >= PeerHeartbeat.LoggedListLevel;
         bool sendsVersion = version <= log.LastCommittedEntryIndex || mayRelay;
-        return new(list.Bytes, sendsVersion ? version : MemberFile.Provisional, log.LastTerm);
+        return new(list.Bytes, sendsVersion ? version : MemberStore.Provisional, log.LastTerm);
     }
 
     /// <summary>Must be called before a node stores a term that it has learned from another server.</summary>
@@ -52,7 +52,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         using Lock.Scope scope = node.AdvertisementLock.EnterScope();
         node.RecordTerm(term);
         (MemberList stored, long version) = node.Members.Current;
-        if (SpansRecovery(node.Term, term) && version > Math.Max(MemberFile.Initial, node.Log.LastCommittedEntryIndex))
+        if (SpansRecovery(node.Term, term) && version > Math.Max(MemberStore.Initial, node.Log.LastCommittedEntryIndex))
         {
             node.Members.SaveProvisional(stored, version);
         }
@@ -73,7 +73,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         {
             node.Members.Save(advertised, Version);
         }
-        else if (version != MemberFile.Provisional)
+        else if (version != MemberStore.Provisional)
         {
             node.Members.SaveProvisional(stored, version);
         }

@@ -13,7 +13,7 @@ namespace RaftSim.DotNext;
 //       while the node uses the latest list, which is therefore committed.
 //    b. A server that stores a list or a configuration commits the previous one, whether or not the commit index has reached
 //       it, and again at startup (LoggedMembership).
-//    c. A candidate leads only if it used every committed list when its campaign began (GatedLog).
+//    c. A candidate leads only if it used every committed list when its campaign began (AuditTrail).
 //    So a candidate whose last list is n counts votes by list n or n - 1. If list n + 1 is committed, a majority of list n has
 //    it, which overlaps both majorities, and refuses the shorter log. Otherwise no server uses a list beyond n.
 // 2. A server stops while it is needed for a majority. Its removal is acknowledged when the configuration is committed. That
@@ -90,7 +90,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// </summary>
     public ProposeResult Propose(in ConfigurationChange change, bool hasNonVoters, MonoTime now)
     {
-        if (!IsIdle || node.Members.Version == MemberFile.Initial || OrphanedMember is not null)
+        if (!IsIdle || node.Members.Version == MemberStore.Initial || OrphanedMember is not null)
         {
             return ProposeResult.ChangePending;
         }
@@ -148,7 +148,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         {
             Append(current.Next(current.Configuration, hasNonVoters));
         }
-        else if (node.Members.Version == MemberFile.Initial)
+        else if (node.Members.Version == MemberStore.Initial)
         {
             // Servers that join later learn the members from the log.
             ChangeMembers(Members, null);

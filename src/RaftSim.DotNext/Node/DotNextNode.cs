@@ -2,6 +2,7 @@ using System.Net;
 using DotNext.Diagnostics;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -17,71 +18,42 @@ internal sealed class DotNextNode : IAsyncDisposable
     private readonly DiskId _disk;
     private readonly NodeSettings _settings;
     private readonly NonVoterReplicators _nonVoters;
-    private readonly LogDirectory _directory;
     private TermAwareCluster? _cluster;
     private MemberReplicators? _replicators;
     private Task _startTask = Task.CompletedTask;
     private long _leaderContactAt = -1;
     private long _highestTerm;
     private bool _isStarted;
+    private bool _needsRound;
 
-    /// <summary>
-    /// Opens the log and starts to replay its committed entries. Everything else is deferred until <see cref="Start"/>.
-    /// </summary>
+    /// <summary>Loads the log. Everything else is deferred until <see cref="Start"/>.</summary>
     /// <param name="services">The services that the server provides.</param>
-    /// <param name="options">The settings.</param>
-    /// <param name="disk">The id of this server's data directory.</param>
-    /// <param name="snapshot">The last position of the snapshot from which the server started.</param>
-    /// <param name="initial">
-    /// The member list and version to store if there is none yet; <see langword="null"/> if the files must exist.
-    /// </param>
-    public DotNextNode(
-        EngineServices services, ServerOptions options, DiskId disk, LogPosition snapshot,
-            (MemberList List, long Version)? initial)
+    /// <param name="start">The settings, and what the server has recovered.</param>
+    /// <param name="state">The stored state, or the first one.</param>
+    public DotNextNode(EngineServices services, ConsensusStart start, EngineState state)
     {
         _services = services;
-        _options = options;
-        _disk = disk;
-        _directory = new LogDirectory(Path.Combine(services.Folder, "log")) { Syncs = services.Syncs };
-        Connections = new StreamConnections(services.Transport, disk, new(options.ElectionTimeout.ToTimeSpan()))
+        _options = start.Options;
+        _disk = start.Disk;
+        Connections = new StreamConnections(services.Transport, _disk, new(_options.ElectionTimeout.ToTimeSpan()))
         {
             IsConfirmed = IsConfirmed,
         };
-        _settings = new NodeSettings(options, Connections, services.Loggers);
+        _settings = new NodeSettings(_options, Connections, services.Loggers);
         _nonVoters = new NonVoterReplicators(this, _settings, services);
-        Members = new MemberFile(Path.Combine(services.Folder, "members")) { Syncs = services.Syncs };
-        if (initial is null && (Members.Version < MemberFile.Provisional || !_directory.Exists))
-        {
-            throw new ServerFailedException(
-                $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
-                + "entries. Empty the whole data directory, so that it joins as a new server");
-        }
-
-        if (initial is var (list, version) && Members.Version < MemberFile.Provisional)
-        {
-            PrivateFiles.CreateDirectory(services.Folder);
-            Members.Save(list, version);
-        }
-
-        long skip = (long)Skip.Split(options.SkipCommands)!.Select(static one => one.Index.Value).DefaultIfEmpty().Max();
-        Entries = new CommittedEntries(Members, services.Wake)
-        {
-            // The queue can fill at once, so it must be smaller than the heap reserve of a restore.
-            Queue = new(services.Wake) { SkipIndex = skip, BytesMax = new LogBudget(options.LogMemoryBytes).Window },
-        };
-        Entries.StartFrom(snapshot);
-        Log = FlushListener.Open(OpenLog, duration => services.Syncs.Record(duration));
-        ReplayTask = TryAsync(() => Log.InitializeAsync(_stopping.Token));
+        Log = new(start, state, services.Wake);
+        Trail = AuditTrail.Of(this);
+        OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, services.Clock().Nanos);
     }
 
     /// <summary>The log.</summary>
-    public GatedLog Log { get; }
+    public ReplicaLog Log { get; }
 
-    /// <summary>The committed entries.</summary>
-    public CommittedEntries Entries { get; }
+    /// <summary>The log as DotNext uses it.</summary>
+    public IPersistentState Trail { get; }
 
     /// <summary>The stored members.</summary>
-    public MemberFile Members { get; }
+    public MemberStore Members => Log.Members;
 
     /// <summary>The connections to the members.</summary>
     public StreamConnections Connections { get; }
@@ -96,8 +68,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         return _highestTerm;
     }
 
-    /// <summary>Completes when <see cref="Entries"/> has received all entries known to be committed at startup.</summary>
-    public Task<bool> ReplayTask { get; }
+    /// <summary>Called whenever the leader writes to this server.</summary>
+    public Action OnLeaderContact { get; set; }
 
     /// <summary>Test hook: called when this leader has appended a member list.</summary>
     public Action MembersAppended { get; set; } = static () => { };
@@ -113,7 +85,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     }
 
     /// <summary>The current term.</summary>
-    public long Term => ((IPersistentState)Log).Term;
+    public long Term => Log.Term;
 
     /// <summary>The time when the leader last wrote to this server; <see langword="null"/> if it never has.</summary>
     public MonoTime? LeaderContactAt => Volatile.Read(ref _leaderContactAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
@@ -130,21 +102,38 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
-    // The replicators of the term in which this server was last elected.
-    private MemberReplicators Replicators
+    /// <summary>Cancelled unless the node leads, whether or not it has committed an entry.</summary>
+    public CancellationToken ElectedToken =>
+        Volatile.Read(ref _cluster) is { Leader.IsRemote: false, Standby: false } cluster && Log.ElectedTerm == Term
+            ? cluster.ConsensusToken
+            : new(canceled: true);
+
+    /// <inheritdoc cref="ReplicaLog.IsStalled"/>
+    public bool IsDiskStalled => Log.IsStalled(_services.Clock());
+
+    /// <summary>Whether the running node uses the stored member list, and may campaign with it.</summary>
+    public bool UsesStoredMembers => Name is { } name && MayCampaignAs(name) && Members.List.HasExactly(MemberNames);
+
+    /// <summary>The replicators of the term in which this server was last elected.</summary>
+    public MemberReplicators Replicators
     {
         get
         {
             lock (_replicatorsLock)
             {
-                return _replicators = _replicators?.Term == Log.ElectedTerm
-                    ? _replicators
-                    : new(Log, Log.ElectedTerm, _options, _services.Clock)
+                long term = Log.ElectedTerm;
+                if (_replicators?.Term != term)
+                {
+                    _replicators = new(Log, term, _options, _services.Clock)
                     {
                         Members = () => Volatile.Read(ref _cluster)?.Members ?? [],
                         RequestReplicationRound = RequestReplicationRound,
-                        HigherTermSeen = term => _ = ObserveTermAsync(term),
+                        Wake = _services.Wake,
+                        HigherTermSeen = higher => _ = ObserveTermAsync(higher),
                     };
+                }
+
+                return _replicators;
             }
         }
     }
@@ -166,29 +155,12 @@ internal sealed class DotNextNode : IAsyncDisposable
     public bool MayCampaignAs(string name)
     {
         (MemberList list, long version) = Members.Current;
-        return list.Contains(name) && (version > MemberFile.Provisional || list.IsOnly(name))
+        return list.Contains(name) && (version > MemberStore.Provisional || list.IsOnly(name))
             && Log.Membership.Confirms((list, version), name, _disk);
     }
 
     /// <summary>
-    /// Returns the failure that prevents the log from being written or applied; <see langword="null"/> if there is none.
-    /// </summary>
-    public Exception? FindFault()
-    {
-        ValueTask applied = Log.WaitForApplyAsync(0, _stopping.Token);
-        return applied.IsFaulted ? applied.AsTask().Exception!.InnerException
-            : _directory.Fault ?? Entries.Queue.ReadTask.Exception?.InnerException;
-    }
-
-    /// <summary>Returns the error with which a server stops after such a failure.</summary>
-    public static ServerFailedException LogFailure(Exception fault) => new($"the DotNext log failed: {fault.Message}", fault);
-
-    /// <summary>Moves the next committed entries into a list, given how far the server has applied earlier ones.</summary>
-    public void DrainTo(List<LogEntry> entries, LogIndex applied) =>
-        Entries.Queue.DrainTo(entries, applied, Log, _stopping.Token);
-
-    /// <summary>
-    /// Starts the node, or restarts it under another name. Must not be called while an earlier start is in progress.
+    /// Starts the node, or replaces it with a new one. Must not be called while an earlier start is in progress.
     /// </summary>
     /// <param name="name">The name by which the members know this server.</param>
     /// <param name="role">The node's initial role.</param>
@@ -213,37 +185,39 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Appends an entry to the log of the leader. Returns its index, or 0 when this server does not lead in that term and
     /// nothing was appended.
     /// </summary>
-    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term) =>
-        Append([new BufferedEntry((long)term.Value, payload) { CommandId = (int)kind }]);
+    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term) => Append(kind, [new Proposal(payload)], term);
 
-    /// <summary>
-    /// Appends entries of one term, and starts one round of replication for them. Returns the index of the first one, or 0 as for
-    /// a single entry. It blocks for the time of an in-memory write.
-    /// </summary>
-    public LogIndex Append(BufferedEntry[] entries)
+    /// <summary>Appends entries, with the same result for the first one. Only the server loop may call this.</summary>
+    public LogIndex Append(EntryKind kind, ReadOnlySpan<Proposal> batch, Term term)
     {
-        try
+        ScheduleRound();
+        return IsLeaderIn((long)term.Value) ? Log.AppendAsLeader(term, kind, batch) : LogIndex.Zero;
+    }
+
+    /// <summary>Asks for a round of replication. The commands and reads of one iteration of the server loop share it.</summary>
+    public void ScheduleRound() => _needsRound = true;
+
+    /// <summary>Begins the round that <see cref="ScheduleRound"/> has asked for.</summary>
+    public void BeginScheduledRound()
+    {
+        if (_needsRound)
         {
-            // The server identifies its entries by index and term, so the log refuses them in a later term that this server has
-            // won without noticing.
-            CancellationToken leading = Volatile.Read(ref _cluster)?.LeadershipToken ?? new(canceled: true);
-            long first = Log.AppendAsLeaderAsync(entries, leading).AsTask().GetAwaiter().GetResult();
+            _needsRound = false;
             RequestReplicationRound();
-            return new((ulong)first);
         }
-        catch (OperationCanceledException)
+    }
+
+    /// <summary>Commits what a majority has, after this server's own log or its members have changed.</summary>
+    public void CommitIfLeader()
+    {
+        if (Log.ElectedTerm == Term)
         {
-            return LogIndex.Zero;
-        }
-        catch (Exception e)
-        {
-            // Some of the entries may be in the log, so they must not be proposed again.
-            throw LogFailure(FindFault() ?? e);
+            Log.CommitAsLeader(Replicators);
         }
     }
 
     /// <summary>
-    /// Appends the next member list, with the same result as for an entry. Each server uses the list once it has applied it.
+    /// Appends the next member list, with the same result as for an entry. Each server uses the list once it has committed it.
     /// </summary>
     public LogIndex AppendMembers(MemberList members, Term term)
     {
@@ -253,7 +227,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             Replicators.Remove(added);
         }
 
-        LogIndex index = Append([new BufferedEntry((long)term.Value, members.Bytes) { IsConfiguration = true }]);
+        LogIndex index = Append(EntryKind.Noop, members.Bytes, term);
         MembersAppended();
         return index;
     }
@@ -269,20 +243,8 @@ internal sealed class DotNextNode : IAsyncDisposable
     public Task<bool> ObserveTermIfLeaderlessAsync(long term) =>
         TryAsync(() => _cluster!.ObserveTermIfLeaderlessAsync(term, _stopping.Token));
 
-    /// <summary>
-    /// Waits until everything committed before this call has been applied. Returns whether this server was still the leader of
-    /// the term at that point.
-    /// </summary>
-    public Task<bool> ConfirmReadAsync(Term term) => TryAsync(async () =>
-    {
-        // Avoids DotNext's read barrier: on a leader that was just deposed, it retries in a busy loop and would hang the server
-        // loop.
-        long committed = Log.LastCommittedEntryIndex;
-        using var leading = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, _cluster!.LeadershipToken);
-        await Replicators.ConfirmLeadershipAsync(leading.Token).ConfigureAwait(false);
-        await Log.WaitForApplyAsync(committed, leading.Token).ConfigureAwait(false);
-        return IsLeaderIn((long)term.Value);
-    });
+    /// <inheritdoc cref="TermAwareCluster.ResignIfLeaderAsync"/>
+    public Task<bool> ResignAsync() => TryAsync(() => _cluster!.ResignIfLeaderAsync(_stopping.Token));
 
     /// <summary>Enters standby (no leading or campaigning) or leaves it. A server in standby still votes.</summary>
     public Task<bool> SetStandByAsync(bool standby) => TryAsync(() => standby
@@ -301,29 +263,11 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _nonVoters.DisposeAsync().ConfigureAwait(false);
-        await ReplayTask.ConfigureAwait(false);
         await _startTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAsync().ConfigureAwait(false);
-        await Entries.Queue.ReadTask.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Log.DisposeAsync().ConfigureAwait(false);
         Connections.Dispose();
-        Members.Dispose();
         _stopping.Dispose();
     }
-
-    private GatedLog OpenLog() => new(_directory, Entries)
-    {
-        OnLeaderContact = () => Volatile.Write(ref _leaderContactAt, _services.Clock().Nanos),
-        UpdatingTerm = term => MemberAdvertisement.PrepareForTerm(this, term),
-        MayCampaign = () => MayCampaignAs(Name!) && Members.List.HasExactly(MemberNames),
-        BeforeSync = _services.BeforeSync,
-
-        // The StandbyController then makes it a follower again.
-        ElectionRefused = () => _ = SetStandByAsync(true),
-        Majority = () => Log.CommitsAsLeader ? Replicators.MajorityIndex : null,
-        BackgroundCommit = new(_options, _services.Clock, elapsed =>
-            EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, elapsed.Rounded())),
-    };
 
     private bool IsConfirmed(Route route) => Log.Membership.Confirms(Members.Current, route.Name, route.Disk);
 
@@ -337,28 +281,23 @@ internal sealed class DotNextNode : IAsyncDisposable
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
     {
         await StopAsync().ConfigureAwait(false);
-
-        // A server that is restarted under another name may not have applied the latest committed member list yet.
-        await Log.InitializeAsync(token).ConfigureAwait(false);
-        EndPoint self = MemberList.EndPointOf(name);
         if (role == StartRole.FirstLeader || (role == StartRole.Member && Members.List.IsOnly(name)))
         {
             // DotNext leads without an election only if it finds no other member.
             Members.Override(MemberList.Of([name]));
-            await Log.SelfElectAsync(ClusterMemberId.FromEndPoint(self), token).ConfigureAwait(false);
+            await SelfElectAsync(name, token).ConfigureAwait(false);
         }
         else if (Term == 0)
         {
             // Term 1 belongs to the first leader, so no server may campaign for it.
-            await ((IPersistentState)Log).UpdateTermAsync(1, resetLastVote: false, token).ConfigureAwait(false);
+            Log.SetHardState(1, default);
         }
 
-        RaftCluster.NodeConfiguration configuration =
-            _settings.For(name, Members, standby: role == StartRole.StandBy, listens: true);
+        RaftCluster.NodeConfiguration configuration = _settings.For(name, Members, role, listens: true);
         double factor = StaggeredTimeout.FactorOf(name, MayCampaignAs(name) ? Members.List.Names : []);
         TermAwareCluster cluster = TermAwareCluster.WithTimeoutNear(
             _options.ElectionTimeout.ToTimeSpan() * factor,
-            () => new(configuration) { AuditTrail = Log, FailureDetectorFactory = (_, member) => Track(member)! });
+            () => new(configuration) { AuditTrail = Trail, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
 
         // The node is stored before it starts, because it may become leader before that call returns.
@@ -367,6 +306,20 @@ internal sealed class DotNextNode : IAsyncDisposable
         Members.PublishStored();
         IsStarted = true;
         _services.Wake();
+    }
+
+    // Without a new term, other servers could hold entries that this one lost in a crash, with the same index and term as new
+    // entries.
+    private async Task SelfElectAsync(string name, CancellationToken token)
+    {
+        ClusterMemberId self = ClusterMemberId.FromEndPoint(MemberList.EndPointOf(name));
+        long term = await Trail.IncrementTermAsync(self, token).ConfigureAwait(false);
+        Log.RecordElection(term);
+        if (Log.LastEntryIndex > Log.LastCommittedEntryIndex)
+        {
+            // Only an entry of this term can commit the earlier ones.
+            Log.AppendAsLeader(new((ulong)term), EntryKind.Noop, default(Proposal));
+        }
     }
 
     private async Task StopAsync()
@@ -385,7 +338,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     });
 
     // DotNext reports lost leadership or an unresponsive member with many exception types, so any exception just means that the
-    // action failed. Node failures surface in IsLeaderIn and FindFault. The server loop is signaled on completion.
+    // action failed. Node failures surface in IsLeaderIn. The server loop is signaled on completion.
     private Task<bool> TryAsync(Func<Task<bool>> action)
     {
         Task<bool> attempt = RunAsync();
@@ -410,7 +363,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     // decides which servers are removed.
     private IFailureDetector? Track(IRaftClusterMember member)
     {
-        Log.ReplicateThrough(Replicators.Add(member));
+        AuditTrail.ReplicateThrough(Replicators.Add(member));
         return null;
     }
 }
@@ -423,6 +376,9 @@ internal enum StartRole
 
     /// <summary>It campaigns when it does not hear from a leader. A sole member becomes leader immediately.</summary>
     Member,
+
+    /// <summary>It is the target of a leadership transfer, and campaigns after a fraction of the election timeout.</summary>
+    Successor,
 
     /// <summary>It has just formed the cluster, and leads in term 1 without an election.</summary>
     FirstLeader,

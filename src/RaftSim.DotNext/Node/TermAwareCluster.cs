@@ -18,6 +18,9 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
 
+    /// <summary>Steps down if this node leads. The public method of DotNext would also depose another leader.</summary>
+    public Task<bool> ResignIfLeaderAsync(CancellationToken token) => ResignAsync(token).AsTask();
+
     /// <summary>Adopts a term and steps down, unless the node has a higher one (dissertation §3.3).</summary>
     public async Task ObserveTermAsync(long term, CancellationToken token)
     {

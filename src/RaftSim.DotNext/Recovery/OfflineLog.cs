@@ -35,11 +35,7 @@ internal sealed class OfflineLog
         _entries = new(LogPath);
         Start = server.Snapshot?.Snapshot.Last ?? default;
         bool hasFiles = new StoredFiles(engine).Check(server.State.HardState.Term.Value, Start);
-        using (MemberFile members = new(MembersPath))
-        {
-            (Members, MembersVersion) = members.Current;
-        }
-
+        (Members, MembersVersion, _) = MemberFileFormat.Read(MembersPath) ?? (MemberList.Of([]), -1, false);
         long last = (long)Start.Index.Value;
         if (hasFiles)
         {
@@ -65,7 +61,7 @@ internal sealed class OfflineLog
     /// <summary>The directory of DotNext's log.</summary>
     public string LogPath { get; }
 
-    /// <summary>The path of the <see cref="MemberFile"/>.</summary>
+    /// <summary>The path of the <see cref="MemberStore"/>.</summary>
     public string MembersPath { get; }
 
     /// <summary>DotNext's entries, term and vote, with the server's identity, snapshot and segments.</summary>

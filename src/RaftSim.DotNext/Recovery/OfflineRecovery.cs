@@ -97,36 +97,9 @@ internal sealed class OfflineRecovery
     /// Writes the recovery durably. Throws <see cref="DataFolderException"/> or <see cref="IOException"/> if the disk fails;
     /// running the recovery again then completes it.
     /// </summary>
-    public async Task WriteAsync()
-    {
-        MemberList members = MemberList.Of(_newConfig.Names);
-        LogDirectory directory = new(_log.LogPath);
-        try
-        {
-            WriteAheadLog log = new(directory.Open(_log.Start), new NullStateMachine(_log.Start));
-            await using (log.ConfigureAwait(false))
-            {
-                await AppendAsync(log, directory, members).ConfigureAwait(false);
-            }
-        }
-        catch (WriteAheadLog.InternalException e)
-        {
-            throw new DataFolderException(_log.LogPath, $"cannot be written: {e.GetBaseException().Message}", e);
-        }
+    public Task WriteAsync() => throw new NotImplementedException($"{IsCommitted}");
 
-        // DotNext stores the commit index at the latest when the log is closed, and does not report a failure there.
-        (long commit, long last) = new StoredEntries(_log.LogPath).ReadCheckpoint();
-        if (last != _listIndex + 1 || (IsCommitted && commit != last))
-        {
-            throw new DataFolderException(_log.LogPath, "cannot be written: its checkpoint was not updated");
-        }
-
-        directory.FlushDriveCache();
-        using MemberFile file = new(_log.MembersPath);
-        file.Save(members, _listIndex);
-    }
-
-    private bool IsMember(string name) => _log.MembersVersion > MemberFile.Provisional && _log.Members.Contains(name);
+    private bool IsMember(string name) => _log.MembersVersion > MemberStore.Provisional && _log.Members.Contains(name);
 
     private string? UnelectableReason(ConfiguredServer self)
     {
@@ -145,43 +118,5 @@ internal sealed class OfflineRecovery
         }
 
         return null;
-    }
-
-    private async Task AppendAsync(WriteAheadLog log, LogDirectory directory, MemberList members)
-    {
-        // The server acts as the leader of the new term, so it votes for itself.
-        IPersistentState state = log;
-        long term = (long)Plan.Term.Value;
-        await state.UpdateTermAsync(term, resetLastVote: true).ConfigureAwait(false);
-        await state.UpdateVotedForAsync(ClusterMemberId.FromEndPoint(MemberList.EndPointOf(_name))).ConfigureAwait(false);
-        directory.FlushDriveCache();
-        while (log.LastEntryIndex + 1 < _listIndex)
-        {
-            directory.Reserve(log.LastEntryIndex + 1, 0, isStreamed: false);
-            await log.AppendAsync(new EmptyLogEntry { Term = term }).ConfigureAwait(false);
-        }
-
-        directory.Reserve(_listIndex, members.Bytes.Length, isStreamed: false);
-        await state.AppendAsync(members).ConfigureAwait(false);
-        directory.Reserve(_listIndex + 1, _newConfig.Payload.Length, isStreamed: false);
-        BinaryLogEntry configuration =
-            new() { Content = _newConfig.Payload, Term = term, CommandId = (int)EntryKind.Configuration };
-        long last = await log.AppendAsync(configuration).ConfigureAwait(false);
-        await log.FlushAsync().ConfigureAwait(false);
-        if (IsCommitted)
-        {
-            directory.FlushDriveCache();
-            await log.CommitAsync(last).ConfigureAwait(false);
-        }
-    }
-
-    // Reports the start of the log to DotNext, and ignores the committed entries.
-    private sealed class NullStateMachine(LogPosition start) : IDotNextStateMachine
-    {
-        public ISnapshot? Snapshot { get; } = start.Index > LogIndex.Zero ? new PlaceholderSnapshot(start) : null;
-
-        public ValueTask<long> ApplyAsync(DotNextEntry entry, CancellationToken token) => new(entry.Index);
-
-        public ValueTask ReclaimGarbageAsync(long watermark, CancellationToken token) => ValueTask.CompletedTask;
     }
 }

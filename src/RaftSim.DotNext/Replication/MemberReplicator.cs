@@ -12,7 +12,7 @@ namespace RaftSim.DotNext;
 // 1. A round completes although no majority has responded, because a skipped round counts as a response. It acknowledges no
 //    entry. Commits and reads rely on the responses recorded here, not on the outcome of a round (MemberReplicators).
 // 2. A leader without a majority never steps down. Rounds fail again for a member that has been silent for an election timeout,
-//    or that responds to nothing but probes for several of them.
+//    or that receives nothing but probes for several of them.
 // 3. A probe changes the follower's log or commit index. No log has its previous index, so every follower rejects it.
 
 /// <summary>Decides what each of DotNext's rounds sends to one member, for one term.</summary>
@@ -24,9 +24,12 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     private const int FailingTimeouts = 5;
 
     private readonly MonoTime _createdAt = all.Clock();
+    private readonly AppendSender _sender = new(all.Log, all.Term, all.HeartbeatInterval.ToTimeSpan());
     private long _round = all.LatestRound;
     private long _confirmedRead;
     private Task _probing = Task.CompletedTask;
+    private Task _idleProbe = Task.CompletedTask;
+    private volatile bool _isIdle;
     private MonoTime _failedAt;
     private MonoTime? _failingSince;
     private MonoTime _nextProbeAt;
@@ -49,11 +52,11 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     private bool KeepsFailing => _failedAt - _failingSince >= all.ElectionTimeout * FailingTimeouts;
 
     /// <summary>Handles the member's next queued round. Throws if the member is unavailable.</summary>
-    /// <param name="sender">Sends the entries, and advances DotNext's next index of the member.</param>
+    /// <param name="client">Sends the entries, and advances DotNext's next index of the member.</param>
     /// <param name="from">That next index.</param>
     /// <param name="token">Cancelled when the leadership or the membership ends.</param>
     public async Task<Result<ReplicationStatus>> ReplicateAsync(
-        ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> sender, long from, CancellationToken token)
+        ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> client, long from, CancellationToken token)
     {
         token.ThrowIfCancellationRequested();
         if (!all.EnterRound(Interlocked.Increment(ref _round)))
@@ -71,15 +74,16 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             Volatile.Write(ref _request, CancellationTokenSource.CreateLinkedTokenSource(token));
         }
 
-        AppendRpc rpc = new(sender, all.Term, all.Limits);
+        _isIdle = false;
+        long last = all.Log.LastEntryIndex;
         long read = all.LatestRead;
         try
         {
-            Result<ReplicationStatus> response =
-                await all.Log.SendAsync(rpc, from, all.Log.LastEntryIndex, _request.Token).ConfigureAwait(false);
+            Result<ReplicationStatus> response = await _sender.SendAsync(client, from, last, _request.Token).ConfigureAwait(false);
             _failingSince = null;
-            RecordResponse(response.Term, rpc.AckedIndex, read);
-            if (rpc is { IsPartial: true, AckedIndex: > 0 })
+            RecordResponse(response.Term, _sender.AckedIndex, read);
+            _isIdle = true;
+            if (response.Term <= all.Term && response.Value.LastIndex < last)
             {
                 all.RequestReplicationRound();
             }
@@ -92,9 +96,22 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             _failedAt = all.Clock();
 
             // A request with the snapshot times out for as long as the member fetches it.
-            _failingSince = rpc.IsSnapshot ? null : _failingSince ?? _failedAt;
+            _failingSince = _sender.IsSnapshot ? null : _failingSince ?? _failedAt;
             _probing = ProbeAsync(token);
             return KeepsFailing ? throw new MemberUnavailableException(member) : Skipped;
+        }
+    }
+
+    /// <summary>
+    /// Sends a heartbeat to a member that has responded, while its round waits for slower ones. Only the server loop may call
+    /// this.
+    /// </summary>
+    public void ProbeIfIdle(CancellationToken token)
+    {
+        if (_isIdle && _idleProbe.IsCompleted
+            && all.Clock() - Progress.RespondedAt > all.HeartbeatInterval + (all.ElectionTimeout / 4))
+        {
+            _idleProbe = Task.Run(() => TryProbeAsync(token), CancellationToken.None);
         }
     }
 
@@ -111,27 +128,42 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     private static bool IsFailedRequest(Exception e) =>
         e is MemberUnavailableException or OperationCanceledException or ObjectDisposedException;
 
-    // Sends empty requests until one gets a response. They do not wait for the member's disk, and no round waits for them.
+    // Probes until the member responds. No round waits for that.
     private async Task ProbeAsync(CancellationToken token)
     {
-        while (!token.IsCancellationRequested)
+        long? lastIndex = null;
+        while (lastIndex is null && !token.IsCancellationRequested)
         {
-            try
-            {
-                MonoTime now = all.Clock();
-                await Task.Delay((MonoTime.Max(_nextProbeAt, now) - now).ToTimeSpan(), token).ConfigureAwait(false);
-                _nextProbeAt = all.Clock() + all.HeartbeatInterval;
-                long read = all.LatestRead;
-                Result<ReplicationStatus> response = await member
-                    .AppendEntriesAsync<EmptyLogEntry, EmptyLogEntry[]>(all.Term, [], long.MaxValue, 0, 0, token)
-                    .ConfigureAwait(false);
-                RecordResponse(response.Term, ackedIndex: 0, read);
-                return;
-            }
-            catch (Exception e) when (IsFailedRequest(e))
-            {
-                // The member is still unavailable, or the loop ends.
-            }
+            MonoTime now = all.Clock();
+            await Task.Delay((MonoTime.Max(_nextProbeAt, now) - now).ToTimeSpan(), token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _nextProbeAt = all.Clock() + all.HeartbeatInterval;
+            lastIndex = await TryProbeAsync(token).ConfigureAwait(false);
+        }
+
+        _isIdle = true;
+        if (lastIndex == _sender.SentThrough)
+        {
+            // The entries have arrived, and wait for the member's disk. Another leader would do no better.
+            _failingSince = null;
+        }
+    }
+
+    // Sends an empty request, which does not wait for the member's disk. Returns its last index, if it has responded.
+    private async Task<long?> TryProbeAsync(CancellationToken token)
+    {
+        try
+        {
+            long read = all.LatestRead;
+            Result<ReplicationStatus> response = await member
+                .AppendEntriesAsync<EmptyLogEntry, EmptyLogEntry[]>(all.Term, [], long.MaxValue, 0, 0, token)
+                .ConfigureAwait(false);
+            RecordResponse(response.Term, ackedIndex: 0, read);
+            return response.Value.LastIndex;
+        }
+        catch (Exception e) when (IsFailedRequest(e))
+        {
+            return null;
         }
     }
 
@@ -143,9 +175,10 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             // DotNext ignores every response that arrives after those of a majority.
             all.HigherTermSeen(term);
         }
-        else if (Interlocked.Exchange(ref _confirmedRead, read) < read)
+        else
         {
-            all.SignalReads();
+            Volatile.Write(ref _confirmedRead, Math.Max(ConfirmedRead, read));
+            all.CountResponses();
         }
     }
 }

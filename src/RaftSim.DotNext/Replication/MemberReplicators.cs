@@ -10,7 +10,7 @@ namespace RaftSim.DotNext;
 /// <param name="term">The term.</param>
 /// <param name="options">The settings.</param>
 /// <param name="clock">The server's clock.</param>
-internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions options, Func<MonoTime> clock)
+internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions options, Func<MonoTime> clock)
 {
     /// <summary>The capacity of DotNext's queue of rounds for one member. It would count a full queue as a failure.</summary>
     public const int QueuedRoundsMax = 1 << 16;
@@ -20,10 +20,10 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
     private readonly ConcurrentDictionary<EndPoint, MemberReplicator> _members = new();
     private long _latestRound;
     private long _latestRead;
-    private TaskCompletionSource? _readSignal;
+    private long _signaledRead;
 
     /// <summary>The log.</summary>
-    public GatedLog Log => log;
+    public ReplicaLog Log => log;
 
     /// <summary>The term.</summary>
     public long Term => term;
@@ -37,14 +37,14 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
     /// <inheritdoc cref="ServerOptions.HeartbeatInterval"/>
     public Duration HeartbeatInterval => options.HeartbeatInterval;
 
-    /// <summary>The size limits of a message.</summary>
-    public AppendLimits Limits => AppendLimits.Of(options);
-
     /// <summary>Returns the members that the node uses, including this server if it is one.</summary>
     public required Func<IEnumerable<IRaftClusterMember>> Members { get; init; }
 
     /// <summary>Makes DotNext begin a round without waiting for the next heartbeat.</summary>
     public required Action RequestReplicationRound { get; init; }
+
+    /// <summary>Signals the server that entries are committed or reads are confirmed.</summary>
+    public required Action Wake { get; init; }
 
     /// <summary>Called when a member has responded with a higher term.</summary>
     public required Action<long> HigherTermSeen { get; init; }
@@ -52,11 +52,14 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
     /// <summary>The number of the latest round that any member has entered.</summary>
     public long LatestRound => Volatile.Read(ref _latestRound);
 
-    /// <summary>The number of the latest call of <see cref="ConfirmLeadershipAsync"/>.</summary>
+    /// <summary>The number of the latest read.</summary>
     public long LatestRead => Volatile.Read(ref _latestRead);
 
-    /// <summary>The largest index that a majority of the members has.</summary>
-    public long MajorityIndex => ReachedByMajority(log.LastEntryIndex, static member => member.Progress.Match);
+    /// <summary>The largest index that a majority of the members has on disk.</summary>
+    public long MajorityIndex => ReachedByMajority(log.DurableIndex, static member => member.Progress.Match);
+
+    /// <summary>The latest read after which a majority has received a request, and has responded in this term.</summary>
+    public long ConfirmedRead => ReachedByMajority(LatestRead, static member => member.ConfirmedRead);
 
     /// <summary>Creates the replicator of a member. Must be called between two rounds.</summary>
     public MemberReplicator Add(IRaftClusterMember member) => _members[member.EndPoint] = new(member, this);
@@ -85,32 +88,28 @@ internal sealed class MemberReplicators(GatedLog log, long term, ServerOptions o
         return round >= latest;
     }
 
-    /// <summary>
-    /// Waits until a majority has responded in this term to requests that were sent after this call (dissertation §6.4). Only
-    /// one call may be in progress.
-    /// </summary>
-    public async Task ConfirmLeadershipAsync(CancellationToken token)
+    /// <inheritdoc cref="MemberReplicator.ProbeIfIdle"/>
+    public void ProbeIdleMembers(CancellationToken token)
     {
-        long read = Interlocked.Increment(ref _latestRead);
-        RequestReplicationRound();
-        while (true)
+        foreach (IRaftClusterMember member in Members())
         {
-            TaskCompletionSource signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            Interlocked.Exchange(ref _readSignal, signal);
-            if (ReachedByMajority(read, static member => member.ConfirmedRead) >= read)
-            {
-                return;
-            }
-
-            // A change of the members can also complete a majority, and DotNext raises no event once it has taken effect.
-            await signal.Task.WaitAsync(HeartbeatInterval.ToTimeSpan(), token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            token.ThrowIfCancellationRequested();
+            _members.GetValueOrDefault(member.EndPoint)?.ProbeIfIdle(token);
         }
     }
 
-    /// <summary>Makes <see cref="ConfirmLeadershipAsync"/> count the responses again.</summary>
-    public void SignalReads() => Volatile.Read(ref _readSignal)?.TrySetResult();
+    /// <summary>Returns the number of a new read.</summary>
+    public long BeginRead() => Interlocked.Increment(ref _latestRead);
+
+    /// <summary>Commits the entries and signals the reads that a majority has acknowledged by now.</summary>
+    public void CountResponses()
+    {
+        bool hasCommitted = log.CommitAsLeader(this);
+        long read = ConfirmedRead;
+        if (Interlocked.Exchange(ref _signaledRead, read) < read || hasCommitted)
+        {
+            Wake();
+        }
+    }
 
     private long ReachedByMajority(long local, Func<MemberReplicator, long> remote)
     {

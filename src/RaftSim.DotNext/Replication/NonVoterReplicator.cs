@@ -5,7 +5,7 @@ using DotNext.Net.Cluster.Consensus.Raft;
 namespace RaftSim.DotNext;
 
 // Safety argument (each hazard, and what prevents it):
-// 1. A commit that counts a non-voter. DotNext and GatedLog count only members, and never see these responses.
+// 1. A commit that counts a non-voter. DotNext and MemberReplicators count only members, and never see these responses.
 // 2. A deposed leader that overwrites entries. It sends only committed entries, which every later leader has, too.
 // 3. A non-voter with a higher term, which would reject every message. The leader adopts that term, as for a member.
 
@@ -14,35 +14,35 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
 {
     private readonly DotNextNode _node;
     private readonly long _term;
-    private readonly AppendLimits _limits;
+    private readonly AppendSender _sender;
+    private readonly TimeSpan _heartbeat;
     private IRaftClusterMember? _client;
 
     // The message in flight: the entry before its first one, and the commit index.
     private (long PreviousIndex, long PreviousTerm, long Commit) _message;
-    private long _ackedIndex;
 
     // After a failed request, only an empty one is sent. Otherwise the leader would read the same entries again and again.
     private bool _hasFailed;
 
     /// <summary>Prepares the replication.</summary>
-    public NonVoterReplicator(DotNextNode node, long term, AppendLimits limits, Func<MonoTime> clock)
+    public NonVoterReplicator(DotNextNode node, long term, TimeSpan heartbeat, Func<MonoTime> clock)
     {
         _node = node;
         _term = term;
-        _limits = limits;
+        _heartbeat = heartbeat;
+        _sender = new(node.Log, term, heartbeat);
         Progress = new(clock);
     }
 
     /// <summary>The non-voter's match index and last contact.</summary>
     public MemberProgress Progress { get; }
 
-    private GatedLog Log => _node.Log;
+    private ReplicaLog Log => _node.Log;
 
-    private long CommitIndex =>
-        Log.DisabledGuards.HasFlag(LogGuards.CommittedOnly) ? Log.LastEntryIndex : Log.LastCommittedEntryIndex;
+    private long CommitIndex => Log.LastCommittedEntryIndex;
 
     /// <summary>Replicates until it is cancelled, or the server reports a higher term.</summary>
-    public async Task RunAsync(IRaftClusterMember client, TimeSpan heartbeat, CancellationToken token)
+    public async Task RunAsync(IRaftClusterMember client, CancellationToken token)
     {
         _client = client;
         long next = CommitIndex + 1;
@@ -56,19 +56,22 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
                 return;
             }
 
-            if (response is not { Value.LastIndex: long last } || (_ackedIndex == 0 && next == 1))
+            if (response is not { Value.LastIndex: long last } || response.Value.Value.Result == HeartbeatResult.UnsupportedVersion)
             {
-                await Task.Delay(heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(_heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
 
-            // After a rejection, the leader lowers the next index until the logs match (dissertation §3.5).
-            Progress.RecordResponse(_ackedIndex);
-            next = _ackedIndex > 0 ? _ackedIndex + 1 : Math.Min(next - 1, last + 1);
+            Progress.RecordResponse(_sender.AckedIndex);
+            next = last + 1;
             if (next > CommitIndex)
             {
-                committed = committed.IsCompleted ? Log.WaitForApplyAsync(next, token).AsTask() : committed;
-                await committed.WaitAsync(heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (committed.IsCompleted)
+                {
+                    committed = Log.WhenCommittedAsync(next, token).AsTask();
+                }
+
+                await committed.WaitAsync(_heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -96,12 +99,9 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
     {
         try
         {
-            long[] terms =
-                next > 1 ? await Log.ReadAsync(TermReader.Instance, next - 1, next - 1, token).ConfigureAwait(false) : [0];
-            _message = (next - 1, terms[0], CommitIndex);
-            AppendRpc request = new(this, _term, _hasFailed ? AppendLimits.Probe : _limits) { NeverHoldsLock = true };
-            Result<ReplicationStatus> response = await Log.SendAsync(request, next, _message.Commit, token).ConfigureAwait(false);
-            _ackedIndex = request.AckedIndex;
+            _message = (next - 1, Log.TermAt(next - 1), CommitIndex);
+            Result<ReplicationStatus> response =
+                await _sender.SendAsync(this, next, _hasFailed ? next - 1 : _message.Commit, token).ConfigureAwait(false);
             _hasFailed = false;
             return response;
         }

@@ -10,7 +10,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
 {
     private readonly Dictionary<Target, (NonVoterReplicator Replicator, CancellationTokenSource Stop)> _running = [];
 
-    // Includes replicators that are stopping, because the log must outlive their reads.
+    // Includes replicators that are stopping, because the connections must outlive their requests.
     private readonly List<Task> _tasks = [];
 
     /// <summary>Starts and stops replicators, so that exactly these servers have one.</summary>
@@ -27,7 +27,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
         _tasks.RemoveAll(static task => task.IsCompleted);
         foreach (Target target in desired.Where(target => !_running.ContainsKey(target)))
         {
-            NonVoterReplicator replicator = new(node, term, settings.Limits, services.Clock);
+            NonVoterReplicator replicator = new(node, term, settings.HeartbeatInterval, services.Clock);
             CancellationTokenSource stop = new();
             _running[target] = (replicator, stop);
             string localName = node.Name!;
@@ -54,8 +54,7 @@ internal sealed class NonVoterReplicators(DotNextNode node, NodeSettings setting
             RpcClient client = new(settings, localName, name);
             await using (client.ConfigureAwait(false))
             {
-                await replicator.RunAsync(await client.OpenAsync(token).ConfigureAwait(false), settings.HeartbeatInterval, token)
-                    .ConfigureAwait(false);
+                await replicator.RunAsync(await client.OpenAsync(token).ConfigureAwait(false), token).ConfigureAwait(false);
             }
         }
         catch (Exception e)

@@ -19,7 +19,7 @@ internal sealed class RpcClient : IAsyncDisposable
     /// <param name="localName">The name under which requests are sent.</param>
     /// <param name="name">The name of the target server.</param>
     public RpcClient(NodeSettings settings, string localName, string name) =>
-        _idleNode = new(settings.For(localName, new FixedMembers(MemberList.Of([name])), standby: true, listens: false))
+        _idleNode = new(settings.For(localName, new FixedMembers(MemberList.Of([name])), StartRole.StandBy, listens: false))
         {
             AuditTrail = _state,
         };

@@ -256,7 +256,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _disk = _resources.OpenDisk(completion =>
             _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
         SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
-        _engine = _options.Engine?.Open(ServicesFor(_options.Engine, syncs));
+        _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         (_disk as FileDisk)?.Syncs = syncs;
         (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
@@ -307,7 +307,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private void WarnAboutSlowDisk(TimeSpan sync) =>
         ServerLog.SlowDisk(_logger, Name, Duration.Milliseconds((long)sync.TotalMilliseconds), _options.ElectionTimeout);
 
-    private EngineServices ServicesFor(IRaftEngine engine, SyncMonitor syncs) => new()
+    private EngineServices ServicesFor(IRaftEngine engine) => new()
     {
         Name = Name,
         Address = Address,
@@ -318,8 +318,6 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Wake = () => _inbox.TryPost(default),
         Fail = Fail,
         Loggers = _loggers,
-        BeforeSync = _options.BeforeSync,
-        Syncs = syncs,
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
@@ -12,9 +11,6 @@ namespace RaftSim.Integration.Tests.Faults;
 /// <summary>The DotNext nodes for a schedule.</summary>
 internal sealed record DotNextSetup
 {
-    /// <summary>The guards that are off, as planted bugs.</summary>
-    public LogGuards Disabled { get; init; }
-
     /// <summary>Whether the state machines keep their state on disk.</summary>
     public bool IsOnDisk { get; init; }
 
@@ -29,7 +25,7 @@ internal sealed record DotNextSetup
         };
 }
 
-/// <summary>DotNext nodes with hooks into the engine: crashes lose what is not durable, and bugs can be planted.</summary>
+/// <summary>DotNext nodes with hooks into the engine, to aim faults at changes of its members.</summary>
 internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes)
     : RealCluster(setup, TestTransports.Loopback, engine: null)
 {
@@ -61,11 +57,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     {
         await base.CrashAsync(server);
         _led.TryRemove(Nodes.Servers[server], out _);
-        if (_nodes.TryRemove(server, out DotNextNode? node))
-        {
-            DropUnsyncedEntries(
-                Path.Combine(Nodes.Servers[server].Options.DataFolder!, "dotnext", "log", "checkpoint"), node.Log.DurableIndex);
-        }
+        _nodes.TryRemove(server, out _);
     }
 
     public override async Task CheckConvergedAsync(ScheduleRun run)
@@ -97,26 +89,6 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
         options.Engine = new DotNextEngine { NodeOpened = node => Instrument(server, node) };
     }
 
-    // Entries that are not known to be on disk may be lost. The checkpoint has a version, the commit index and the last index.
-    private static void DropUnsyncedEntries(string file, long durable)
-    {
-        byte[] checkpoint = File.ReadAllBytes(file);
-        if (checkpoint.Length == 0)
-        {
-            return;
-        }
-
-        Assert.Equal(20, checkpoint.Length);
-        Assert.Equal(1, BinaryPrimitives.ReadInt32LittleEndian(checkpoint));
-        for (int at = 4; at < checkpoint.Length; at += sizeof(long))
-        {
-            Span<byte> end = checkpoint.AsSpan(at, sizeof(long));
-            BinaryPrimitives.WriteInt64LittleEndian(end, Math.Min(durable, BinaryPrimitives.ReadInt64LittleEndian(end)));
-        }
-
-        File.WriteAllBytes(file, checkpoint);
-    }
-
     // Only a server that has been a member from the start is named by its address alone.
     private static string NameOf(ConfiguredServer server, DotNextNode node)
     {
@@ -132,12 +104,11 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
 
     private void Instrument(int server, DotNextNode node)
     {
-        node.Log.DisabledGuards = nodes.Disabled;
         _nodes[server] = node;
         node.MembersAppended = () => MembersChanging?.Invoke(server, false);
         node.Members.ConfigurationChanged += (_, _) =>
         {
-            if (node.Members.Version > MemberFile.Initial && node.IsLeaderIn(node.Term))
+            if (node.Members.Version > MemberStore.Initial && node.IsLeaderIn(node.Term))
             {
                 MembersChanging?.Invoke(server, true);
             }

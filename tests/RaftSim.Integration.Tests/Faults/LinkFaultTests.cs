@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -54,7 +53,7 @@ public sealed class LinkFaultTests
         await TestBed.AddAsync(leader, times: 1);
 
         // The others refuse its pre-votes, so only its responses carry the term.
-        await ((IPersistentState)nodes[distant.Name].Log).UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
+        await nodes[distant.Name].Trail.UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
         LogIndex last = await TestBed.AddAsync(leader, times: 1);
         await TestBed.UntilAsync(cluster, () => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);

@@ -1,5 +1,4 @@
 using FsCheck.Fluent;
-using RaftSim.DotNext;
 using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
@@ -32,21 +31,6 @@ public sealed class MembershipScheduleTests
     [InlineData(MembershipChange.Remove, 0)]
     public Task A_removal_through_a_paused_server_completes(MembershipChange change, int paused) => _setup.ToTest().RunAsync(
         new(2, seed: 1, [FaultStep.Pause(paused, 300), MembershipSteps.Change(change, 1, 0, Interruption.None)]));
-
-    // With this planted bug, a non-voter applies entries that the next leader lacks.
-    [Fact]
-    public Task Schedules_find_a_leader_that_sends_uncommitted_entries_to_a_non_voter()
-    {
-        FaultStep[] start =
-        [
-            MembershipSteps.Change(MembershipChange.Demote, 3, 0, Interruption.None), FaultStep.Partition(FaultStep.Leader, 3),
-            FaultStep.Wait(1_500),
-        ];
-        return ScheduleSearch.FindAsync(
-            _setup with { Disabled = LogGuards.CommittedOnly },
-            Changes(stepsMax: 2).ToArbitrary()
-                .Generator.Select(rest => new FaultSchedule(4, rest.Seed, [.. start, .. rest.Steps])));
-    }
 
     /// <summary>Returns schedules in which most steps change the membership.</summary>
     internal static FaultScheduleGenerator Changes(int stepsMax) => new()

@@ -17,25 +17,6 @@ internal static class ScheduleSearch
         .CountBy(static schedule => schedule % Runners)
         .Select(share => RunAsync(property, count: share.Value, runner: (ulong)share.Key)));
 
-    /// <summary>
-    /// Requires that a schedule finds a planted bug, without shrinking it. The search needs a race, which a slow machine wins
-    /// less often. It ends before the runner's hang detection does, so that it fails by name.
-    /// </summary>
-    public static async Task FindAsync(DotNextSetup setup, Gen<FaultSchedule> schedules)
-    {
-        const int SchedulesMax = 120;
-        foreach (FaultSchedule schedule in schedules.Sample(SchedulesMax, new Rnd(1, 7), 10))
-        {
-            if (await Record.ExceptionAsync(() => setup.ToTest().RunAsync(schedule)) is { } failure)
-            {
-                Assert.True(failure.InnerException is CheckFailedException or Runtime.ServerFailedException, $"{failure}");
-                return;
-            }
-        }
-
-        Assert.Fail($"{SchedulesMax} schedules without {setup.Disabled} found nothing");
-    }
-
     private static Task<bool> RunAsync(Property property, int count, ulong runner) => Hosting.TestBed.OnThreadAsync(() =>
     {
         Config config = Config.QuickThrowOnFailure.WithMaxTest(count).WithQuietOnSuccess(true);

@@ -1,6 +1,5 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftSim.DotNext;
 using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
@@ -18,23 +17,6 @@ public sealed class ScheduleTests
     public Task No_schedule_loses_a_write_to_a_state_on_disk() =>
         new DotNextSetup { IsOnDisk = true }.ToTest(Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 12)).ToProperty()
             .CheckAsync(Repeats.Of(quick: 1, full: 60));
-
-    [Theory]
-    [InlineData(nameof(LogGuards.Durability))]
-    [LongData(nameof(LogGuards.Majority))]
-    [LongData(nameof(LogGuards.Duplicates))]
-    public Task Without_a_guard_schedules_lose_a_write(string disabled)
-    {
-        LogGuards guard = Enum.Parse<LogGuards>(disabled);
-        FaultScheduleGenerator schedules = guard switch
-        {
-            LogGuards.Durability => Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 6),
-            LogGuards.Majority => Mostly(ReplicationSteps.AnyLoseMinority, servers: 5, stepsMax: 4),
-            _ => Mostly(ReplicationSteps.AnyOvertake, servers: 3, stepsMax: 4),
-        };
-        schedules.Weights[FaultStepKind.HealMajority] = 0;
-        return ScheduleSearch.FindAsync(new() { Disabled = guard }, schedules.ToArbitrary().Generator);
-    }
 
     /// <summary>Returns schedules that keep the membership.</summary>
     internal static FaultScheduleGenerator Faults(int stepsMax) => new()

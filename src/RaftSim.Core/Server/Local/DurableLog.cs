@@ -1,3 +1,4 @@
+using RaftSim.Raft;
 using RaftSim.Storage;
 
 namespace RaftSim.Server;
@@ -14,7 +15,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     {
         SegmentBytes = self.Options.SegmentBytes,
         MarksOnRequest = true,
-        Paging = self.HasCustomEngine ? null : new LogPaging(self.Options.Raft.Budget, IsAlwaysLoaded),
+        Paging = self.IsLogPaged ? new LogPaging(self.Options.Raft.Budget, IsAlwaysLoaded) : null,
         RequestedId = self.Options.Id,
         NewId = identities.NewServerId(),
         NewDisk = identities.NewDiskId(),
@@ -71,7 +72,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         }
 
         _wal.Flush();
-        if (self.BuiltIn is { } raft && raft.TryTakeRead(out LogIndex first, out LogIndex last))
+        if (self.Raft is IPagedConsensus raft && raft.TryTakeRead(out LogIndex first, out LogIndex last))
         {
             _wal.ReadPage(first, last);
         }
@@ -87,7 +88,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         self.SetIdentity(_wal.Id, _wal.Disk);
         if (_wal.TakePage() is { } page)
         {
-            self.BuiltIn!.ReadCompleted(page);
+            ((IPagedConsensus)self.Raft).ReadCompleted(page);
         }
     }
 
@@ -145,7 +146,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     private static bool IsAlwaysLoaded(EntryKind kind, ReadOnlySpan<byte> payload) =>
-        kind == EntryKind.Configuration || SkipLookahead.IsSkip(kind, payload);
+        kind != EntryKind.Command || SkipLookahead.IsSkip(kind, payload);
 
     // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write steps down,
     // like one with a stalled disk.

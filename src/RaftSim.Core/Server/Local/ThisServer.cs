@@ -56,6 +56,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
     public bool HasCustomEngine => engine is not null;
 
+    /// <inheritdoc cref="IConsensusEngine.IsLogPaged"/>
+    public bool IsLogPaged => engine is null or { IsLogPaged: true };
+
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
     public bool HasNonVoters => engine is null or { HasNonVoters: true };
 

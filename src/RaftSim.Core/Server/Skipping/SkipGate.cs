@@ -73,7 +73,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     /// <summary>Forwards all work up to the first entry with an undecided skip.</summary>
     public void Release()
     {
-        if (Failure is not null || self.Raft.IsReplaying)
+        if (Failure is not null)
         {
             return;
         }

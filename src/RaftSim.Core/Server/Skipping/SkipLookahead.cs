@@ -41,7 +41,7 @@ internal sealed class SkipLookahead
         for (int i = _entries.Count - 1; i >= 0; i--)
         {
             LogEntry entry = _entries[i];
-            if (entry.Index > raft.Commit)
+            if (entry.Index > raft.KnownCommit)
             {
                 continue;
             }

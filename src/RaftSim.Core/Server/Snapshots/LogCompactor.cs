@@ -137,7 +137,7 @@ internal sealed class LogCompactor(
         bool isLong = bytes / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotBytes
             || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotEntries);
         return (isLong && bytes / 2 >= _fullSnapshotBytes && !schedule.MayRetainLog(entries, bytes, now))
-            || (self.HasCustomEngine && entries >= SnapshotSchedule.CustomEngineEntriesMax);
+            || (!self.IsLogPaged && entries >= SnapshotSchedule.CustomEngineEntriesMax);
     }
 
     private bool IsAnyBehind(LogIndex index, MonoTime now)

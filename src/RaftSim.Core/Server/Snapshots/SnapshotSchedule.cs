@@ -12,7 +12,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     // The multiple of its usual size that the log may reach while retained for a peer, regardless of free space.
     public const int LogGrowthFactorMax = 4;
 
-    // Custom engines may not cope with a very long log. DotNext keeps a file open for every few entries.
+    // An engine that does not page its log may not cope with a very long one.
     public const ulong CustomEngineEntriesMax = 250_000;
 
     // The servers that have requested the stored snapshot, and are not known to have caught up since.
@@ -33,7 +33,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     public bool IsDue(ulong entries, long bytes, MonoTime now)
     {
         ServerOptions options = self.Options;
-        bool isWorthwhile = bytes >= StoredBytes || (self.HasCustomEngine && entries >= CustomEngineEntriesMax);
+        bool isWorthwhile = bytes >= StoredBytes || (!self.IsLogPaged && entries >= CustomEngineEntriesMax);
         bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile))
             || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
         bool isLong = bytes / LogGrowthFactorMax >= Math.Max(options.SnapshotBytes, StoredBytes);
@@ -46,7 +46,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     /// </summary>
     public bool MayRetainLog(ulong entries, long bytes, MonoTime now)
     {
-        if (!PollCatchingUp(now) || (self.HasCustomEngine && entries >= CustomEngineEntriesMax))
+        if (!PollCatchingUp(now) || (!self.IsLogPaged && entries >= CustomEngineEntriesMax))
         {
             return false;
         }

@@ -50,7 +50,7 @@ internal sealed class StoredFiles(string path)
                 $"it belongs to no cluster, but {path} does");
         }
 
-        bool isRequired = bootstrapState >= NodeBootstrap.StateHasFiles;
+        bool isRequired = bootstrapState > NodeBootstrap.StateJoined;
         string[] pages = [Path.Combine(_log, StoredEntries.Metadata), Path.Combine(_log, StoredEntries.Data)];
         string? missing = Array.Find([_members, StateFile, CheckpointFile], static file => !File.Exists(file))
             ?? Array.Find(pages, static directory => !Directory.Exists(directory));
@@ -101,7 +101,7 @@ internal sealed class StoredFiles(string path)
         {
             (_, { } index) => index > snapshotIndex ? index : 0,
             (0, _) when snapshotIndex > last && entries.WasAppendedAfter(last, snapshot) => snapshotIndex,
-            (0, _) when isEmpty && membersVersion > MemberFile.Initial && entries.IsMemberList(membersVersion) => membersVersion,
+            (0, _) when isEmpty && membersVersion > MemberStore.Initial && entries.IsMemberList(membersVersion) => membersVersion,
             _ => 0,
         };
         if (isEmpty && (proven > 0 || committed is not null))

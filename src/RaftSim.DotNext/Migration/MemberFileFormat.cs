@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Encodes a <see cref="MemberFile"/>. Format 1 is that of DotNext's own storage class: the version, then the list. Format 2
+/// Encodes a <see cref="MemberStore"/>. Format 1 is that of DotNext's own storage class: the version, then the list. Format 2
 /// appends its number and the CRC-32C of all preceding bytes, which release 0.4.0 ignores.
 /// </summary>
 internal static class MemberFileFormat
@@ -43,7 +43,7 @@ internal static class MemberFileFormat
 
         long version = BinaryPrimitives.ReadInt64LittleEndian(bytes);
         ReadOnlyMemory<byte> encoded = bytes.AsMemory(sizeof(long)..^(hasChecksum ? TrailerBytes : 0));
-        return version >= MemberFile.Provisional && MemberList.TryDecode(encoded) is { } list
+        return version >= MemberStore.Provisional && MemberList.TryDecode(encoded) is { } list
             && list.Bytes.Length == encoded.Length
             ? (list, version, hasChecksum)
             : null;

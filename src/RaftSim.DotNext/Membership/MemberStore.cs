@@ -1,15 +1,16 @@
 using System.Net;
 using DotNext.IO;
 using DotNext.Net.Cluster.Consensus.Raft.Membership;
-using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-/// <summary>
-/// Persists DotNext's member list (see <see cref="MemberFileFormat"/>). DotNext's own storage class is not used because it can
-/// leave an empty file after a crash, does not sync the directory entry of a new file, and makes the file world-readable.
-/// </summary>
-internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
+/// <summary>The member list that a node is to use. It becomes durable with the next batch, like term and vote.</summary>
+/// <param name="initial">The stored or first list.</param>
+/// <param name="initialVersion">Its version.</param>
+/// <param name="gate">The lock of the log.</param>
+/// <param name="changed">Called under that lock when the list must be written.</param>
+internal sealed class MemberStore(MemberList initial, long initialVersion, Lock gate, Action changed)
+    : IClusterConfigurationStorage<EndPoint>
 {
     /// <summary>
     /// The version of a list that only names the candidates that this server may vote for until it has received the log.
@@ -21,54 +22,25 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     /// </summary>
     public const long Initial = 1;
 
-    private readonly Lock _gate = new();
-    private readonly string _file;
-    private volatile Stored _stored = new(MemberList.Of([]), -1);
+    private volatile Stored _stored = new(initial, initialVersion);
     private volatile MemberList? _override;
-    private bool _lacksChecksum;
-
-    /// <summary>Loads the file. A missing or corrupt file counts as no stored list.</summary>
-    public MemberFile(string file)
-    {
-        _file = file;
-        if (MemberFileFormat.Read(file) is var (list, version, hasChecksum))
-        {
-            _stored = new(list, version);
-            _lacksChecksum = !hasChecksum;
-        }
-    }
 
     /// <inheritdoc/>
     public event Func<IClusterConfiguration<EndPoint>, CancellationToken, ValueTask>? ConfigurationChanged;
 
-    /// <summary>Measures the syncs.</summary>
-    public SyncMonitor Syncs { get; init; } = SyncMonitor.None;
-
     /// <summary>The stored members.</summary>
     public MemberList List => _stored.List;
 
-    /// <summary>The version of <see cref="List"/>; negative while nothing is stored.</summary>
+    /// <summary>The version of <see cref="List"/>.</summary>
     public long Version => _stored.Version;
 
     /// <summary>The stored members together with their version.</summary>
     public (MemberList List, long Version) Current => _stored is var (list, version) ? (list, version) : default;
 
-    /// <summary>Rewrites a file of format 1, which adds the checksum.</summary>
-    public void Migrate()
-    {
-        lock (_gate)
-        {
-            if (_lacksChecksum)
-            {
-                Write(List, Version);
-            }
-        }
-    }
-
-    /// <summary>Stores members durably, unless this version or a later one is stored. Returns whether it did.</summary>
+    /// <summary>Stores members, unless this version or a later one is stored. Returns whether it did.</summary>
     public bool Save(MemberList list, long version)
     {
-        lock (_gate)
+        lock (gate)
         {
             if (version <= Version)
             {
@@ -83,7 +55,7 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     /// <summary>Stores members as <see cref="Provisional"/>, unless the stored version is no longer the expected one.</summary>
     public void SaveProvisional(MemberList list, long expectedVersion)
     {
-        lock (_gate)
+        lock (gate)
         {
             if (Version == expectedVersion)
             {
@@ -98,7 +70,7 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
     /// <summary>Clears any override and publishes the stored member list to the running node.</summary>
     public void PublishStored()
     {
-        lock (_gate)
+        lock (gate)
         {
             _override = null;
 
@@ -107,7 +79,7 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
         }
     }
 
-    /// <summary>Does nothing, because the file is open only while it is read or written.</summary>
+    /// <summary>Does nothing, because the log owns the list.</summary>
     public void Dispose()
     {
     }
@@ -124,18 +96,8 @@ internal sealed class MemberFile : IClusterConfigurationStorage<EndPoint>
 
     private void Write(MemberList list, long version)
     {
-        using (Syncs.Measure())
-        {
-            AtomicFile.Replace(_file, MemberFileFormat.Encode(list, version));
-        }
-
-        using (Syncs.Measure(isDirectory: true))
-        {
-            FileSync.SyncDirectory(Path.GetDirectoryName(_file)!);
-        }
-
         _stored = new(list, version);
-        _lacksChecksum = false;
+        changed();
         PublishStored();
     }
 

@@ -1,0 +1,48 @@
+using RaftSim.Raft;
+
+namespace RaftSim.DotNext;
+
+/// <summary>
+/// Detects that a leader is isolated, or that its disk hangs. DotNext's rounds would notice the first late, and the second never.
+/// One instance per term, used only by the server loop.
+/// </summary>
+/// <param name="node">The node.</param>
+/// <param name="committed">The committed configuration.</param>
+/// <param name="electionTimeout">The election timeout.</param>
+/// <param name="electedAt">When the leadership began.</param>
+internal sealed class LeaderMonitor(DotNextNode node, CommittedConfiguration committed, Duration electionTimeout, MonoTime electedAt)
+{
+    // In election timeouts. Heartbeats may queue behind a large request on a slow link.
+    private const int SilenceTimeouts = 2;
+
+    private readonly Dictionary<DiskId, MonoTime> _respondedAt = [];
+    private readonly LeaderDiskMonitor _disk = new(electionTimeout);
+
+    /// <summary>Records that a server has responded to a <see cref="PeerHeartbeat"/>.</summary>
+    public void RecordResponse(DiskId from, MonoTime now) => _respondedAt[from] = now;
+
+    /// <summary>Whether a server has responded to a heartbeat, which proves that its node is running.</summary>
+    public bool HasResponded(DiskId disk) => _respondedAt.ContainsKey(disk);
+
+    /// <summary>Whether a majority still responds, be it to heartbeats or to DotNext's requests (dissertation §6.2).</summary>
+    public bool HasQuorum(MonoTime now)
+    {
+        MemberList members = node.Members.List;
+        return members.Names.Count(IsResponsive) > members.Members.Count / 2;
+
+        bool IsResponsive(string name)
+        {
+            MonoTime heartbeat = _respondedAt.GetValueOrDefault(committed.Current.Find(name).Disk, electedAt);
+            MonoTime latest = MonoTime.Max(heartbeat, node.ProgressOf(name)?.RespondedAt ?? electedAt);
+            return string.Equals(name, node.Name, StringComparison.Ordinal) || now - latest < electionTimeout * SilenceTimeouts;
+        }
+    }
+
+    /// <inheritdoc cref="LeaderDiskMonitor.Deadline"/>
+    public MonoTime PollDiskDeadline(MonoTime now)
+    {
+        long peerDurable = node.Members.List.Names.Max(name => node.ProgressOf(name)?.Match ?? 0);
+        _disk.Compare(new((ulong)node.Log.DurableIndex), new((ulong)peerDurable), now);
+        return _disk.Deadline;
+    }
+}
