@@ -19,6 +19,9 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public string Name => "dotnext";
 
+    /// <inheritdoc/>
+    bool IRaftEngine.RunsInline => true;
+
     /// <summary>Test hook: called with a server's node before it starts to participate in the cluster.</summary>
     internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
 

@@ -15,6 +15,12 @@ public interface IRaftEngine
     string Name { get; }
 
     /// <summary>
+    /// Whether the engine never blocks, and may be called from within its own <see cref="EngineServices.Wake"/>. Any thread may
+    /// then run an iteration of the server's loop, as with the built-in engine.
+    /// </summary>
+    internal bool RunsInline => false;
+
+    /// <summary>
     /// Validates the options. Returns one line per unsupported setting, naming the setting and the engine; empty if there is
     /// none. Default values are always supported.
     /// </summary>

@@ -16,8 +16,10 @@ public sealed partial class ServerHost
     /// <summary>The number of commands in the pending batch.</summary>
     internal int BatchedCount => _inbox.BatchedCount;
 
+    private bool MayRunInline => _options.Engine is null or { RunsInline: true };
+
     // Batching needs the system clock: a custom TimeProvider may never reach the batch deadline.
-    private bool MayBatch => _options.Engine is null && _clock.IsSystem;
+    private bool MayBatch => MayRunInline && _clock.IsSystem;
 
     // Reads without locks. A stale result only makes a batch smaller, or delays it until the inbox's batch deadline.
     private bool IsBatchDue => _calls.IsBatchDue(_inbox.BatchedCount);

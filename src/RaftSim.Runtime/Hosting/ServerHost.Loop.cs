@@ -7,8 +7,9 @@ namespace RaftSim.Runtime;
 // sleeps. Output is buffered during an iteration and delivered afterwards, so an observer never sees a status older than the
 // event it received.
 //
-// Inputs are handled inline by a lone caller, a thread-pool thread with a batch, a connection's reader, or the disk or state
-// machine thread. On a follower without clients, the commands of about 2 ms share one wake-up of the state machine thread.
+// Inputs are handled inline by a lone caller, a thread-pool thread with a batch, a connection's reader, DotNext's tasks, or the
+// disk or state machine thread. On a follower without clients, the commands of about 2 ms share one wake-up of the state machine
+// thread.
 public sealed partial class ServerHost
 {
     private readonly List<(ulong RequestId, ServerReply Reply)> _replies = [];
@@ -82,6 +83,15 @@ public sealed partial class ServerHost
         if (HandleBorrowed() && HandleBorrowed())
         {
             _inbox.Wake();
+        }
+    }
+
+    private void WakeForEngine()
+    {
+        bool isInline = _allowsInline;
+        if (_inbox.TryPost(default, wakes: !isInline) && isInline)
+        {
+            HandleInline();
         }
     }
 

@@ -266,7 +266,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             IsLeaderInTerm = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
             StateDirectory = _stateMachine is IDiskStateMachine ? _resources.CreateStateDirectory() : "",
-            OnPosted = _options.Engine is null ? HandleInline : null,
+            OnPosted = MayRunInline ? HandleInline : null,
             DeferMax = MayBatch ? BatchDelayMax : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
@@ -295,7 +295,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             new Prng(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))),
             _clock.Now,
             _engine);
-        if (_options.Engine is null)
+        if (MayRunInline)
         {
             (_disk as FileDisk)?.OnCompletionsReported = HandleInline;
             (_transport as TcpTransport)?.Delivered = HandleInline;
@@ -315,7 +315,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
-        Wake = () => _inbox.TryPost(default),
+        Wake = WakeForEngine,
         Fail = Fail,
         Loggers = _loggers,
     };
