@@ -271,12 +271,7 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     private bool IsConfirmed(Route route) => Log.Membership.Confirms(Members.Current, route.Name, route.Disk);
 
-    // The wait for the round fails if this server does not lead.
-    private void RequestReplicationRound() => _ = Volatile.Read(ref _cluster)?.ForceReplicationAsync().AsTask().ContinueWith(
-        static round => _ = round.Exception,
-        CancellationToken.None,
-        TaskContinuationOptions.OnlyOnFaulted | TaskContinuationOptions.ExecuteSynchronously,
-        TaskScheduler.Default);
+    private void RequestReplicationRound() => Volatile.Read(ref _cluster)?.RequestRound();
 
     private async Task StartAsync(string name, StartRole role, CancellationToken token)
     {

@@ -18,6 +18,12 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
 
+    /// <summary>
+    /// Begins a round of replication if this node leads, as for a follower that asks with an old commit index. Unlike
+    /// <c>ForceReplicationAsync</c>, that completes at once, and wakes no thread when the round ends.
+    /// </summary>
+    public void RequestRound() => _ = SynchronizeAsync(commitIndex: -1, CancellationToken.None).AsTask();
+
     /// <summary>Steps down if this node leads. The public method of DotNext would also depose another leader.</summary>
     public Task<bool> ResignIfLeaderAsync(CancellationToken token) => ResignAsync(token).AsTask();
 

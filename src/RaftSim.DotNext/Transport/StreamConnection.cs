@@ -7,6 +7,9 @@ namespace RaftSim.DotNext;
 /// <summary>Adapts a stream to a <see cref="ConnectionContext"/>.</summary>
 internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
 {
+    // DotNext writes a request in blocks of this size, each with a system call.
+    private const int BufferBytes = 32 << 10;
+
     private readonly Stream _stream;
 
     public StreamConnection(DeadlineStream stream)
@@ -15,8 +18,8 @@ internal sealed class StreamConnection : ConnectionContext, IDuplexPipe
 
         // A timeout also cancels the request handler, which holds a lock that vote requests need.
         ConnectionClosed = stream.Expired;
-        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(leaveOpen: true));
-        Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(leaveOpen: true));
+        Input = PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true));
+        Output = PipeWriter.Create(stream, new StreamPipeWriterOptions(minimumBufferSize: BufferBytes, leaveOpen: true));
         Transport = this;
     }
 
