@@ -72,8 +72,6 @@ public sealed partial class MetricsPageTests
         string name = parts["name"].Value;
         string onDotNext = name switch
         {
-            "raftsim.disk.sync.duration" => "the three syncs of a flush count as one",
-            "raftsim.disk.queue.depth" => "only snapshots",
             "raftsim.role" => "only follower and leader",
             "raftsim.follower.state" => "always replicate",
             "raftsim.messages.dropped" or "raftsim.messages.received" or "raftsim.messages.sent"
