@@ -22,7 +22,7 @@ public sealed class FollowerAccessTests
                 await api.PutPolicyAsync("big", rules) is { Status: not 500 } reply ? reply : null);
             Assert.Equal(rules, TextOf(await api.GetAsync("policy/big"), "Rules"));
 
-            Reply refused = await api.PutPolicyAsync("big", Reads.PadRight(1_048_545));
+            Reply refused = await api.PutPolicyAsync("big", GuardedApi.Reads.PadRight(1_048_545));
             Assert.Equal(413, refused.Status);
             Assert.StartsWith("not written: ", refused.Text, StringComparison.Ordinal);
         }

@@ -159,7 +159,7 @@ public sealed class TokenApiTests
     public async Task A_full_store_refuses_in_one_line()
     {
         await using GuardedApi api = await SingleAsync();
-        string rules = Reads.PadRight(1_000_000);
+        string rules = GuardedApi.Reads.PadRight(1_000_000);
         for (int i = 0; i < 8; i++)
         {
             Assert.Equal(200, (await api.PutPolicyAsync($"p{i}", rules)).Status);
