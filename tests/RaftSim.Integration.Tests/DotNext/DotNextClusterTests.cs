@@ -98,37 +98,6 @@ public sealed class DotNextClusterTests : IDisposable
         Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
     }
 
-    // A server that has lost one of its files does not take part, and the recovery steps in its error work.
-    [Theory]
-    [InlineData("members")]
-    [InlineData("log/checkpoint")]
-    [InlineData("log/replacing")]
-    [InlineData("log/metadata/0")]
-    public async Task A_server_that_has_lost_a_file_stops_and_joins_when_its_directory_is_emptied(string file)
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            directory: _directory.Path, hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: Engines.DotNext);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        LocalServer corrupt = cluster.Servers.First(server => server != leader);
-        await TestBed.HealthAsync(cluster, corrupt, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(7, SumMachine.SumOf(await corrupt.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
-        await corrupt.KillAsync().WaitAsync(TestBed.Timeout);
-        string directory = Path.Combine(_directory.Path, corrupt.Name);
-        File.Delete(Path.Combine(directory, Engines.DotNext, file));
-
-        ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(async () =>
-        {
-            await corrupt.StartAsync().WaitAsync(TestBed.Timeout);
-            await cluster.Completion.WaitAsync(TestBed.Timeout);
-        });
-
-        Assert.Contains("Empty the whole data directory", refused.Message, StringComparison.Ordinal);
-        Directory.Delete(directory, recursive: true);
-        await corrupt.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, corrupt, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(8, SumMachine.SumOf(await corrupt.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
-    }
-
     // What snapshots include is dropped from the log, so that the directory does not grow for ever.
     [Fact]
     public async Task The_log_stays_bounded()
@@ -142,6 +111,7 @@ public sealed class DotNextClusterTests : IDisposable
             {
                 options.SnapshotEntries = 40;
                 options.TrailingEntries = 5;
+                options.SegmentBytes = 1 << 20;
             },
             engine: Engines.DotNext);
         LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);

@@ -6,24 +6,22 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>The engine of one server in a <see cref="SteppedCluster"/>, with a minimal server loop.</summary>
-internal sealed class SteppedServer : IAsyncDisposable
+internal sealed class SteppedServer
 {
-    private DotNextNode? _node;
-
     public SteppedServer(EngineHost host, ConsensusStart start, EngineServices services, ulong protocolLevel)
     {
         Host = host;
         DotNextEngine engine = new() { NodeOpened = Instrument, ProtocolLevel = protocolLevel };
-        Engine = new(start, services with { BeforeSync = Syncs.Pass }, engine);
+        Engine = new(start, services, engine);
     }
 
     public EngineHost Host { get; }
 
     public DotNextConsensus Engine { get; }
 
-    public DotNextNode Node => _node ?? throw new InvalidOperationException("the node is not open");
+    public DotNextNode Node => Host.Node;
 
-    public bool IsStarted => _node is { IsStarted: true };
+    public bool IsStarted => Node is { IsStarted: true };
 
     public ServerId Id => EngineHost.IdOf(Host.Number);
 
@@ -31,12 +29,6 @@ internal sealed class SteppedServer : IAsyncDisposable
 
     /// <summary>Passed by each of DotNext's requests from a leader, also without entries.</summary>
     public HookGate Requests { get; } = new();
-
-    /// <summary>Passed before new entries are flushed.</summary>
-    public HookGate Syncs { get; } = new();
-
-    /// <summary>Passed when a member list is stored, before the node uses it. No later entry is applied meanwhile.</summary>
-    public HookGate MemberLists { get; } = new();
 
     /// <summary>Whether the state machine keeps up with the delivered entries.</summary>
     public bool Applies { get; set; } = true;
@@ -53,6 +45,7 @@ internal sealed class SteppedServer : IAsyncDisposable
     public List<RaftMessage> Step(MonoTime now)
     {
         List<RaftMessage> messages = [];
+        Sync(now);
         Engine.Tick(now);
         while (Engine.TryTakeReady(out Ready ready))
         {
@@ -66,7 +59,8 @@ internal sealed class SteppedServer : IAsyncDisposable
 
             if (ready.Write is { } write)
             {
-                Engine.WriteCompleted(write.Sequence, now);
+                Host.Disk.Append(write);
+                Sync(now);
             }
         }
 
@@ -80,27 +74,27 @@ internal sealed class SteppedServer : IAsyncDisposable
         return messages;
     }
 
+    /// <summary>Runs the disk, without the rest of the server loop.</summary>
+    public void Sync(MonoTime now)
+    {
+        Host.Now = now;
+        if (Node is not null)
+        {
+            Host.Sync();
+            Node.CommitIfLeader();
+        }
+    }
+
     public void OpenGates()
     {
         Requests.Open();
-        Syncs.Open();
-        MemberLists.Open();
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await Engine.DisposeAsync();
-        await Host.DisposeAsync();
+        Host.DiskHangs = false;
+        Host.ReleaseMemberLists();
     }
 
     private void Instrument(DotNextNode node)
     {
-        _node = node;
-        node.Log.OnLeaderContact += Requests.Pass;
-        node.Members.ConfigurationChanged += (_, _) =>
-        {
-            MemberLists.Pass();
-            return ValueTask.CompletedTask;
-        };
+        Host.Node = node;
+        node.OnLeaderContact += Requests.Pass;
     }
 }

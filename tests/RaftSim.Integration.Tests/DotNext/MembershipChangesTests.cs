@@ -11,9 +11,8 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task No_change_begins_before_the_previous_configuration_is_committed()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        cluster[2].Syncs.Close();
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        cluster[2].Host.DiskHangs = true;
         ProposeOutcome first = cluster.ProposeNonVoter();
         cluster.Step();
 
@@ -26,11 +25,10 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_leader_does_not_repeat_its_own_change_while_that_is_uncommitted()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer leader = cluster.Leader;
         CommittedConfiguration committed = new(DiskOf(1));
-        committed.Adopt(CommittedConfiguration.FirstIndex, default, ConfigurationOf(voters: 2).Payload);
+        committed.Adopt(CommittedConfiguration.FirstIndex, ConfigurationOf(voters: 2).Payload);
         MembershipChanges changes = new(leader.Node, committed, leader.Engine.Term, leader.Host.Options);
         LogIndex next = leader.Engine.LastIndex.Next;
 
@@ -43,11 +41,10 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_new_leader_changes_nothing_before_it_has_committed_an_entry()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        cluster[2].Syncs.Close();
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        cluster[2].Host.DiskHangs = true;
         await cluster.ReelectAsync();
-        await cluster.UntilAsync(() => cluster[2].Syncs.IsBlocking);
+        await cluster.UntilAsync(() => cluster[2].Host.Disk.HasUnsyncedEntries);
 
         Assert.Equal(ProposeResult.NoCommitThisTerm, cluster.Change(Demote, 2).Result);
     }
@@ -57,14 +54,13 @@ public sealed class MembershipChangesTests
     [InlineData(true)]
     public async Task Nothing_follows_a_member_list_until_the_leader_uses_it(bool isCommitted)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer leader = cluster.Leader;
-        HookGate gate = isCommitted ? leader.MemberLists : cluster[2].Syncs;
-        gate.Close();
+        leader.Host.HoldMemberLists();
+        cluster[2].Host.DiskHangs = !isCommitted;
 
         ProposeOutcome demotion = cluster.Change(Demote, 2);
-        await cluster.UntilAsync(() => gate.IsBlocking);
+        await cluster.UntilAsync(() => isCommitted ? !leader.Node.UsesStoredMembers : cluster[2].Host.Disk.HasUnsyncedEntries);
         cluster.Step();
 
         Assert.Equal(ProposeResult.ChangePending, cluster.Propose().Result);
@@ -72,7 +68,7 @@ public sealed class MembershipChangesTests
         Assert.False(leader.Engine.HasCapacity);
         Assert.Null(leader.Engine.UnrecordedChange);
         Assert.Equal(demotion.First.Previous, leader.Engine.LastIndex);
-        gate.Open();
+        cluster.OpenGates();
         await cluster.CommitAsync(demotion);
         Assert.Equal((demotion.First, EntryKind.Configuration), (leader.Delivered[^1].Index, leader.Delivered[^1].Kind));
         Assert.Equal([leader.Name], leader.Node.MemberNames);
@@ -81,16 +77,15 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_node_neither_campaigns_nor_changes_members_before_it_uses_the_stored_list()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         SteppedServer leader = cluster.Leader;
-        Assert.True(leader.Node.Log.MayCampaign());
-        leader.MemberLists.Close();
+        Assert.True(leader.Node.UsesStoredMembers);
+        leader.Host.HoldMemberLists();
 
         leader.Node.AppendMembers(MembersOf(1, 2), leader.Engine.Term);
-        await cluster.UntilAsync(() => leader.MemberLists.IsBlocking);
+        await cluster.UntilAsync(() => leader.Node.Members.List.Members.Count == 2);
 
-        Assert.False(leader.Node.Log.MayCampaign());
+        Assert.False(leader.Node.UsesStoredMembers);
         Assert.Equal(ProposeResult.ChangePending, cluster.Change(Demote, 3).Result);
     }
 
@@ -100,12 +95,11 @@ public sealed class MembershipChangesTests
     public async Task The_next_leader_records_an_interrupted_change_before_any_other(
         ConfigurationChangeKind kind, int server, int[] members)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.AddNonVoterAsync();
         DotNextNode node = cluster.Leader.Node;
         long list = (long)cluster.Change(kind, server).First.Previous.Value;
-        await cluster.WithoutStepsUntilAsync(() => node.Log.LastAppliedIndex == list);
+        await cluster.WithoutStepsUntilAsync(() => node.Log.LastCommittedEntryIndex == list);
 
         await cluster.ReelectAsync();
         await cluster.SettleAsync();
@@ -127,8 +121,7 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_member_that_the_configuration_lacks_is_removed()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         SteppedServer leader = cluster.Leader;
 
         LogIndex index = leader.Node.Append(EntryKind.Configuration, ConfigurationOf(voters: 2).Payload, leader.Engine.Term);
@@ -141,13 +134,12 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_leader_that_the_configuration_lacks_transfers_its_leadership_and_accepts_no_change()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer leader = cluster.Leader;
         Configuration rest = new(leader.Engine.Configuration.Servers[1..]);
         CommittedConfiguration committed = new(DiskOf(1));
-        committed.Adopt(new(9), new(1), NamedByAddress(rest, hasNonVoters: true).Payload);
-        Leadership leadership = new(leader.Node, committed, leader.Engine.Term, leader.Host.StartAt(0));
+        committed.Adopt(new(9), NamedByAddress(rest, hasNonVoters: true).Payload);
+        Leadership leadership = new(leader.Node, committed, leader.Engine.Term, leader.Host.StartAt(0), cluster.Now);
         LogIndex last = leader.Engine.LastIndex;
 
         leadership.Reconcile(hasNonVoters: true, cluster.Now);
@@ -169,8 +161,7 @@ public sealed class MembershipChangesTests
     [InlineData(Remove)]
     public async Task A_leader_transfers_its_leadership_instead_of_giving_up_its_vote(ConfigurationChangeKind kind)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         LogIndex last = cluster.Leader.Engine.LastIndex;
 
         Assert.Equal(ProposeResult.TransferInProgress, cluster.Change(kind, 1).Result);
@@ -181,8 +172,7 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task A_server_campaigns_only_while_it_is_a_voter_and_not_displaced()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer added = await cluster.AddNonVoterAsync();
         Assert.True(added.Node.IsStandby);
 
@@ -204,26 +194,24 @@ public sealed class MembershipChangesTests
     [InlineData(5, 2, false)]
     public async Task A_majority_is_more_than_half_of_the_members(int voters, int holders, bool isMajority)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(voters);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(voters);
         DotNextNode node = cluster.Leader.Node;
         for (int server = holders + 1; server <= voters; server++)
         {
-            cluster[server].Syncs.Close();
+            cluster[server].Host.DiskHangs = true;
         }
 
         long index = (long)cluster.Propose().First.Value;
         await cluster.UntilAsync(() => Enumerable.Range(2, holders - 1).All(one => node.ProgressOf(NameOf(one))!.Match == index));
+        cluster.Step();
 
-        Assert.Equal(isMajority ? index : index - 1, node.Log.Majority());
-        Assert.Null(cluster[2].Node.Log.Majority());
+        Assert.Equal(isMajority ? index : index - 1, node.Log.LastCommittedEntryIndex);
     }
 
     [Fact]
     public async Task A_new_member_does_not_inherit_the_progress_of_a_former_one_with_its_name()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.CommitAsync(cluster.Change(Remove, 3));
         await cluster.SettleAsync();
         DotNextNode node = cluster.Leader.Node;
@@ -239,11 +227,10 @@ public sealed class MembershipChangesTests
     [Fact]
     public async Task Progress_does_not_outlast_its_term()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.DeposeAsync();
 
-        await cluster.Leader.Node.Log.SelfElectAsync(default, CancellationToken.None);
+        cluster.Leader.Host.Lead(cluster.Leader.Node.Term + 1);
 
         Assert.Null(cluster.Leader.Node.ProgressOf(NameOf(2)));
     }

@@ -1,4 +1,3 @@
-using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -19,7 +18,7 @@ public sealed class MemberAdvertisementTests
     public async Task A_committed_list_is_advertised_with_its_version_even_ahead_of_the_log(long stored, long? advertised)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, stored);
+        DotNextNode node = await OpenAsync(host, stored);
 
         MemberAdvertisement? sent = MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel);
 
@@ -32,11 +31,11 @@ public sealed class MemberAdvertisementTests
     public async Task An_uncommitted_list_of_a_recovery_is_advertised_as_provisional(bool hasEntry)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
-        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        DotNextNode node = await OpenAsync(host, Commit);
+        await node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
         if (hasEntry)
         {
-            await ReceiveAsync(node.Log, Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
+            await host.ReceiveAsync(Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
         }
 
         node.Members.Save(MembersOf(1, 2), Commit + 2);
@@ -53,7 +52,7 @@ public sealed class MemberAdvertisementTests
     public async Task Only_a_newer_list_is_stored(long version, bool isStored)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        DotNextNode node = await OpenAsync(host, Commit);
 
         Advertise(node, version, OldTerm + 1, 1, 2);
 
@@ -69,9 +68,9 @@ public sealed class MemberAdvertisementTests
         long stored, long term, long expected)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, stored);
+        DotNextNode node = await OpenAsync(host, stored);
 
-        await ((IPersistentState)node.Log).UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
+        await node.Trail.UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
 
         Require(node, expected, [1, 2, 3]);
     }
@@ -80,14 +79,13 @@ public sealed class MemberAdvertisementTests
     public async Task A_survivor_stores_the_recovered_members_as_provisional_and_only_in_standby()
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        DotNextNode node = await OpenAsync(host, Commit);
 
         Advertise(node, 9, RecoveryTerm, 1, 2);
         Advertise(node, 9, RecoveryTerm, 1, 2);
         Require(node, MemberStore.Provisional, [1, 2, 3]);
 
-        node.Start(NameOf(1), StartRole.StandBy);
-        await host.StartedAsync(node);
+        await host.StartAsync(StartRole.StandBy);
         Advertise(node, 9, RecoveryTerm, 1, 2);
         Require(node, MemberStore.Provisional, [1, 2]);
     }
@@ -98,7 +96,7 @@ public sealed class MemberAdvertisementTests
     public async Task A_server_that_knows_of_a_recovery_ignores_one_that_has_missed_it(bool hasRecoveredLog)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
+        DotNextNode node = await OpenAsync(host, Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
         if (!hasRecoveredLog)
         {
             Advertise(node, 9, RecoveryTerm, 1, 2);
@@ -114,8 +112,8 @@ public sealed class MemberAdvertisementTests
     public async Task A_survivor_that_has_only_the_term_of_a_recovery_ignores_a_list_from_before()
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
-        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        DotNextNode node = await OpenAsync(host, Commit);
+        await node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
 
         Advertise(node, 20, OldTerm, 1, 2, 3, 4);
 
@@ -130,7 +128,7 @@ public sealed class MemberAdvertisementTests
     public async Task Provisional_members_do_not_campaign(long version, int[] members, bool expected)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(members), version);
+        DotNextNode node = host.Open(MembersOf(members), version);
 
         Assert.Equal(expected, node.MayCampaignAs(NameOf(1)));
     }
@@ -139,7 +137,7 @@ public sealed class MemberAdvertisementTests
     public async Task A_list_from_the_log_is_not_made_provisional_in_place_of_an_earlier_one()
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        DotNextNode node = await OpenAsync(host, Commit);
 
         node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
 
@@ -149,8 +147,7 @@ public sealed class MemberAdvertisementTests
     [Fact]
     public async Task Servers_without_a_leader_exchange_their_lists()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(3);
         long version = (long)cluster.Leader.Node.AppendMembers(MembersOf(1, 2, 3), cluster.Leader.Engine.Term).Value;
         await cluster.UntilAsync(() => cluster.Leader.Node.Members.Version == version);
@@ -166,8 +163,7 @@ public sealed class MemberAdvertisementTests
     [InlineData(PeerHeartbeat.NonVoterLevel, false)]
     public async Task A_list_ahead_of_the_log_is_not_relayed_to_an_earlier_release(ulong level, bool isRelayed)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer recipient = await cluster.AddNonVoterAsync(level);
         await cluster.DeposeAsync();
 
@@ -181,8 +177,7 @@ public sealed class MemberAdvertisementTests
     [Fact]
     public async Task A_leader_ignores_advertisements()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         long version = cluster.Leader.Node.Members.Version;
         PeerHeartbeat heartbeat = new() { Configuration = ConfigurationOf(voters: 2), Members = new(MembersOf(2).Bytes, 99, 1) };
 
@@ -202,10 +197,10 @@ public sealed class MemberAdvertisementTests
 
     private static async Task<DotNextNode> OpenAsync(EngineHost host, long version, long term = OldTerm)
     {
-        DotNextNode node = await host.OpenAsync(MembersOf(1, 2, 3), version);
-        await ((IPersistentState)node.Log).UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
-        await ReceiveAsync(node.Log, 1, 1, 1, 1, 1, term);
-        await CommitAsync(node, Commit);
+        DotNextNode node = host.Open(MembersOf(1, 2, 3), version);
+        await node.Trail.UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
+        await host.ReceiveAsync(1, 1, 1, 1, 1, term);
+        node.Log.CommitAsFollower(Commit);
         return node;
     }
 }

@@ -11,8 +11,8 @@ public sealed class CommittedConfigurationTests
 
     public CommittedConfigurationTests()
     {
-        _committed.Adopt(new(5), new(1), ConfigurationOf(voters: 3).Payload);
-        _committed.Adopt(new(9), new(2), ConfigurationOf(voters: 2).Payload);
+        _committed.Adopt(new(5), ConfigurationOf(voters: 3).Payload);
+        _committed.Adopt(new(9), ConfigurationOf(voters: 2).Payload);
     }
 
     [Fact]

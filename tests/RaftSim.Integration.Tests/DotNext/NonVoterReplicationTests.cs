@@ -13,10 +13,9 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task A_non_voter_gets_an_entry_only_when_the_voters_have_committed_it()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer replica = await cluster.AddNonVoterAsync();
-        cluster[2].Syncs.Close();
+        cluster[2].Host.DiskHangs = true;
 
         LogIndex index = cluster.Propose().First;
         await cluster.AwaitRequestsAsync(3);
@@ -33,8 +32,7 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task A_non_voter_that_needs_compacted_entries_gets_the_snapshot_and_the_members()
     {
-        await using SteppedCluster cluster = new() { Configure = static options => options with { TrailingEntries = 0 } };
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1, options => options with { TrailingEntries = 0 });
         DotNextConsensus leader = cluster.Leader.Engine;
         await cluster.CommitAsync(cluster.Propose());
         SnapshotHandle snapshot = leader.DescribeSnapshot(leader.Commit);
@@ -54,15 +52,14 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task After_a_failure_a_non_voter_gets_an_empty_request_first()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
         await cluster.BlockRequestsAsync(2);
         await cluster.CommitAsync(cluster.Propose());
-        GatedLog log = replica.Node.Log;
+        ReplicaLog log = replica.Node.Log;
         long last = cluster.Leader.Node.Log.LastEntryIndex;
         ConcurrentQueue<long> lastIndexes = [];
-        log.OnLeaderContact += () =>
+        replica.Node.OnLeaderContact += () =>
         {
             lastIndexes.Enqueue(log.LastEntryIndex);
             if (lastIndexes.Count <= 1)
@@ -81,16 +78,15 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task A_leader_adopts_the_higher_term_of_a_non_voter()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
         DotNextNode leader = cluster.Leader.Node;
         Assert.True(await replica.Node.ObserveTermAsync(1_000).WaitAsync(TestBed.Timeout));
         await using RpcClient client = new(
             new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
 
-        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, new(Entries: 256, Bytes: 1 << 20), () => cluster.Now)
-            .RunAsync(await client.OpenAsync(CancellationToken.None), TimeSpan.Zero, CancellationToken.None)
+        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, TimeSpan.Zero, () => cluster.Now)
+            .RunAsync(await client.OpenAsync(CancellationToken.None), CancellationToken.None)
             .WaitAsync(TestBed.Timeout);
 
         Assert.Equal((1_000, false), (leader.Term, leader.IsLeaderIn(1_000)));
@@ -101,8 +97,7 @@ public sealed class NonVoterReplicationTests
     [InlineData(4, ProposeResult.NotCaughtUp)]
     public async Task A_non_voter_is_promoted_only_within_PromoteLagMax(int lag, ProposeResult expected)
     {
-        await using SteppedCluster cluster = new() { Configure = static options => options with { PromoteLagMax = 3 } };
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1, options => options with { PromoteLagMax = 3 });
         await cluster.AddNonVoterAsync();
         await cluster.BlockRequestsAsync(2);
         cluster.Propose(commands: lag);
@@ -114,8 +109,7 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task A_non_voter_that_has_stopped_responding_is_not_promoted()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         await cluster.AddNonVoterAsync();
         await cluster.BlockRequestsAsync(2);
 
@@ -129,12 +123,11 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task A_non_voter_that_has_acknowledged_nothing_is_not_promoted()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         ProposeOutcome added = cluster.ProposeNonVoter();
-        cluster[2].Syncs.Close();
+        cluster[2].Host.DiskHangs = true;
         await cluster.CommitAsync(added);
-        await cluster.UntilAsync(() => cluster[2].Syncs.IsBlocking);
+        await cluster.UntilAsync(() => cluster[2].Host.Disk.HasUnsyncedEntries);
         await cluster.UntilAsync(() => cluster.Leader.Engine.Commit == cluster.Leader.Engine.LastIndex);
 
         Assert.Equal(ProposeResult.NotCaughtUp, cluster.Change(Promote, 2).Result);
@@ -145,8 +138,7 @@ public sealed class NonVoterReplicationTests
     [InlineData(true)]
     public async Task Replication_to_a_non_voter_ends_with_the_leadership_or_its_removal(bool isRemoved)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
 
         await (isRemoved ? cluster.CommitAsync(cluster.Change(Remove, 2)) : cluster.DeposeAsync());
@@ -158,8 +150,7 @@ public sealed class NonVoterReplicationTests
     [Fact]
     public async Task The_configuration_records_whether_every_server_supports_non_voters()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         await cluster.AddNonVoterAsync();
         Assert.Equal((true, true), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
 

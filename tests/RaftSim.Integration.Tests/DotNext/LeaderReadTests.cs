@@ -1,4 +1,3 @@
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -9,8 +8,7 @@ public sealed class LeaderReadTests
     [Fact]
     public async Task A_read_waits_for_a_majority()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.AddNonVoterAsync();
         await cluster.BlockRequestsAsync(2, 3);
 
@@ -27,31 +25,27 @@ public sealed class LeaderReadTests
     [Fact]
     public async Task A_deposed_leader_confirms_no_read()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
-        Term term = cluster.Leader.Engine.Term;
-        Task<bool> pending = cluster.Leader.Node.ConfirmReadAsync(term);
+        Assert.Equal(ProposeResult.Accepted, cluster.Leader.Engine.RequestRead(6, cluster.Now));
 
         await cluster.DeposeAsync();
-
-        Assert.False(await pending.WaitAsync(TestBed.Timeout));
+        cluster.OpenGates();
         cluster.Step();
+
+        Assert.Empty(cluster.Leader.Reads);
         Assert.Equal(ProposeResult.NotLeader, cluster.Leader.Engine.RequestRead(7, cluster.Now));
     }
 
     [Fact]
     public async Task A_later_term_confirms_no_read_of_an_earlier_one()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        Term earlier = cluster.Leader.Engine.Term;
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         cluster.Leader.Engine.RequestRead(6, cluster.Now);
 
         await cluster.ReelectAsync();
         await cluster.SettleAsync();
 
-        Assert.False(await cluster.Leader.Node.ConfirmReadAsync(earlier).WaitAsync(TestBed.Timeout));
         cluster.Leader.Engine.RequestRead(7, cluster.Now);
         await cluster.UntilAsync(() => cluster.Leader.Reads.Count > 0);
         Assert.Equal(7UL, Assert.Single(cluster.Leader.Reads).Context);
@@ -60,11 +54,10 @@ public sealed class LeaderReadTests
     [Fact]
     public async Task A_new_leader_accepts_reads_only_after_it_has_committed_an_entry()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        cluster[2].Syncs.Close();
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        cluster[2].Host.DiskHangs = true;
         await cluster.ReelectAsync();
-        await cluster.UntilAsync(() => cluster[2].Syncs.IsBlocking);
+        await cluster.UntilAsync(() => cluster[2].Host.Disk.HasUnsyncedEntries);
 
         Assert.Equal(ProposeResult.NoCommitThisTerm, cluster.Leader.Engine.RequestRead(7, cluster.Now));
 
@@ -76,11 +69,10 @@ public sealed class LeaderReadTests
     [Fact]
     public async Task The_no_op_of_an_earlier_term_does_not_count_as_a_commit_of_this_one()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         LogIndex earlier = cluster.Leader.Node.Append(EntryKind.Noop, new byte[1], cluster.Leader.Engine.Term);
-        await cluster.WithoutStepsUntilAsync(() => cluster.Leader.Node.Entries.Queue.Last == earlier);
-        cluster[2].Syncs.Close();
+        await cluster.WithoutStepsUntilAsync(() => cluster.Leader.Node.Log.ServerCommit == earlier);
+        cluster[2].Host.DiskHangs = true;
 
         await cluster.ReelectAsync();
         await cluster.UntilAsync(() => cluster.Leader.Engine.Commit == earlier);
@@ -92,8 +84,7 @@ public sealed class LeaderReadTests
     [Fact]
     public async Task The_read_index_includes_committed_entries_that_wait_for_the_state_machine()
     {
-        await using SteppedCluster cluster = new() { Configure = static options => options with { LogMemoryBytes = 1_000 } };
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2, one => one with { LogMemoryBytes = 1_000 });
         cluster.Leader.Applies = false;
         LogIndex last = cluster.Propose(commands: 10).First + 9;
         await cluster.UntilAsync(() => cluster[2].Engine.Commit == last);
@@ -103,25 +94,5 @@ public sealed class LeaderReadTests
 
         Assert.True(cluster.Leader.Engine.Commit < last);
         Assert.Equal([new(7, last)], cluster.Leader.Reads);
-    }
-
-    [Fact]
-    public async Task A_read_waits_until_DotNext_has_applied_the_committed_entries()
-    {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        SteppedServer leader = cluster.Leader;
-        leader.MemberLists.Close();
-        leader.Node.AppendMembers(leader.Node.Members.List, leader.Engine.Term);
-        LogIndex last = cluster.Propose().First;
-        await cluster.UntilAsync(() => cluster[2].Engine.Commit == last);
-
-        leader.Engine.RequestRead(7, cluster.Now);
-        cluster.Step();
-        await cluster.AwaitRequestsAsync(2);
-        cluster.OpenGates();
-
-        await cluster.UntilAsync(() => leader.Reads.Count > 0);
-        Assert.Equal([new(7, last)], leader.Reads);
     }
 }

@@ -1,6 +1,8 @@
 using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -11,7 +13,7 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// Engines whose server loops and clock the test runs. There is no autopilot and no election, so server 1 leads and the
 /// configuration stays until the test changes them. DotNext replicates on its own threads, which each server's gates can block.
 /// </summary>
-internal sealed class SteppedCluster : IAsyncDisposable
+internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configure) : IAsyncDisposable
 {
     // The engine's interval for heartbeats and maintenance.
     private static readonly Duration _step = Duration.Milliseconds(50);
@@ -26,8 +28,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
 
     private long _nanos;
 
-    /// <summary>Changes the settings of the servers that are created afterwards.</summary>
-    public Func<ServerOptions, ServerOptions> Configure { get; init; } = static options => options;
+    public ListeningLogger Logger { get; } = new();
 
     public MonoTime Now => new(Volatile.Read(ref _nanos));
 
@@ -37,17 +38,20 @@ internal sealed class SteppedCluster : IAsyncDisposable
     public SteppedServer this[int number] => _servers[number - 1];
 
     /// <summary>Bootstraps the cluster, and waits until the log has replaced the initial configuration and members.</summary>
-    public async Task StartAsync(int voters)
+    public static async Task<SteppedCluster> StartAsync(int voters, Func<ServerOptions, ServerOptions>? configure = null)
     {
-        Create(host => host.StartAt(NodeBootstrap.StateJoined, EngineHost.ConfigurationOf(voters))).Engine.Campaign(Now);
-        while (_servers.Count < voters)
+        SteppedCluster cluster = new(configure);
+        cluster.Create(host => host.StartAt(NodeBootstrap.StateJoined, EngineHost.ConfigurationOf(voters)));
+        cluster.Leader.Engine.Campaign(cluster.Now);
+        while (cluster._servers.Count < voters)
         {
-            Create(static host => host.StartAt(0));
+            cluster.Create(static host => host.StartAt(0));
         }
 
-        await UntilAsync(() => _servers.All(static server => server.IsStarted && server.Node.Members.Version > MemberStore.Initial)
-            && Leader.Engine.HasNonVoters);
-        await SettleAsync();
+        await cluster.UntilAsync(() => cluster.Leader.Engine.HasNonVoters
+            && cluster._servers.All(static server => server.IsStarted && server.Node.Members.Version > MemberStore.Initial));
+        await cluster.SettleAsync();
+        return cluster;
     }
 
     /// <summary>Creates a server with an empty data directory, and proposes to add it.</summary>
@@ -89,7 +93,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
             last = Leader.Node.Log.LastEntryIndex;
             await UntilAsync(() => Leader.Engine.HasCommittedThisTerm && _servers.All(server =>
                 !Leader.Engine.Configuration.Contains(server.Id)
-                || (server.IsStarted && server.Node.Log.LastAppliedIndex >= last
+                || (server.IsStarted && server.Node.Log.LastCommittedEntryIndex >= last
                     && (server == Leader || Leader.Node.ProgressOf(server.Name)?.Match >= last))));
 
             // The first step delivers the last entries, and the second may append in response to them.
@@ -131,7 +135,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
     /// <summary>Stops the server with the highest number.</summary>
     public async Task StopLastAsync()
     {
-        await _servers[^1].DisposeAsync();
+        await _servers[^1].Host.DisposeAsync();
         _servers.RemoveAt(_servers.Count - 1);
     }
 
@@ -166,6 +170,7 @@ internal sealed class SteppedCluster : IAsyncDisposable
         while (!holds())
         {
             await _wakes.Reader.ReadAsync(timeout.Token);
+            _servers.ForEach(server => server.Sync(Now));
         }
     }
 
@@ -174,15 +179,18 @@ internal sealed class SteppedCluster : IAsyncDisposable
         OpenGates();
         foreach (SteppedServer server in _servers)
         {
-            await server.DisposeAsync();
+            await server.Host.DisposeAsync();
         }
     }
 
     private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
     {
-        EngineHost host = new(_servers.Count + 1, _hub);
-        EngineServices services = host.Services with { Clock = () => Now, Wake = () => _wakes.Writer.TryWrite(true) };
-        _servers.Add(new(host, stored(host) with { Options = Configure(host.Options), Now = Now }, services, protocolLevel));
+        EngineHost host = new(_servers.Count + 1, configure, _hub);
+        EngineServices services = host.Services with
+        {
+            Clock = () => Now, Wake = () => _wakes.Writer.TryWrite(true), Loggers = new LoggerFactory([Logger.AsProvider()]),
+        };
+        _servers.Add(new(host, stored(host) with { Now = Now }, services, protocolLevel));
         return _servers[^1];
     }
 }

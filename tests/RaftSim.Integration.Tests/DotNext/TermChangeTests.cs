@@ -93,8 +93,7 @@ public sealed class TermChangeTests
     [Fact]
     public async Task A_node_that_enters_standby_does_not_keep_a_silent_leader()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         DotNextNode follower = cluster[2].Node;
         Assert.True(follower.HasLeader);
         await cluster.DeposeAsync();

@@ -28,13 +28,10 @@ public sealed class ReusedNameTests
     {
         await using EngineHost host = new(server);
         string name = server == 1 ? NameOf(1) : _name;
-        await using (DotNextNode node = await OpenAsync(host, entries))
-        {
-            Assert.Equal(expected, node.MayCampaignAs(name));
-        }
+        Assert.Equal(expected, (await OpenAsync(host, entries)).MayCampaignAs(name));
 
-        await using DotNextNode restarted = await host.OpenAsync(_members, ListIndex);
-        Assert.Equal(expected, restarted.MayCampaignAs(name));
+        await host.CrashAsync();
+        Assert.Equal(expected, host.Node.MayCampaignAs(name));
     }
 
     [Theory]
@@ -43,9 +40,9 @@ public sealed class ReusedNameTests
     public async Task Another_entry_at_the_index_of_the_list_does_not_count(bool isList)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, _log.Length);
+        DotNextNode node = await OpenAsync(host, _log.Length);
 
-        await ReceiveAsync(node.Log, ListIndex, isList ? EntryOf(MembersOf(1), term: 2) : Command(2));
+        await host.ReceiveAsync(ListIndex, isList ? EntryOf(MembersOf(1), term: 2) : Command(2));
 
         Assert.False(node.MayCampaignAs(NameOf(1)));
     }
@@ -54,10 +51,9 @@ public sealed class ReusedNameTests
     public async Task A_former_leader_campaigns_with_its_own_list_once_another_server_has_advertised_it()
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1), MemberStore.Initial);
-        node.Log.MayCampaign = static () => true;
-        await node.Log.SelfElectAsync(default, CancellationToken.None);
-        await node.Log.AppendAsLeaderAsync(_log, CancellationToken.None);
+        DotNextNode node = host.Open(MembersOf(1), MemberStore.Initial);
+        host.Lead(1);
+        Array.ForEach(_log, one => node.Log.AppendAsLeader(new(1), EntryKinds.KindOf(one.CommandId), new Proposal(one.Content)));
 
         new MemberAdvertisement(_members.Bytes, ListIndex, LastTerm: 1).ApplyTo(node);
 
@@ -72,8 +68,8 @@ public sealed class ReusedNameTests
     public async Task An_outdated_route_to_the_removed_server_is_not_used(int entries, long commit)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, entries);
-        await CommitAsync(node, commit);
+        DotNextNode node = await OpenAsync(host, entries);
+        node.Log.CommitAsFollower(commit);
         node.Connections.Routes = new([new(_name, DiskOf(Removed), new(_name))], default);
 
         IOException refusal = await Assert.ThrowsAsync<IOException>(async () =>
@@ -85,8 +81,7 @@ public sealed class ReusedNameTests
     [Fact]
     public async Task An_open_connection_fails_once_its_name_stands_for_another_server()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         StreamConnections connections = cluster[2].Node.Connections;
         await using ConnectionContext open = await connections.ConnectAsync(MemberList.EndPointOf(_name));
 
@@ -100,10 +95,10 @@ public sealed class ReusedNameTests
     public void A_removed_server_gives_up_the_name_that_its_successor_has()
     {
         CommittedConfiguration committed = new(DiskOf(Removed));
-        committed.Adopt(new(2), new(1), Naming(Removed).Payload);
+        committed.Adopt(new(2), Naming(Removed).Payload);
         Assert.Equal(_name, committed.LocalName);
 
-        committed.Adopt(new(3), new(1), Naming(Successor).Payload);
+        committed.Adopt(new(3), Naming(Successor).Payload);
 
         Assert.Null(committed.LocalName);
     }
@@ -117,9 +112,9 @@ public sealed class ReusedNameTests
     // The node has the list from an advertisement, and knows only that the configuration with the removed server is committed.
     private static async Task<DotNextNode> OpenAsync(EngineHost host, int entries)
     {
-        DotNextNode node = await host.OpenAsync(_members, ListIndex);
-        await ReceiveAsync(node.Log, 1, _log[..entries]);
-        await CommitAsync(node, 2);
+        DotNextNode node = host.Open(_members, ListIndex);
+        await host.ReceiveAsync(1, _log[..entries]);
+        node.Log.CommitAsFollower(2);
         return node;
     }
 }

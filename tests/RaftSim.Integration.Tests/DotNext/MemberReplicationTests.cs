@@ -1,8 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
-using DotNext.IO.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
@@ -18,14 +14,13 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_slow_member_gets_all_that_it_has_missed_in_one_request()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(2);
         await CommitOneByOneAsync(cluster);
-        GatedLog log = cluster[2].Node.Log;
+        ReplicaLog log = cluster[2].Node.Log;
         long last = cluster.Leader.Node.Log.LastEntryIndex;
         ConcurrentQueue<long> lastIndexes = [];
-        log.OnLeaderContact += () => lastIndexes.Enqueue(log.LastEntryIndex);
+        cluster[2].Node.OnLeaderContact += () => lastIndexes.Enqueue(log.LastEntryIndex);
 
         cluster.OpenGates();
         await cluster.SettleAsync();
@@ -36,12 +31,13 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_slow_member_takes_over_the_quorum()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(2);
         await CommitOneByOneAsync(cluster);
         await cluster.StopLastAsync();
-        cluster.Advance(EngineHost.ElectionTimeout * 2);
+        cluster.Advance(EngineHost.ElectionTimeout);
+        cluster.Step();
+        cluster.Advance(EngineHost.ElectionTimeout);
 
         ProposeOutcome outcome = cluster.Propose();
         cluster.OpenGates();
@@ -50,14 +46,15 @@ public sealed class MemberReplicationTests
     }
 
     [Fact]
-    public async Task The_commands_of_one_step_are_appended_together_and_before_a_later_change()
+    public async Task The_commands_of_one_step_are_written_together_and_before_a_later_change()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         long last = cluster.Leader.Node.Log.LastEntryIndex;
 
         LogIndex[] commands = [cluster.Propose(commands: 2).First, cluster.Propose().First];
-        Assert.Equal(last, cluster.Leader.Node.Log.LastEntryIndex);
+        cluster.Leader.Host.Write();
+        cluster.Leader.Host.CompleteWrites();
+        Assert.Equal(last + 3, cluster.Leader.Node.Log.DurableIndex);
         ProposeOutcome change = cluster.ProposeNonVoter();
         await cluster.CommitAsync(change);
 
@@ -70,10 +67,9 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_failed_request_is_retried_without_an_election()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         int failures = 3;
-        cluster[2].Node.Log.OnLeaderContact += () =>
+        cluster[2].Node.OnLeaderContact += () =>
         {
             if (--failures >= 0)
             {
@@ -87,12 +83,14 @@ public sealed class MemberReplicationTests
         Assert.Equal((RaftRole.Leader, true), (cluster.Leader.Engine.Role, failures < 0));
     }
 
-    [Fact]
-    public async Task A_leader_whose_majority_responds_only_to_probes_steps_down()
+    [Theory]
+    [InlineData(0, 12)]
+    [InlineData(1, 11)]
+    public async Task A_leader_whose_majority_responds_only_to_probes_steps_down_if_entries_do_not_arrive(int entries, int steps)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        cluster[2].Node.Log.OnLeaderContact += static () => throw new IOException("closes the connection");
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        cluster[2].Node.OnLeaderContact += static () => throw new IOException("closes the connection");
+        cluster.Propose(entries);
         await cluster.AwaitRequestsAsync(2);
 
         // Each probe gets a response, so the member is never silent for an election timeout.
@@ -102,7 +100,7 @@ public sealed class MemberReplicationTests
             int before = cluster[2].Requests.Passed;
             await cluster.UntilAsync(
                 () => cluster[2].Requests.Passed > before + 2 || cluster.Leader.Engine.Role != RaftRole.Leader);
-            Assert.Equal(step < 11, cluster.Leader.Engine.Role == RaftRole.Leader);
+            Assert.Equal(step < steps, cluster.Leader.Engine.Role == RaftRole.Leader);
         }
     }
 
@@ -110,15 +108,14 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_leader_that_has_seen_a_higher_term_still_commits_only_what_a_majority_has()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
-        GatedLog log = cluster.Leader.Node.Log;
+        ReplicaLog log = cluster.Leader.Node.Log;
         long last = (long)cluster.Propose().First.Value;
         cluster.Step();
         await cluster.DeposeAsync();
 
-        await ((IAuditTrail)log).CommitAsync(last, CancellationToken.None);
+        await cluster.Leader.Node.Trail.CommitAsync(last, CancellationToken.None);
 
         Assert.Equal(last - 1, log.LastCommittedEntryIndex);
     }
@@ -127,8 +124,7 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_leader_without_a_majority_serves_nothing_and_steps_down_after_an_election_timeout()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(4);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
         await cluster.StopLastAsync();
         await cluster.StopLastAsync();
         ProposeOutcome write = cluster.Propose();
@@ -149,21 +145,21 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task A_response_to_an_earlier_request_confirms_no_read()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
         HookGate later = new();
         later.Close();
-        cluster[2].Node.Log.OnLeaderContact += later.Pass;
+        cluster[2].Node.OnLeaderContact += later.Pass;
         try
         {
-            Task<bool> read = cluster.Leader.Node.ConfirmReadAsync(cluster.Leader.Engine.Term);
+            cluster.Leader.Engine.RequestRead(7, cluster.Now);
             cluster.OpenGates();
             await cluster.UntilAsync(() => later.IsBlocking);
+            cluster.Step();
 
-            Assert.False(read.IsCompleted);
+            Assert.Empty(cluster.Leader.Reads);
             later.Open();
-            Assert.True(await read.WaitAsync(TestBed.Timeout));
+            await cluster.UntilAsync(() => cluster.Leader.Reads.Count > 0);
         }
         finally
         {
@@ -174,11 +170,10 @@ public sealed class MemberReplicationTests
     [Fact]
     public async Task Heartbeats_continue_while_the_leader_waits_for_its_disk()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
-        cluster.Leader.Syncs.Close();
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        cluster.Leader.Host.DiskHangs = true;
         ProposeOutcome write = cluster.Propose();
-        await cluster.UntilAsync(() => cluster.Leader.Syncs.IsBlocking);
+        await cluster.UntilAsync(() => cluster.Leader.Host.Disk.HasUnsyncedEntries);
 
         await cluster.AwaitRequestsAsync(2);
 
@@ -187,47 +182,53 @@ public sealed class MemberReplicationTests
         await cluster.CommitAsync(write);
     }
 
+    // DotNext's round waits for a majority, and server 2 would begin an election meanwhile.
     [Fact]
-    public async Task A_commit_that_takes_two_election_timeouts_stops_the_heartbeats()
+    public async Task A_member_that_waits_for_slower_ones_is_probed()
     {
-        await using EngineHost host = new(1);
-        MonoTime now = default;
-        TaskCompletionSource<long> flush = new();
-        TaskCompletionSource<Duration> hang = new();
-        BackgroundCommit commits = new(host.Options, () => now, hang.SetResult);
-        Assert.Equal(0, await commits.CommitAsync(() => flush.Task));
-        now += (EngineHost.ElectionTimeout * 2) - new Duration(1);
-        Assert.Equal(0, await commits.CommitAsync(static () => throw new InvalidOperationException("a commit is pending")));
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
+        await cluster.BlockRequestsAsync(3, 4);
+        for (int probe = 0; probe < 4; probe++)
+        {
+            cluster.Advance(EngineHost.ElectionTimeout / 2);
+            MonoTime due = cluster.Now;
+            await cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[2].Name)!.RespondedAt >= due);
+        }
 
-        now += new Duration(1);
-        Task<long> round = commits.CommitAsync(() => flush.Task).AsTask();
+        Assert.Equal(RaftRole.Leader, cluster.Leader.Engine.Role);
+    }
 
-        Assert.Equal(EngineHost.ElectionTimeout * 2, await hang.Task.WaitAsync(TestBed.Timeout));
-        Assert.False(round.IsCompleted);
-        flush.SetResult(3);
-        Assert.Equal(3, await round.WaitAsync(TestBed.Timeout));
+    // No request fails, and only the leader's loop runs.
+    [Theory]
+    [InlineData(19, false)]
+    [InlineData(20, true)]
+    public async Task A_leader_resigns_when_its_majority_is_silent_for_two_election_timeouts(int tenths, bool resigns)
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        await cluster.BlockRequestsAsync(2);
+        cluster.Advance(EngineHost.ElectionTimeout * tenths / 10);
+
+        cluster.Leader.Step(cluster.Now);
+
+        // DotNext handles this after the change of state.
+        await cluster.Leader.Node.ObserveTermAsync(0).WaitAsync(TestBed.Timeout);
+        Assert.Equal(resigns, !cluster.Leader.Node.IsLeaderIn(1));
     }
 
     [Fact]
     public async Task A_request_is_cancelled_before_the_queue_of_rounds_behind_it_overflows()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(EngineHost.MembersOf(1, 2, 3), MemberStore.Initial);
-        using CancellationTokenSource leading = new();
-        MemberReplicators all = new(node.Log, 1, host.Options, static () => default)
-        {
-            Members = static () => [], RequestReplicationRound = static () => { }, HigherTermSeen = static _ => { },
-        };
-        MemberReplicator slow = all.Add(DispatchProxy.Create<IRaftClusterMember, SilentMember>());
-        Task request = slow.ReplicateAsync(new SilentSender(), 1, leading.Token);
+        await using EngineHost host = EngineHost.WithNode();
+        (MemberReplicators all, StubMember slow, _) = StubMember.Follow(host, term: 1);
+        Task request = slow.SendAsync();
+        Assert.False(request.IsCompleted);
 
         for (int round = 1; round < MemberReplicators.QueuedRoundsMax; round++)
         {
             Assert.True(all.EnterRound(round));
         }
 
-        await request.WaitAsync(TestBed.Timeout);
-        await leading.CancelAsync();
+        await request;
     }
 
     private static async Task CommitOneByOneAsync(SteppedCluster cluster)
@@ -236,23 +237,5 @@ public sealed class MemberReplicationTests
         {
             await cluster.CommitAsync(cluster.Propose());
         }
-    }
-
-    /// <summary>A member that has an address, and never responds.</summary>
-    [SuppressMessage("Performance", "CA1852", Justification = "DispatchProxy derives from it")]
-    internal class SilentMember : DispatchProxy
-    {
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod?.Name is "get_EndPoint"
-            ? MemberList.EndPointOf(EngineHost.NameOf(2))
-            : new TaskCompletionSource<Result<ReplicationStatus>>().Task;
-    }
-
-    private sealed class SilentSender : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
-    {
-        public ValueTask<Result<ReplicationStatus>> ReadAsync<TEntry, TList>(
-            TList entries, long? snapshotIndex, CancellationToken token)
-            where TEntry : IRaftLogEntry
-            where TList : IReadOnlyList<TEntry> =>
-            new(new TaskCompletionSource<Result<ReplicationStatus>>().Task.WaitAsync(token));
     }
 }

@@ -1,8 +1,4 @@
-using System.Reflection;
-using System.Runtime.CompilerServices;
-using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
 using Microsoft.Extensions.Logging;
-using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
@@ -37,8 +33,6 @@ public sealed class EngineSettingsTests
     [Theory]
     [InlineData(null)]
     [InlineData(nameof(RaftServerOptions.InflightAppendsMax))]
-    [InlineData(nameof(RaftServerOptions.TrailingBytes))]
-    [InlineData(nameof(RaftServerOptions.SegmentBytes))]
     public async Task A_setting_without_effect_is_named_once(string? setting)
     {
         ListeningLogger logger = new();
@@ -51,8 +45,8 @@ public sealed class EngineSettingsTests
             {
                 TestBed.Defaults(Engines.DotNext)(options);
                 options.InflightAppendsMax += setting is nameof(options.InflightAppendsMax) ? 1 : 0;
-                options.TrailingBytes += setting is nameof(options.TrailingBytes) ? 1 : 0;
-                options.SegmentBytes += setting is nameof(options.SegmentBytes) ? 1 : 0;
+                options.TrailingBytes++;
+                options.SegmentBytes++;
             },
         });
         await using (cluster)
@@ -65,22 +59,5 @@ public sealed class EngineSettingsTests
             setting is null ? [] : [$"Warning: s1: {setting}"],
             logger.Lines.Select(static line => line.Split(" has no effect on the engine dotnext"))
                 .Where(static parts => parts.Length > 1).Select(static parts => parts[0]));
-    }
-
-    // A missing method would otherwise show only as a failed election.
-    [Fact]
-    public void DotNext_still_has_the_private_methods_that_are_called()
-    {
-        MethodInfo[] accessors = typeof(PrivateLogMethods).GetMethods(BindingFlags.Public | BindingFlags.Static);
-        Assert.Equal(3, accessors.Length);
-        AssertEach(accessors, static accessor =>
-        {
-            string name = accessor.GetCustomAttribute<UnsafeAccessorAttribute>()!.Name!;
-            Type[] parameters = [.. accessor.GetParameters().Skip(1).Select(static one => one.ParameterType)];
-            MethodInfo? found = typeof(WriteAheadLog).GetMethod(name, BindingFlags.NonPublic | BindingFlags.Instance, parameters);
-            Assert.True(
-                found?.ReturnType == accessor.ReturnType,
-                $"this version of DotNext has no {name} with that signature: adapt {nameof(PrivateLogMethods)}");
-        });
     }
 }

@@ -51,7 +51,7 @@ public sealed class BootstrapFailureTests
     public async Task A_cluster_that_has_grown_to_three_voters_survives_its_first_server(bool secondHasHeard)
     {
         NumberedNetwork network = new();
-        ConcurrentQueue<GatedLog> logs = [];
+        ConcurrentQueue<DotNextNode> nodes = [];
         await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1,
             stateMachine: _ => new SumMachine(),
@@ -61,31 +61,28 @@ public sealed class BootstrapFailureTests
 
                 // With a slow disk, autopilot would remove the second server behind its blocked link before three are listed.
                 TestBed.KeepDeadServers(options);
-                options.Engine = new DotNextEngine { NodeOpened = node => logs.Enqueue(node.Log) };
+                options.Engine = new DotNextEngine { NodeOpened = nodes.Enqueue };
             });
         LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
         await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
 
-        // The next entries are the configuration with the third server, and the members.
-        GatedLog log = logs.First();
+        // The event comes before any request can carry the commit index of the list.
+        ReplicaLog log = nodes.First().Log;
         Term term = first.Status.Term;
-        long members = log.LastEntryIndex + 2;
-        Func<long?> majority = log.Majority;
-        log.Majority = () =>
+        log.Members.ConfigurationChanged += (_, _) =>
         {
-            long? stored = majority();
-            if (!secondHasHeard && stored >= members && log.ElectedTerm == (long)term.Value)
+            if (!secondHasHeard && log.Members.List.Members.Count == 3 && log.ElectedTerm == (long)term.Value)
             {
                 network[0, 1].Block();
             }
 
-            return stored;
+            return ValueTask.CompletedTask;
         };
         await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
         await TestBed.UntilAsync(cluster, async () =>
         {
-            // After an election, the members may have a later index, and the next leader may need the blocked link.
+            // After an election, the next leader may need the blocked link.
             if (first.Status is var status && (status.Role, status.Term) != (RaftRole.Leader, term))
             {
                 network.Heal();

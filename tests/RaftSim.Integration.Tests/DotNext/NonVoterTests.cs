@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Autopilot;
 using RaftSim.DotNext;
@@ -79,7 +78,7 @@ public sealed class NonVoterTests
         LocalServer replica = await cluster.AddServerAsync();
         await TestBed.HealthAsync(cluster, cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
 
-        await ((IPersistentState)nodes["s2"].Log).UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
+        await nodes["s2"].Trail.UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
         LogIndex last = await TestBed.AddAsync(cluster.Servers[0], times: 3);
         await TestBed.UntilAsync(cluster, () => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);

@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
@@ -12,8 +13,7 @@ public sealed class LeadershipTransferTests
     [Fact]
     public async Task Only_another_voter_is_accepted_as_the_target()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(1);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         await cluster.AddNonVoterAsync();
 
         Assert.Equal(ProposeResult.NoChange, Transfer(cluster, 1).Result);
@@ -31,12 +31,49 @@ public sealed class LeadershipTransferTests
 
         Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
         cluster.Step();
-        Assert.Empty(StandbyRequests(cluster));
+        AssertStillLeads(cluster);
 
         cluster.OpenGates();
-        await cluster.UntilAsync(() => cluster.Leader.Node.IsStandby && cluster[3].Node.IsStandby);
-        Assert.Equal([(cluster[3].Id, cluster.Leader.Engine.Term)], StandbyRequests(cluster));
-        Assert.False(cluster[2].Node.IsStandby);
+        await cluster.UntilAsync(() => cluster[3].Node.IsStandby && cluster[2].IsStarted);
+        Term term = cluster.Leader.Engine.Term;
+        Assert.Equal(
+            [(RaftMessageKind.TimeoutNow, cluster[2].Id, term), (RaftMessageKind.StandBy, cluster[3].Id, term)],
+            TransferMessages(cluster));
+        Assert.Equal((true, false), (cluster.Leader.Node.IsStandby, cluster[2].Node.IsStandby));
+    }
+
+    [Fact]
+    public async Task A_target_that_does_not_win_gets_its_election_timeout_back()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        FieldInfo node = typeof(DotNextNode).GetField("_cluster", BindingFlags.NonPublic | BindingFlags.Instance)!;
+        Transfer(cluster, 2);
+        await cluster.UntilAsync(() => TransferMessages(cluster).Any() && cluster[2].IsStarted);
+        Assert.True(HasShortTimeout());
+
+        cluster.Advance(_timeout);
+        await cluster.UntilAsync(() => cluster[2].IsStarted);
+
+        Assert.Equal((false, false), (HasShortTimeout(), cluster[2].Node.IsStandby));
+
+        bool HasShortTimeout() => ((TermAwareCluster)node.GetValue(cluster[2].Node)!).ElectionTimeout < _timeout.ToTimeSpan();
+    }
+
+    [Fact]
+    public async Task A_leader_whose_disk_hangs_warns_and_transfers_its_leadership_after_an_election_timeout()
+    {
+        await using SteppedCluster cluster = await StartWithLaggingServerAsync(1);
+        cluster.Step();
+        cluster.Advance(_timeout * 9 / 10);
+        await cluster.AwaitRequestsAsync(2);
+        AssertStillLeads(cluster);
+
+        cluster.Advance(_timeout / 10);
+        cluster.Step();
+
+        Assert.False(cluster.Leader.Node.IsLeaderIn(1));
+        await cluster.UntilAsync(() => TransferMessages(cluster).Any());
+        Assert.Single(cluster.Logger.Lines, line => line.StartsWith("Warning: s1 steps down, because", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -57,18 +94,17 @@ public sealed class LeadershipTransferTests
         cluster.OpenGates();
         await cluster.SettleAsync();
         await cluster.CommitAsync(cluster.Propose());
-        Assert.Empty(StandbyRequests(cluster));
+        AssertStillLeads(cluster);
     }
 
     [Fact]
     public async Task A_leader_yields_once_and_gives_the_target_two_election_timeouts()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         CommittedConfiguration committed = new(EngineHost.DiskOf(1));
-        committed.Adopt(new(9), new(1), EngineHost.ConfigurationOf(voters: 2).Payload);
-        Leadership leadership = new(cluster.Leader.Node, committed, cluster.Leader.Engine.Term, cluster.Leader.Host.StartAt(0));
+        committed.Adopt(new(9), EngineHost.ConfigurationOf(voters: 2).Payload);
         MonoTime now = cluster.Now;
+        Leadership leadership = new(cluster.Leader.Node, committed, cluster.Leader.Engine.Term, cluster[1].Host.StartAt(0), now);
         Assert.False(leadership.TryStepDown(now));
 
         leadership.BeginTransfer(cluster[2].Id, now);
@@ -81,8 +117,7 @@ public sealed class LeadershipTransferTests
     [Fact]
     public async Task A_follower_forgets_its_leader_in_a_later_term()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         Assert.Equal(cluster.Leader.Id, cluster[2].Engine.Leader);
 
         await cluster[2].Node.ObserveTermAsync(9).WaitAsync(TestBed.Timeout);
@@ -104,8 +139,7 @@ public sealed class LeadershipTransferTests
     [Fact]
     public async Task A_voter_that_has_stopped_responding_is_no_successor()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
 
         cluster.Advance(_timeout);
@@ -117,34 +151,28 @@ public sealed class LeadershipTransferTests
     [Fact]
     public async Task A_leader_does_not_step_down_between_a_member_list_and_its_configuration()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(4);
-        cluster.Leader.MemberLists.Close();
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
+        cluster.Leader.Host.HoldMemberLists();
         LogIndex reserved = cluster.Change(ConfigurationChangeKind.Demote, 4).First;
         await cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[2].Name)?.Match == (long)reserved.Previous.Value);
 
         Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
         cluster.Step();
 
-        Assert.Empty(StandbyRequests(cluster));
+        AssertStillLeads(cluster);
     }
 
     [Fact]
     public async Task A_server_stands_by_for_a_request_of_its_term_but_not_of_an_earlier_one()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         Term earlier = cluster.Leader.Engine.Term;
         await cluster.ReelectAsync();
         await cluster.SettleAsync();
         RaftMessage request = new() { Kind = RaftMessageKind.StandBy, From = cluster[2].Id, To = default, Term = earlier };
 
-        // A leader that stands by steps down, which ends this read.
-        await cluster.BlockRequestsAsync(2, 3);
-        Task<bool> read = cluster.Leader.Node.ConfirmReadAsync(cluster.Leader.Engine.Term);
         cluster.Leader.Engine.Receive(request, cluster.Now);
-        cluster.OpenGates();
-        Assert.True(await read.WaitAsync(TestBed.Timeout));
+        AssertStillLeads(cluster);
 
         cluster[3].Engine.Receive(request with { Term = cluster.Leader.Engine.Term }, cluster.Now);
         await cluster.UntilAsync(() => cluster[3].Node.IsStandby);
@@ -159,13 +187,12 @@ public sealed class LeadershipTransferTests
     public async Task Standby_ends_with_a_later_leader_or_after_three_election_timeouts(
         int timeouts, ulong? leaderTerm, bool mayCampaign, bool expected)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.DeposeAsync();
         DotNextNode node = cluster.Leader.Node;
         StandbyController standby = new(_timeout);
         standby.Begin(node, new(5), cluster.Now);
-        await cluster.WithoutStepsUntilAsync(() => node.IsStandby);
+        await cluster.WithoutStepsUntilAsync(() => node.IsStarted && node.IsStandby);
 
         standby.Apply(node, leaderTerm is { } term ? new Term(term) : null, mayCampaign, cluster.Now + (_timeout * timeouts));
 
@@ -177,15 +204,19 @@ public sealed class LeadershipTransferTests
     private static ProposeOutcome Transfer(SteppedCluster cluster, int? target) =>
         cluster.Leader.Engine.TransferLeadership(target is { } number ? EngineHost.IdOf(number) : null, cluster.Now);
 
-    private static IEnumerable<(ServerId To, Term Term)> StandbyRequests(SteppedCluster cluster) =>
-        from message in cluster.Leader.Sent where message.Kind == RaftMessageKind.StandBy select (message.To, message.Term);
+    private static IEnumerable<(RaftMessageKind, ServerId, Term)> TransferMessages(SteppedCluster cluster) =>
+        from message in cluster.Leader.Sent
+        where message.Kind is RaftMessageKind.StandBy or RaftMessageKind.TimeoutNow
+        select (message.Kind, message.To, message.Term);
+
+    private static void AssertStillLeads(SteppedCluster cluster) =>
+        Assert.Equal((true, 0), (cluster.Leader.Node.IsLeaderIn(cluster.Leader.Node.Term), TransferMessages(cluster).Count()));
 
     // One of three voters lacks the last entry.
     private static async Task<SteppedCluster> StartWithLaggingServerAsync(int server)
     {
-        SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
-        cluster[server].Syncs.Close();
+        SteppedCluster cluster = await SteppedCluster.StartAsync(3);
+        cluster[server].Host.DiskHangs = true;
         await cluster.CommitAsync(cluster.Propose());
         return cluster;
     }

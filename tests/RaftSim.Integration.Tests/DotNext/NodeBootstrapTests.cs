@@ -1,6 +1,7 @@
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
+using RaftSim.Runtime;
 using RaftSim.Server;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -22,41 +23,36 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
 
     Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
-    public async ValueTask DisposeAsync()
-    {
-        await CloseAsync();
-        await _host.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task Each_step_waits_until_the_previous_one_is_durable()
+    public async Task A_node_starts_only_when_its_initial_configuration_is_durable()
     {
         _bootstrap.Join(IdOf(1), _initial);
-        LogBatch joined = _bootstrap.TakeWrite()!.Value;
-        Assert.Equal((NodeBootstrap.StateJoined, 1), (joined.HardState?.Term.Value, joined.Entries.Length));
-        Assert.False(Directory.Exists(_host.Services.Folder));
-
-        _bootstrap.WriteCompleted(joined.Sequence);
-        LogBatch hasFiles = _bootstrap.TakeWrite()!.Value;
-        Assert.Equal(NodeBootstrap.StateHasFiles, hasFiles.HardState?.Term.Value);
-        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
-        Assert.False(_bootstrap.TryEndReplay());
+        _host.Write();
         _bootstrap.StartIfReady(Node, default, mayCampaign: true);
         Assert.Null(Node.Name);
 
-        _bootstrap.WriteCompleted(hasFiles.Sequence);
-        Assert.Equal((true, false), (_bootstrap.TryEndReplay(), _bootstrap.TryEndReplay()));
-        _bootstrap.StartIfReady(Node, default, mayCampaign: true);
-        Assert.Equal(NameOf(2), Node.Name);
-        Assert.Null(_bootstrap.TakeWrite());
+        _host.CompleteWrites();
+        await StartAsync(mayCampaign: true);
+        await RestartAsync();
+        Assert.Equal((NameOf(2), 3), (_committed.LocalName, _committed.Current.Servers.Count));
+    }
+
+    [Fact]
+    public async Task A_server_that_has_lost_the_files_of_an_earlier_release_does_not_start()
+    {
+        Exception refusal = await Assert.ThrowsAsync<ServerFailedException>(() => RestartAsync(_host.StartAt(2)));
+
+        Assert.Contains("Empty the whole data directory", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(true, MemberStore.Initial)]
     [InlineData(false, MemberStore.Provisional)]
-    public async Task Only_the_initial_configuration_makes_a_server_a_member(bool isInitial, long version)
+    public void Only_the_initial_configuration_makes_a_server_a_member(bool isInitial, long version)
     {
-        await JoinAsync(isInitial ? _initial : _later);
+        _bootstrap.Join(IdOf(1), isInitial ? _initial : _later);
 
         Assert.Equal([1, 2, 3], NumbersOf(Node.Members.List));
         Assert.Equal((version, isInitial), (Node.Members.Version, Node.MayCampaignAs(NameOf(2))));
@@ -69,17 +65,17 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     {
         await RestartAsync(_host.StartAt(NodeBootstrap.StateJoined));
 
-        await JoinAsync(_initial);
+        _bootstrap.Join(IdOf(1), _initial);
 
         Assert.Equal(MemberStore.Provisional, Node.Members.Version);
     }
 
     [Fact]
-    public async Task A_server_keeps_the_first_initial_configuration_that_it_gets()
+    public void A_server_keeps_the_first_initial_configuration_that_it_gets()
     {
         _bootstrap.Join(IdOf(1), _initial);
 
-        await JoinAsync(new() { Configuration = ConfigurationOf(voters: 5) });
+        _bootstrap.Join(IdOf(1), new() { Configuration = ConfigurationOf(voters: 5) });
 
         Assert.Equal([1, 2, 3], NumbersOf(Node.Members.List));
     }
@@ -89,16 +85,16 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     {
         _bootstrap.Join(IdOf(1), new() { Configuration = ConfigurationOf(voters: 0) });
 
-        Assert.Null(_bootstrap.TakeWrite());
+        Assert.Null(_bootstrap.Node);
         Assert.True(_bootstrap.HasEmptyLog);
     }
 
     // Servers that got it later would be members with empty logs.
     [Fact]
-    public async Task The_initial_configuration_is_passed_on_only_until_the_log_has_replaced_the_members()
+    public void The_initial_configuration_is_passed_on_only_until_the_log_has_replaced_the_members()
     {
-        await JoinAsync(_initial);
-        _committed.Adopt(new(9), new(1), ConfigurationOf(voters: 4).Payload);
+        _bootstrap.Join(IdOf(1), _initial);
+        _committed.Adopt(new(9), ConfigurationOf(voters: 4).Payload);
         Assert.Equal(CommittedConfiguration.FirstIndex, _bootstrap.ConfigurationToSend?.Index);
 
         Node.Members.Save(MembersOf(1, 2, 3), version: 3);
@@ -133,7 +129,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     [InlineData(true)]
     public async Task Any_other_server_starts_in_term_1(bool mayCampaign)
     {
-        await JoinAsync(_initial);
+        _bootstrap.Join(IdOf(1), _initial);
         _bootstrap.BecomeFirstLeader();
 
         await StartAsync(mayCampaign);
@@ -144,13 +140,12 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_restarted_node_starts_only_when_its_committed_entries_are_delivered()
     {
-        await JoinAsync(_initial);
+        _bootstrap.Join(IdOf(1), _initial);
         await StartAsync(mayCampaign: false);
-        await ReceiveAsync(Node.Log, 1, 1, 1);
-        await CommitAsync(Node, 2);
-        await RestartAsync(_host.StartAt(NodeBootstrap.StateHasFiles, ConfigurationOf(voters: 3)));
-        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
-        Assert.True(_bootstrap.TryEndReplay());
+        await _host.ReceiveAsync(1, 1, 1);
+        Node.Log.CommitAsFollower(2);
+        await _host.ReceiveAsync(3, 1);
+        await RestartAsync();
 
         _bootstrap.StartIfReady(Node, delivered: new(1), mayCampaign: false);
         Assert.Null(Node.Name);
@@ -162,10 +157,10 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_node_restarts_when_its_server_is_added_under_another_name()
     {
-        await JoinAsync(_later);
+        _bootstrap.Join(IdOf(1), _later);
         await StartAsync(mayCampaign: false);
         Configuration again = new([new(IdOf(2), new("other:1"), DiskOf(2), Suffrage.NonVoter, new(9))]);
-        _committed.Adopt(new(9), new(1), NamedByAddress(again).Payload);
+        _committed.Adopt(new(9), NamedByAddress(again).Payload);
 
         await StartAsync(mayCampaign: false);
 
@@ -179,7 +174,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         _bootstrap.BecomeFirstLeader();
         _bootstrap.RecordResponse(DiskOf(1));
         _bootstrap.OpenIfReady();
-        await JoinAsync(_initial);
+        _bootstrap.Join(IdOf(1), _initial);
 
         await StartAsync(mayCampaign: true);
 
@@ -190,10 +185,9 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_sole_member_in_standby_does_not_elect_itself()
     {
-        await using DotNextNode node = await _host.OpenAsync(MembersOf(2), MemberStore.Initial);
+        DotNextNode node = _host.Open(MembersOf(2), MemberStore.Initial);
 
-        node.Start(NameOf(2), StartRole.StandBy);
-        await _host.StartedAsync(node);
+        await _host.StartAsync(StartRole.StandBy);
 
         Assert.Equal((0, true), (node.Log.ElectedTerm, node.IsStandby));
     }
@@ -202,39 +196,41 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_sole_member_leads_a_new_term_after_each_start()
     {
-        await using DotNextNode node = await _host.OpenAsync(MembersOf(2), MemberStore.Initial);
+        DotNextNode node = _host.Open(MembersOf(2), MemberStore.Initial);
         for (long term = 1; term <= 2; term++)
         {
-            node.Start(NameOf(2), StartRole.Member);
-            await _host.StartedAsync(node);
+            await _host.StartAsync(StartRole.Member);
             Assert.True(node.IsLeaderIn(term));
         }
     }
 
-    private ValueTask CloseAsync() => _bootstrap?.Node?.DisposeAsync() ?? ValueTask.CompletedTask;
-
-    private async Task RestartAsync(ConsensusStart start)
+    [Fact]
+    public async Task A_sole_member_commits_its_uncommitted_entries_after_a_restart()
     {
-        await CloseAsync();
-        _committed = new(start.Disk);
-        _bootstrap = new(start, _host.Services, new(), _committed);
+        _host.Open(MembersOf(2), MemberStore.Initial).Log.SetHardState(1, default);
+        await _host.ReceiveAsync(1, 1, 1);
+        await _host.CrashAsync();
+
+        await _host.StartAsync(StartRole.Member);
+        _host.Sync();
+        _host.Node.CommitIfLeader();
+
+        Assert.Equal((3, 2), (_host.Log.LastCommittedEntryIndex, _host.Log.LastTerm));
+        await TestBed.UntilAsync(() => _host.Node.IsLeaderIn(2));
     }
 
-    private async Task JoinAsync(PeerHeartbeat heartbeat)
+    private async Task RestartAsync(ConsensusStart? start = null)
     {
-        _bootstrap.Join(IdOf(1), heartbeat);
-        while (_bootstrap.TakeWrite() is { } write)
-        {
-            _bootstrap.WriteCompleted(write.Sequence);
-        }
-
-        await Node.ReplayTask.WaitAsync(TestBed.Timeout);
-        Assert.True(_bootstrap.TryEndReplay());
+        await (_bootstrap?.Node?.DisposeAsync() ?? ValueTask.CompletedTask);
+        start ??= _host.StartAt(0) with { Recovered = _host.Disk.Recover(LogBudget.Unlimited) };
+        _committed = new(start.Disk);
+        _bootstrap = new(start, _host.Services, new() { NodeOpened = node => _host.Node = node }, _committed);
     }
 
     private async Task StartAsync(bool mayCampaign)
     {
+        _host.Sync();
         _bootstrap.StartIfReady(Node, default, mayCampaign);
-        await _host.StartedAsync(Node);
+        await _host.WokenUntilAsync(() => Node.IsStarted);
     }
 }
