@@ -17,10 +17,9 @@ public sealed class MemberAdvertisementTests
     [InlineData(Commit + 9, Commit + 9)]
     public async Task A_committed_list_is_advertised_with_its_version_even_ahead_of_the_log(long stored, long? advertised)
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, stored);
+        await using EngineHost host = await OpenAsync(stored);
 
-        MemberAdvertisement? sent = MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel);
+        MemberAdvertisement? sent = MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel);
 
         Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
     }
@@ -30,18 +29,17 @@ public sealed class MemberAdvertisementTests
     [InlineData(false)]
     public async Task An_uncommitted_list_of_a_recovery_is_advertised_as_provisional(bool hasEntry)
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit);
-        await node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        await using EngineHost host = await OpenAsync(Commit);
+        await host.Node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
         if (hasEntry)
         {
             await host.ReceiveAsync(Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
         }
 
-        node.Members.Save(MembersOf(1, 2), Commit + 2);
+        host.Node.Members.Save(MembersOf(1, 2), Commit + 2);
 
-        Assert.Equal(MemberStore.Provisional, MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel)?.Version);
-        Assert.Equal(hasEntry, node.MayCampaignAs(NameOf(1)));
+        Assert.Equal(MemberStore.Provisional, MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel)?.Version);
+        Assert.Equal(hasEntry, host.Node.MayCampaignAs(NameOf(1)));
     }
 
     [Theory]
@@ -51,12 +49,11 @@ public sealed class MemberAdvertisementTests
     [InlineData(Commit + 1, true)]
     public async Task Only_a_newer_list_is_stored(long version, bool isStored)
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        Advertise(node, version, OldTerm + 1, 1, 2);
+        Advertise(host.Node, version, OldTerm + 1, 1, 2);
 
-        Require(node, isStored ? version : Commit, isStored ? [1, 2] : [1, 2, 3]);
+        Require(host.Node, isStored ? version : Commit, isStored ? [1, 2] : [1, 2, 3]);
     }
 
     [Theory]
@@ -67,27 +64,25 @@ public sealed class MemberAdvertisementTests
     public async Task A_list_that_is_ahead_of_the_log_becomes_provisional_with_the_term_of_a_recovery(
         long stored, long term, long expected)
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, stored);
+        await using EngineHost host = await OpenAsync(stored);
 
-        await node.Trail.UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
+        await host.Node.Trail.UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
 
-        Require(node, expected, [1, 2, 3]);
+        Require(host.Node, expected, [1, 2, 3]);
     }
 
     [Fact]
     public async Task A_survivor_stores_the_recovered_members_as_provisional_and_only_in_standby()
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Require(node, MemberStore.Provisional, [1, 2, 3]);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Require(host.Node, MemberStore.Provisional, [1, 2, 3]);
 
         await host.StartAsync(StartRole.StandBy);
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Require(node, MemberStore.Provisional, [1, 2]);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Require(host.Node, MemberStore.Provisional, [1, 2]);
     }
 
     [Theory]
@@ -95,29 +90,27 @@ public sealed class MemberAdvertisementTests
     [InlineData(true)]
     public async Task A_server_that_knows_of_a_recovery_ignores_one_that_has_missed_it(bool hasRecoveredLog)
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
+        await using EngineHost host = await OpenAsync(Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
         if (!hasRecoveredLog)
         {
-            Advertise(node, 9, RecoveryTerm, 1, 2);
+            Advertise(host.Node, 9, RecoveryTerm, 1, 2);
         }
 
-        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+        Advertise(host.Node, 20, OldTerm, 1, 2, 3, 4);
 
-        Require(node, hasRecoveredLog ? Commit : MemberStore.Provisional, [1, 2, 3]);
+        Require(host.Node, hasRecoveredLog ? Commit : MemberStore.Provisional, [1, 2, 3]);
     }
 
     // The list would shadow those of the recovered log, and this server would later advertise it to all others.
     [Fact]
     public async Task A_survivor_that_has_only_the_term_of_a_recovery_ignores_a_list_from_before()
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit);
-        await node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        await using EngineHost host = await OpenAsync(Commit);
+        await host.Node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
 
-        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+        Advertise(host.Node, 20, OldTerm, 1, 2, 3, 4);
 
-        Require(node, Commit, [1, 2, 3]);
+        Require(host.Node, Commit, [1, 2, 3]);
     }
 
     [Theory]
@@ -128,20 +121,19 @@ public sealed class MemberAdvertisementTests
     public async Task Provisional_members_do_not_campaign(long version, int[] members, bool expected)
     {
         await using EngineHost host = new(1);
-        DotNextNode node = host.Open(MembersOf(members), version);
+        host.Open(MembersOf(members), version);
 
-        Assert.Equal(expected, node.MayCampaignAs(NameOf(1)));
+        Assert.Equal(expected, host.Node.MayCampaignAs(NameOf(1)));
     }
 
     [Fact]
     public async Task A_list_from_the_log_is_not_made_provisional_in_place_of_an_earlier_one()
     {
-        await using EngineHost host = new(1);
-        DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
+        host.Node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
 
-        Require(node, Commit, [1, 2, 3]);
+        Require(host.Node, Commit, [1, 2, 3]);
     }
 
     [Fact]
@@ -195,12 +187,13 @@ public sealed class MemberAdvertisementTests
         Assert.Equal(members, NumbersOf(node.Members.List));
     }
 
-    private static async Task<DotNextNode> OpenAsync(EngineHost host, long version, long term = OldTerm)
+    private static async Task<EngineHost> OpenAsync(long version, long term = OldTerm)
     {
+        EngineHost host = new(1);
         DotNextNode node = host.Open(MembersOf(1, 2, 3), version);
         await node.Trail.UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
         await host.ReceiveAsync(1, 1, 1, 1, 1, term);
         node.Log.CommitAsFollower(Commit);
-        return node;
+        return host;
     }
 }

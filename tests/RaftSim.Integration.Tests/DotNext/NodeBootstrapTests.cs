@@ -174,7 +174,6 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         _bootstrap.BecomeFirstLeader();
         _bootstrap.RecordResponse(DiskOf(1));
         _bootstrap.OpenIfReady();
-        _bootstrap.Join(IdOf(1), _initial);
 
         await StartAsync(mayCampaign: true);
 
