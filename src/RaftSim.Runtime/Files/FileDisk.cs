@@ -41,6 +41,9 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>Renames a file over another one. Tests replace this to simulate OS errors.</summary>
     internal Action<string, string> Move { private get; init; } = FileMove.Move;
 
+    /// <inheritdoc cref="RaftServerOptions.InterceptDisk"/>
+    internal Func<DiskOp, DiskCompletion?>? Intercept { private get; init; }
+
     /// <summary>
     /// Called on the disk thread after it has reported completions, before the next operation. If set, <see cref="Submit"/> does
     /// not wake that thread, so <see cref="Wake"/> must follow.
@@ -142,7 +145,7 @@ public sealed class FileDisk : IDisk, IDisposable
         DiskCompletion? deferredWrite = null;
         while (_queue.TryTake(out DiskOp op))
         {
-            DiskCompletion completion = ExecuteWithRetries(op);
+            DiskCompletion completion = Intercept?.Invoke(op) ?? ExecuteWithRetries(op);
             if (deferredWrite is { } deferred)
             {
                 _completed(deferred);

@@ -422,6 +422,12 @@ public sealed class RaftServerOptions
     /// <summary>Observes the state machine in a fault test; otherwise <see langword="null"/>.</summary>
     internal IApplyObserver? ApplyObserver { get; set; }
 
+    /// <summary>
+    /// In a fault test, is called on the disk thread before each operation, and may block. Returns a completion that replaces the
+    /// operation, or <see langword="null"/> to execute it.
+    /// </summary>
+    internal Func<Storage.DiskOp, Storage.DiskCompletion?>? InterceptDisk { get; set; }
+
     /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
     internal Action<ServerNode>? IterationObserver { get; set; }
 

@@ -103,10 +103,13 @@ internal sealed record ServerResources(
         if (options.Engine is null)
         {
             EngineMarker.RequireNone(directory);
-            return new FileDisk(directory, completed);
+            return new FileDisk(directory, completed) { Intercept = options.InterceptDisk };
         }
 
         EngineMarker.Claim(directory, options.Engine.Name);
-        return new FileDisk(Path.Combine(directory, EngineMarker.ServerDirectory), completed);
+        return new FileDisk(Path.Combine(directory, EngineMarker.ServerDirectory), completed)
+        {
+            Intercept = options.InterceptDisk,
+        };
     }
 }
