@@ -96,11 +96,14 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract Task CrashAsync(int server);
 
-    /// <summary>Crashes a server while it writes to its disk, if the target can, or else at once.</summary>
-    public virtual Task CrashDuringWriteAsync(int server) => CrashAsync(server);
+    /// <summary>Crashes a server while it writes to its disk.</summary>
+    public abstract Task CrashDuringWriteAsync(int server);
 
-    /// <summary>Stops a server by an error of its disk, if the target can, or else by a crash.</summary>
-    public virtual Task FailDiskAsync(int server) => CrashAsync(server);
+    /// <summary>Crashes servers at the same moment.</summary>
+    public virtual Task LosePowerAsync(int[] servers) => Task.WhenAll(servers.Select(CrashAsync));
+
+    /// <summary>Stops a server by an error of its disk.</summary>
+    public abstract Task FailDiskAsync(int server);
 
     public abstract Task StartAsync(int server);
 
@@ -128,9 +131,7 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     public abstract void SetSyncLatency(int server, int milliseconds);
 
-    public virtual void FillDisk(int server)
-    {
-    }
+    public abstract void FillDisk(int server);
 
     public virtual void JumpWallClock(int server, int milliseconds)
     {

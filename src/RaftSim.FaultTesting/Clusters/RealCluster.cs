@@ -8,12 +8,18 @@ using RaftSim.Simulation.Folders;
 
 namespace RaftSim.Testing;
 
-/// <summary>Runs a schedule on a <see cref="LocalCluster"/> whose transports a <see cref="FaultyNetwork"/> wraps.</summary>
+/// <summary>
+/// Runs a schedule on a <see cref="LocalCluster"/>, with a <see cref="FaultyNetwork"/>, and a <see cref="FaultyDisk"/> for each
+/// server.
+/// </summary>
 internal class RealCluster : ClusterDriver
 {
     // One cluster with its clients keeps most of a core busy, and FsCheck may start many concurrently.
     private static readonly SemaphoreSlim _cores = new(Environment.ProcessorCount);
     private static readonly TimeSpan _jobInterval = TimeSpan.FromMilliseconds(200);
+
+    // How long a fault waits for a server's next sync. One that is paused or has no leader may not write at all.
+    private static readonly TimeSpan _syncWaitMax = TimeSpan.FromMilliseconds(200);
 
     private readonly TransportFactory _transport;
     private readonly IRaftEngine? _engine;
@@ -27,7 +33,8 @@ internal class RealCluster : ClusterDriver
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results;
     private readonly RaftInvariants _invariants = new();
-    private readonly ConcurrentDictionary<int, TimeSpan> _syncLatencies = new();
+    private readonly FaultyDisk[] _disks;
+    private readonly ConcurrentDictionary<ServerFailedException, bool> _injectedFailures = new();
     private LocalCluster? _cluster;
     private int _created;
     private bool _hasCore;
@@ -42,6 +49,9 @@ internal class RealCluster : ClusterDriver
         _results = new(ReplicaFactory.Of(setup.CreateStateMachine, setup.CreateUpgraded, _replicaDirectories));
         _observers = [.. Enumerable.Range(0, setup.Capacity).Select(server => new ServerObserver(server, _results))];
         Network = new(setup.Schedule.Seed) { Sent = RecordHeartbeat };
+        Prng prng = new(setup.Schedule.Seed);
+        bool copiesOnWrite = ulong.IsOddInteger(setup.Schedule.Seed);
+        _disks = [.. Enumerable.Range(0, setup.Capacity).Select(disk => new FaultyDisk(prng.Derive((ulong)disk), copiesOnWrite))];
     }
 
     public FaultyNetwork Network { get; }
@@ -78,7 +88,7 @@ internal class RealCluster : ClusterDriver
     public override async Task TickAsync()
     {
         await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
-        await (Nodes.Completion.IsFaulted ? Nodes.Completion : Task.CompletedTask);
+        ThrowIfServerFailed();
         CheckFailedException.ThrowIf(_electionViolation ?? _invariants.Violation ?? _results.Violation);
     }
 
@@ -141,9 +151,43 @@ internal class RealCluster : ClusterDriver
         }
     }
 
-    public override Task CrashAsync(int server) => Nodes.Servers[server].KillAsync();
+    public override async Task CrashAsync(int server)
+    {
+        LocalServer node = Nodes.Servers[server];
+        string subdirectory = node.Options.Engine is null ? "" : EngineMarker.ServerDirectory;
+        await _disks[server].LosePowerAsync(Path.Combine(node.Options.DataFolder!, subdirectory), node.KillAsync());
 
-    public override Task StartAsync(int server) => Nodes.Servers[server].StartAsync();
+        // A server must stop at a failed sync, but not by an exception.
+        if (_disks[server].HasFailedSync && node.Failure is { InnerException: null } failure)
+        {
+            _injectedFailures[failure] = true;
+        }
+    }
+
+    public override Task CrashDuringWriteAsync(int server) => LosePowerAsync([server]);
+
+    public override async Task LosePowerAsync(int[] servers)
+    {
+        await WaitForSyncAsync(Task.WhenAll(servers.Select(server => _disks[server].HoldSyncsAsync())));
+
+        // An acknowledgement that does not wait for the sync gets the time to reach its client.
+        await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
+        await base.LosePowerAsync(servers);
+    }
+
+    public override async Task FailDiskAsync(int server)
+    {
+        _disks[server].FailNextSync();
+        await WaitForSyncAsync(Nodes.Servers[server].Host!.Completion);
+        await CrashAsync(server);
+    }
+
+    public override Task StartAsync(int server)
+    {
+        // A restart clears the server's failure.
+        ThrowIfServerFailed();
+        return _disks[server].StartServerAsync(() => Nodes.Servers[server].StartAsync());
+    }
 
     public override bool InstallUpgrade(int server) => _upgraded.TryAdd(server, true);
 
@@ -180,13 +224,14 @@ internal class RealCluster : ClusterDriver
         Link(other, one).Reset();
     }
 
-    public override void SetSyncLatency(int server, int milliseconds) =>
-        _syncLatencies[server] = TimeSpan.FromMilliseconds(milliseconds);
+    public override void SetSyncLatency(int server, int milliseconds) => _disks[server].SetSyncLatency(milliseconds);
+
+    public override void FillDisk(int server) => _disks[server].Fill();
 
     public override void Heal()
     {
         Network.Heal();
-        _syncLatencies.Clear();
+        Array.ForEach(_disks, static disk => disk.Heal());
     }
 
     public override Task CheckConvergedAsync(ScheduleRun run) => run.RequireAsync(
@@ -219,13 +264,27 @@ internal class RealCluster : ClusterDriver
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
         options.ApplyObserver = _observers[server];
         options.IterationObserver = node => _invariants.Observe(options.Name, node);
-        options.BeforeSync = () => Task.Delay(_syncLatencies.GetValueOrDefault(server), TimeProvider.System).Wait();
+        options.InterceptDisk = _disks[server].Intercept;
     }
 
     private static async Task ThenAsync(Task first, Action action)
     {
         await first.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         action();
+    }
+
+    private static async Task WaitForSyncAsync(Task effect) =>
+        await effect.WaitAsync(_syncWaitMax, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private void ThrowIfServerFailed()
+    {
+        foreach (LocalServer server in Nodes.Servers)
+        {
+            if (server.Failure is { } failure && !_injectedFailures.ContainsKey(failure))
+            {
+                throw failure;
+            }
+        }
     }
 
     // The user's settings may have renamed a server.

@@ -8,7 +8,7 @@ public sealed class FaultSchedule
 {
     /// <summary>Creates a schedule.</summary>
     /// <param name="servers">The number of servers at the start, 1 to 9.</param>
-    /// <param name="seed">Determines all randomness in the simulator; on real nodes, only message loss.</param>
+    /// <param name="seed">Determines all randomness in the simulator; on real nodes, only message loss and disk faults.</param>
     /// <param name="steps">The steps, in order.</param>
     public FaultSchedule(int servers, ulong seed, IEnumerable<FaultStep> steps)
     {

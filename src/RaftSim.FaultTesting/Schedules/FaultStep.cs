@@ -15,6 +15,8 @@ public sealed class FaultStep
     /// <summary>In place of a server's number: the current leader, or else the first running one.</summary>
     public const int Leader = -1;
 
+    internal const int SyncMillisecondsMax = 60_000;
+
     private readonly string _code;
 
     private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
@@ -98,7 +100,7 @@ public sealed class FaultStep
     /// <summary>Sends a query in UTF-8.</summary>
     public static FaultStep Query(string query) => Query(Encoding.UTF8.GetBytes(query));
 
-    /// <summary>Crashes a server. It keeps its disk.</summary>
+    /// <summary>Crashes a server. Its unsynced writes may be lost or torn.</summary>
     public static FaultStep Crash(int server) =>
         new(FaultStepKind.Crash, run => run.CrashAsync(run.Resolve(server)), PrintServer(server));
 
@@ -106,19 +108,19 @@ public sealed class FaultStep
     public static FaultStep Restart(int server) =>
         new(FaultStepKind.Restart, run => run.RestartAsync(run.Resolve(server)), PrintServer(server));
 
-    /// <summary>Crashes a server in the middle of its next writes to disk. Real nodes crash at once.</summary>
+    /// <summary>Crashes a server in the middle of its next writes to disk.</summary>
     public static FaultStep CrashDuringWrite(int server) => new(
         FaultStepKind.CrashDuringWrite, run => run.IfRunningAsync(run.Resolve(server), run.Cluster.CrashDuringWriteAsync),
         PrintServer(server));
 
-    /// <summary>Crashes all servers at once, and restarts them. On the simulator they lose what they had not synced.</summary>
+    /// <summary>Crashes all servers at once, and restarts them. Their unsynced writes may be lost or torn.</summary>
     public static FaultStep PowerLoss() => new(FaultStepKind.PowerLoss, static run => run.LosePowerAsync());
 
-    /// <summary>Fails the next sync of a server's disk, which stops the server. Real nodes crash at once.</summary>
+    /// <summary>Fails the next sync of a server's disk, which stops the server.</summary>
     public static FaultStep FailDisk(int server) => new(
         FaultStepKind.FailDisk, run => run.IfRunningAsync(run.Resolve(server), run.Cluster.FailDiskAsync), PrintServer(server));
 
-    /// <summary>Fills a server's disk until <see cref="Heal"/>. It applies only to the simulator.</summary>
+    /// <summary>Fills a server's disk until <see cref="Heal"/>.</summary>
     public static FaultStep FillDisk(int server) =>
         new(FaultStepKind.FillDisk, Do(run => run.Cluster.FillDisk(run.Resolve(server))), PrintServer(server));
 
@@ -175,10 +177,10 @@ public sealed class FaultStep
     /// <summary>Resets all connections at once, as a proxy does when it reloads. New ones are accepted immediately.</summary>
     public static FaultStep ResetConnections() => new(FaultStepKind.ResetConnections, Do(static run => run.ResetConnections()));
 
-    /// <summary>Adds latency to each sync of a server's log, up to 60,000 ms.</summary>
+    /// <summary>Adds latency to each sync of a server's disk, up to 60,000 ms, which stands for a hung disk.</summary>
     public static FaultStep SlowSync(int server, int milliseconds)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(milliseconds, 60_000);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(milliseconds, SyncMillisecondsMax);
         return new(
             FaultStepKind.SlowSync, Do(run => run.Cluster.SetSyncLatency(run.Resolve(server), milliseconds)),
             PrintServer(server), Print(milliseconds));

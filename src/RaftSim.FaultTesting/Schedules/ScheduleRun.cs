@@ -202,7 +202,7 @@ internal sealed class ScheduleRun
     public async Task LosePowerAsync()
     {
         int[] running = [.. Enumerable.Range(0, Cluster.Count).Where(Cluster.IsRunning)];
-        await Task.WhenAll(running.Select(CrashAsync));
+        await Cluster.LosePowerAsync(running);
         foreach (int server in running)
         {
             await StartAsync(server);
