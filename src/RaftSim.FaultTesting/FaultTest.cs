@@ -60,7 +60,8 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
 
     /// <summary>Returns the property for FsCheck that no generated schedule fails. A failing one is shrunk.</summary>
     public Property ToProperty() => Prop.ForAll(
-        Schedules.ToGenerator(CanApply).Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(),
+        Schedules.ToGenerator(CanApply, hangsDisks: Target != FaultTarget.Simulator)
+            .Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(),
         generated =>
         {
             if (TryRun(Target, generated.Schedule) is { } failure)
@@ -87,7 +88,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     private bool CanApply(FaultStepKind kind) => kind switch
     {
         FaultStepKind.Upgrade => UpgradedStateMachine is not null,
-        FaultStepKind.FillDisk or FaultStepKind.ClockJump => Target == FaultTarget.Simulator,
+        FaultStepKind.ClockJump => Target == FaultTarget.Simulator,
         _ => true,
     };
 

@@ -62,7 +62,7 @@ public sealed class FaultScheduleGenerator
     public Arbitrary<FaultSchedule> ToArbitrary() => Arb.From(ToGenerator(static _ => true), ScheduleShrinker.CandidatesOf);
 
     /// <summary>Returns the generator for the kinds of step that can apply in a test.</summary>
-    internal Gen<FaultSchedule> ToGenerator(Func<FaultStepKind, bool> canApply)
+    internal Gen<FaultSchedule> ToGenerator(Func<FaultStepKind, bool> canApply, bool hangsDisks = false)
     {
         if (Validate(canApply) is { } error)
         {
@@ -73,7 +73,8 @@ public sealed class FaultScheduleGenerator
             from servers in Servers
             from seed in Gen.Choose(1, 999_999)
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
-            from steps in Gen.Frequency(WeightedSteps(servers, canApply)).ArrayOf(count)
+            from steps in Gen.Frequency(WeightedSteps(servers, canApply).Concat(hangsDisks ? HungDisks(servers) : []))
+                .ArrayOf(count)
             from start in Gen.Frequency(
                 (5, Gen.Constant<FaultStep[]>([])), (2, MissedChanges(servers)), (1, Gen.Constant(_deposedLeader)),
                 (1, ReusedAddress(servers)))
@@ -119,6 +120,9 @@ public sealed class FaultScheduleGenerator
     private static Gen<FaultStep> HealMajority(int servers) =>
         Gen.Shuffle(Enumerable.Range(0, servers + 1).ToArray()).Select(FaultStep.HealMajority);
 
+    private static Gen<int> AnyServer(int servers) =>
+        Gen.Frequency((1, Gen.Constant(FaultStep.Leader)), (2, Gen.Choose(0, servers)));
+
     private static FaultStepKind[] FaultsIn(FaultStepKind kind) => kind switch
     {
         FaultStepKind.CrashDuringWrite or FaultStepKind.PowerLoss or FaultStepKind.FailDisk or FaultStepKind.FillDisk =>
@@ -156,6 +160,13 @@ public sealed class FaultScheduleGenerator
         where pair is { Weight: > 0, Steps: not null }
         select pair;
 
+    // The longest sync outlasts the steps of a schedule, so the disk hangs until it is healed.
+    private (int Weight, Gen<FaultStep> Steps)[] HungDisks(int servers)
+    {
+        Gen<FaultStep> steps = AnyServer(servers).Select(static one => FaultStep.SlowSync(one, FaultStep.SyncMillisecondsMax));
+        return IsAllowed(FaultStepKind.SlowSync) ? [(Weights[FaultStepKind.SlowSync], steps)] : [];
+    }
+
     // The weights of commands and queries also give their shares among the operations of clients, unless Only omits both.
     private Gen<FaultStep>? Clients(int servers)
     {
@@ -178,7 +189,7 @@ public sealed class FaultScheduleGenerator
     {
         // One extra server number, so that steps can also target a server that has joined.
         Gen<int> numbered = Gen.Choose(0, servers);
-        Gen<int> any = Gen.Frequency((1, Gen.Constant(FaultStep.Leader)), (2, numbered));
+        Gen<int> any = AnyServer(servers);
         return kind switch
         {
             FaultStepKind.Wait => _milliseconds.Select(FaultStep.Wait),
