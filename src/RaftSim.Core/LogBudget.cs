@@ -42,7 +42,7 @@ internal readonly record struct LogBudget(long Bytes)
     {
         for (int i = 0; i < entries.Length; i++)
         {
-            long bytes = LogBudget.CostOf(entries[i]);
+            long bytes = CostOf(entries[i]);
             if (bytes > bytesLeft && (i > 0 || !isFirst))
             {
                 return i;

@@ -516,13 +516,16 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
 
         if (node.ElectedToken is { IsCancellationRequested: false } elected)
         {
-            node.Replicators.ProbeIdleMembers(elected);
+            foreach (MemberReplicator member in node.Replicators.InUse)
+            {
+                member.ProbeIfIdle(elected);
+            }
         }
 
         _leadership?.Reconcile(HasNonVoters, _now);
         if (_leadership is not null && _leadership.StepDownIfUnfit(_now))
         {
-            EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name, _options.ElectionTimeout);
+            EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name);
         }
 
         _standby.Apply(node, Leader.IsNone ? null : Term, mayCampaign || _leadership is not null, _now);

@@ -18,7 +18,6 @@ internal static partial class EngineLog
     public static partial void RoundTripTooLong(
         ILogger logger, string server, Duration roundTrip, Duration electionTimeout, Duration needed);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Server} steps down, because its disk hangs or is full: "
-        + "another voter has been ahead of it for {Elapsed}")]
-    public static partial void DiskHangs(ILogger logger, string server, Duration elapsed);
+    [LoggerMessage(3, LogLevel.Warning, "{Server} steps down, because its disk hangs or is full")]
+    public static partial void DiskHangs(ILogger logger, string server);
 }

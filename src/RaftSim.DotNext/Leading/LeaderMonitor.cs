@@ -38,11 +38,15 @@ internal sealed class LeaderMonitor(DotNextNode node, CommittedConfiguration com
         }
     }
 
-    /// <inheritdoc cref="LeaderDiskMonitor.Deadline"/>
-    public MonoTime PollDiskDeadline(MonoTime now)
+    /// <summary>Whether the leader should step down for its disk, by the rules of <see cref="LeaderDiskMonitor"/>.</summary>
+    public bool DetectHungDisk(MonoTime now)
     {
-        long peerDurable = node.Members.List.Names.Max(name => node.ProgressOf(name)?.Match ?? 0);
-        _disk.Compare(new((ulong)node.Log.DurableIndex), new((ulong)peerDurable), now);
-        return _disk.Deadline;
+        LogIndex durable = new((ulong)node.Log.DurableIndex);
+        AppendSender[] senders = [.. node.Replicators.InUse.Select(static member => member.Sender)];
+
+        // A voter whose syncs outlast a request could not win an election, so it does not count as faster.
+        _disk.Compare(durable, new((ulong)senders.Select(static sender => sender.PromptIndex).DefaultIfEmpty().Max()), now);
+        bool blocksVoter = node.IsDiskStalled && senders.Any(static sender => sender.WaitsForDisk);
+        return _disk.DetectHang(durable, blocksVoter, now) || now >= _disk.Deadline;
     }
 }

@@ -19,7 +19,7 @@ internal sealed class Leadership(
 
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
-    private bool _diskHangs;
+    private MonoTime? _diskHangsSince;
 
     /// <summary>The term.</summary>
     public Term Term => term;
@@ -111,19 +111,23 @@ internal sealed class Leadership(
     /// </summary>
     public bool StepDownIfUnfit(MonoTime now)
     {
-        MonoTime deadline = Monitor.PollDiskDeadline(now);
-        bool hasHung = _diskHangs;
-        _diskHangs = now >= deadline;
-        if (!Monitor.HasQuorum(now) || (_diskHangs && now - deadline >= _options.ElectionTimeout))
+        bool hasHung = _diskHangsSince is not null;
+        bool hangs = Monitor.DetectHungDisk(now);
+        if (hangs != hasHung)
+        {
+            _diskHangsSince = hangs ? now : null;
+        }
+
+        if (!Monitor.HasQuorum(now) || now - _diskHangsSince >= _options.ElectionTimeout)
         {
             _ = node.ResignAsync();
         }
-        else if (_diskHangs)
+        else if (hangs)
         {
             BeginTransfer(null, now);
         }
 
-        return _diskHangs && !hasHung;
+        return hangs && !hasHung;
     }
 
     /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>

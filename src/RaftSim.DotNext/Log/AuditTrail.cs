@@ -21,7 +21,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
 
     private DotNextNode _node = null!;
 
-    // The term of the last campaign that began with all committed member lists in use.
+    // The term of the last campaign that is durable, and began with all committed member lists in use.
     private long _eligibleTerm;
 
     // Whether the next commit index comes from a leader's message. DotNext's last round may still call while the node stores a
@@ -70,9 +70,17 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     {
         long term = Log.Term + 1;
         _follows = false;
-        Volatile.Write(ref _eligibleTerm, _node.UsesStoredMembers ? term : 0);
+        bool isEligible = _node.UsesStoredMembers;
         Log.SetHardState(term, EngineState.VoteFor(member));
-        await Log.WhenDurableAsync(0, token).ConfigureAwait(false);
+
+        // Cancelled when the node stops. DotNext would log an exception as critical, so the campaign goes on, but cannot win.
+        Task durable = Log.WhenDurableAsync(0, token).AsTask();
+        await durable.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (isEligible && durable.IsCompletedSuccessfully)
+        {
+            Volatile.Write(ref _eligibleTerm, term);
+        }
+
         return term;
     }
 

@@ -309,6 +309,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     {
         ClusterMemberId self = ClusterMemberId.FromEndPoint(MemberList.EndPointOf(name));
         long term = await Trail.IncrementTermAsync(self, token).ConfigureAwait(false);
+        token.ThrowIfCancellationRequested();
         Log.RecordElection(term);
         if (Log.LastEntryIndex > Log.LastCommittedEntryIndex)
         {

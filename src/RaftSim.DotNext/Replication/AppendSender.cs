@@ -21,6 +21,12 @@ internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat
     /// <summary>The index that the last response has acknowledged, or 0.</summary>
     public long AckedIndex { get; private set; }
 
+    /// <summary>The last entry that was acknowledged without a retry, which shows that the follower's disk is fast.</summary>
+    public long PromptIndex { get; private set; }
+
+    /// <summary>Whether the last request had no entries, because the leader's disk has not delivered them.</summary>
+    public bool WaitsForDisk { get; private set; }
+
     /// <summary>Whether the last request had the snapshot instead of entries.</summary>
     public bool IsSnapshot { get; private set; }
 
@@ -48,14 +54,27 @@ internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat
             read = log.ReadAsLeader(term, from, to);
         }
 
+        WaitsForDisk = read.Loaded is not null;
         IsSnapshot = read.Snapshot is not null;
         long last = read.Snapshot?.Index ?? from + read.Entries.Count - 1;
+        bool hasNewEntries = last > SentThrough;
         SentThrough = Math.Max(SentThrough, last);
         Result<ReplicationStatus> response = read.Snapshot is { } snapshot
             ? await client.ReadAsync<PlaceholderSnapshot, PlaceholderSnapshot[]>([snapshot], last, token).ConfigureAwait(false)
             : await client.ReadAsync<BufferedEntry, List<BufferedEntry>>(read.Entries, null, token).ConfigureAwait(false);
         AckedIndex = 0;
-        return response.Term > term ? response : response with { Value = Interpret(response.Value, from - 1, last) };
+        if (response.Term > term)
+        {
+            return response;
+        }
+
+        ReplicationStatus status = Interpret(response.Value, from - 1, last);
+        if (hasNewEntries && AckedIndex > 0)
+        {
+            PromptIndex = AckedIndex;
+        }
+
+        return response with { Value = status };
     }
 
     private ReplicationStatus Interpret(ReplicationStatus status, long previous, long last)

@@ -24,7 +24,6 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     private const int FailingTimeouts = 5;
 
     private readonly MonoTime _createdAt = all.Clock();
-    private readonly AppendSender _sender = new(all.Log, all.Term, all.HeartbeatInterval.ToTimeSpan());
     private long _round = all.LatestRound;
     private long _confirmedRead;
     private Task _probing = Task.CompletedTask;
@@ -34,6 +33,9 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     private MonoTime? _failingSince;
     private MonoTime _nextProbeAt;
     private CancellationTokenSource? _request;
+
+    /// <summary>Chooses the entries of each request.</summary>
+    public AppendSender Sender { get; } = new(all.Log, all.Term, all.HeartbeatInterval.ToTimeSpan());
 
     /// <summary>The member's match index and last contact.</summary>
     public MemberProgress Progress { get; } = new(all.Clock);
@@ -79,9 +81,9 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         long read = all.LatestRead;
         try
         {
-            Result<ReplicationStatus> response = await _sender.SendAsync(client, from, last, _request.Token).ConfigureAwait(false);
+            Result<ReplicationStatus> response = await Sender.SendAsync(client, from, last, _request.Token).ConfigureAwait(false);
             _failingSince = null;
-            RecordResponse(response.Term, _sender.AckedIndex, read);
+            RecordResponse(response.Term, Sender.AckedIndex, read);
             _isIdle = true;
             if (response.Term <= all.Term && response.Value.LastIndex < last)
             {
@@ -96,7 +98,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             _failedAt = all.Clock();
 
             // A request with the snapshot times out for as long as the member fetches it.
-            _failingSince = _sender.IsSnapshot ? null : _failingSince ?? _failedAt;
+            _failingSince = Sender.IsSnapshot ? null : _failingSince ?? _failedAt;
             _probing = ProbeAsync(token);
             return KeepsFailing ? throw new MemberUnavailableException(member) : Skipped;
         }
@@ -142,7 +144,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         }
 
         _isIdle = true;
-        if (lastIndex == _sender.SentThrough)
+        if (lastIndex == Sender.SentThrough)
         {
             // The entries have arrived, and wait for the member's disk. Another leader would do no better.
             _failingSince = null;

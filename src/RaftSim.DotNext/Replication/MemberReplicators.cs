@@ -55,6 +55,10 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     /// <summary>The number of the latest read.</summary>
     public long LatestRead => Volatile.Read(ref _latestRead);
 
+    /// <summary>The replicators of the members that the node uses.</summary>
+    public IEnumerable<MemberReplicator> InUse =>
+        Members().Select(member => _members.GetValueOrDefault(member.EndPoint)).OfType<MemberReplicator>();
+
     /// <summary>The largest index that a majority of the members has on disk.</summary>
     public long MajorityIndex => ReachedByMajority(log.DurableIndex, static member => member.Progress.Match);
 
@@ -86,15 +90,6 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
         }
 
         return round >= latest;
-    }
-
-    /// <inheritdoc cref="MemberReplicator.ProbeIfIdle"/>
-    public void ProbeIdleMembers(CancellationToken token)
-    {
-        foreach (IRaftClusterMember member in Members())
-        {
-            _members.GetValueOrDefault(member.EndPoint)?.ProbeIfIdle(token);
-        }
     }
 
     /// <summary>Returns the number of a new read.</summary>
