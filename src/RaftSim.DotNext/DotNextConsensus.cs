@@ -181,7 +181,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
                 HandleResponse(message);
                 break;
             case RaftMessageKind.StandBy when !((long)message.Term.Value < Node?.Term):
-                _standby.Begin(Node, message.Term, _now);
+                _standby.Begin(Node, message.Term, isFast: message.Round == StandbyController.FastRound, _now);
                 break;
             case RaftMessageKind.TimeoutNow when Node is { IsStarted: true } node && (long)message.Term.Value == node.Term
                 && MayCampaign(node):
@@ -213,7 +213,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         _slices[0] = entries;
         RaftMessage[] messages = [.. _messages];
         _messages.Clear();
-        LogBatch? write = Node?.Log.TakeWrite(_now);
+        LogBatch? write = Node?.Log.TakeWrite(_services.Clock());
         Node?.BeginScheduledRound();
 
         // A new leader may need this server to commit its first entry, so fetching the snapshot must not wait for that commit.
@@ -539,15 +539,18 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             return;
         }
 
+        bool isFast = _leadership.AllowsFastTransfer(_peers);
+        ulong round = isFast ? StandbyController.FastRound : 0;
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Id != _start.Id)
+            bool isTarget = server.Id == TransferTarget;
+            if (server.Id != _start.Id && (isFast || !isTarget))
             {
-                RaftMessageKind kind = server.Id == TransferTarget ? RaftMessageKind.TimeoutNow : RaftMessageKind.StandBy;
-                _transferMessages.Add(new() { Kind = kind, From = _start.Id, To = server.Id, Term = Term });
+                RaftMessageKind kind = isTarget ? RaftMessageKind.TimeoutNow : RaftMessageKind.StandBy;
+                _transferMessages.Add(new() { Kind = kind, From = _start.Id, To = server.Id, Term = Term, Round = round });
             }
         }
 
-        _standby.Begin(Node, Term, _now);
+        _standby.Begin(Node, Term, isFast, _now);
     }
 }

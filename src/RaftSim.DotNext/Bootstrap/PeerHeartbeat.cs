@@ -12,7 +12,10 @@ internal sealed record PeerHeartbeat
     /// <summary>The lowest protocol level at which a leader supports non-voters. Earlier releases send 0.</summary>
     public const ulong NonVoterLevel = 1;
 
-    /// <summary>The lowest level at which a server campaigns only with a list in its own log. Release 0.5.0 sends 1.</summary>
+    /// <summary>
+    /// The lowest level at which a server campaigns only with a list in its own log, and supports fast transfers. Release 0.5.0
+    /// sends 1.
+    /// </summary>
     public const ulong LoggedListLevel = 2;
 
     /// <summary>The sender's term if it is the leader; otherwise 0.</summary>

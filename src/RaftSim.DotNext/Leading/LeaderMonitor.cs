@@ -10,13 +10,16 @@ namespace RaftSim.DotNext;
 /// <param name="committed">The committed configuration.</param>
 /// <param name="electionTimeout">The election timeout.</param>
 /// <param name="electedAt">When the leadership began.</param>
-internal sealed class LeaderMonitor(DotNextNode node, CommittedConfiguration committed, Duration electionTimeout, MonoTime electedAt)
+internal sealed class LeaderMonitor(
+    DotNextNode node, CommittedConfiguration committed, Duration electionTimeout, MonoTime electedAt)
 {
     // In election timeouts. Heartbeats may queue behind a large request on a slow link.
     private const int SilenceTimeouts = 2;
 
     private readonly Dictionary<DiskId, MonoTime> _respondedAt = [];
     private readonly LeaderDiskMonitor _disk = new(electionTimeout);
+    private MonoTime _listeningSince = electedAt;
+    private MonoTime _checkedAt = electedAt;
 
     /// <summary>Records that a server has responded to a <see cref="PeerHeartbeat"/>.</summary>
     public void RecordResponse(DiskId from, MonoTime now) => _respondedAt[from] = now;
@@ -27,13 +30,20 @@ internal sealed class LeaderMonitor(DotNextNode node, CommittedConfiguration com
     /// <summary>Whether a majority still responds, be it to heartbeats or to DotNext's requests (dissertation §6.2).</summary>
     public bool HasQuorum(MonoTime now)
     {
+        // This server sends no heartbeats while it is paused, or while its clock jumps.
+        if (now - _checkedAt > electionTimeout)
+        {
+            _listeningSince = now;
+        }
+
+        _checkedAt = now;
         MemberList members = node.Members.List;
         return members.Names.Count(IsResponsive) > members.Members.Count / 2;
 
         bool IsResponsive(string name)
         {
-            MonoTime heartbeat = _respondedAt.GetValueOrDefault(committed.Current.Find(name).Disk, electedAt);
-            MonoTime latest = MonoTime.Max(heartbeat, node.ProgressOf(name)?.RespondedAt ?? electedAt);
+            MonoTime heartbeat = _respondedAt.GetValueOrDefault(committed.Current.Find(name).Disk);
+            MonoTime latest = MonoTime.Max(_listeningSince, MonoTime.Max(heartbeat, node.ProgressOf(name)?.RespondedAt ?? default));
             return string.Equals(name, node.Name, StringComparison.Ordinal) || now - latest < electionTimeout * SilenceTimeouts;
         }
     }

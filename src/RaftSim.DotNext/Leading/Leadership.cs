@@ -15,6 +15,9 @@ namespace RaftSim.DotNext;
 internal sealed class Leadership(
     DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start, MonoTime electedAt)
 {
+    // Connecting, a pre-vote and a vote take five round trips, and the target has its short timeout for one election timeout.
+    private const int FastTransferDivisor = 8;
+
     private readonly ServerOptions _options = start.Options;
 
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
@@ -104,6 +107,12 @@ internal sealed class Leadership(
         _transfer = (target.Id, now + (_options.ElectionTimeout * 2), true);
         return true;
     }
+
+    /// <summary>Whether all voters that have responded support a fast transfer, and could vote within its short timeout.</summary>
+    public bool AllowsFastTransfer(PeerTracker peers) =>
+        !node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor)
+        && committed.Current.Servers.All(peer => peer.Server.Suffrage != Suffrage.Voter
+            || !Monitor.HasResponded(peer.Server.Disk) || peers.LevelOf(peer.Server.Disk) >= PeerHeartbeat.LoggedListLevel);
 
     /// <summary>
     /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true

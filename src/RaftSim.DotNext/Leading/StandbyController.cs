@@ -1,27 +1,40 @@
 namespace RaftSim.DotNext;
 
 // DotNext has no leadership transfer, and a node refuses votes for an election timeout after it has heard from a leader. A node
-// that was just created votes at once. So in a transfer each voter replaces its node: the target with one that has a short
-// election timeout, and the others with one in standby. For Raft that is a restart, and no read relies on a lease.
+// that was just created votes at once. So in a fast transfer each voter replaces its node: the target with one that has a short
+// election timeout, and the others with one in standby. For Raft that is a restart, and no read relies on a lease. In a slow
+// transfer the others only enter standby, and the target campaigns when its usual timeout expires.
 
 /// <summary>Decides whether and how soon a node campaigns. Used only by the server loop.</summary>
 /// <param name="electionTimeout">The election timeout.</param>
 internal sealed class StandbyController(Duration electionTimeout)
 {
+    /// <summary>The round of a <see cref="Raft.RaftMessageKind.StandBy"/> message for a fast transfer.</summary>
+    public const ulong FastRound = 1;
+
     // The term of the leader that requested standby, and when the request expires even if no new leader was elected.
     private (Term Term, MonoTime Until)? _request;
 
     // Set while the node has the short timeout. From then on it keeps that only for as long as it leads.
     private MonoTime? _successorUntil;
 
-    /// <summary>Enters standby at the request of a leader, ready to vote for its successor.</summary>
-    public void Begin(DotNextNode? node, Term term, MonoTime now)
+    /// <summary>Enters standby at the request of a leader. For a fast transfer, the node also becomes ready to vote.</summary>
+    public void Begin(DotNextNode? node, Term term, bool isFast, MonoTime now)
     {
         _request = (term, now + (electionTimeout * 3));
-        if (node is { IsStarted: true, Name: { } name } && node.Members.List.Contains(name))
+        if (node is not { IsStarted: true, Name: { } name } || !node.Members.List.Contains(name))
+        {
+            return;
+        }
+
+        if (isFast)
         {
             _successorUntil = null;
             node.Start(name, StartRole.StandBy);
+        }
+        else
+        {
+            _ = node.SetStandByAsync(true);
         }
     }
 

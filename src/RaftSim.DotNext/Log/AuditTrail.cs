@@ -74,7 +74,9 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
         Log.SetHardState(term, EngineState.VoteFor(member));
 
         // Cancelled when the node stops. DotNext would log an exception as critical, so the campaign goes on, but cannot win.
-        Task durable = Log.WhenDurableAsync(0, token).AsTask();
+        // DotNext cancels its own token only after a pending change of members, which waits for this call.
+        using var stopping = CancellationTokenSource.CreateLinkedTokenSource(token, _node.Stopping);
+        Task durable = Log.WhenDurableAsync(0, stopping.Token).AsTask();
         await durable.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (isEligible && durable.IsCompletedSuccessfully)
         {

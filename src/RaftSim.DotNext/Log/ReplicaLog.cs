@@ -24,6 +24,9 @@ internal sealed partial class ReplicaLog
 
     // The indexes of DotNext's internal entries after the commit index.
     private readonly HashSet<LogIndex> _internal = [];
+
+    // The last skip command. Its commit must be durable before it counts, or a restart would replay the skipped command alone.
+    private LogIndex _lastSkip;
     private HardState _hardState;
     private Term _electedTerm;
     private Term _truncatedTerm;
@@ -96,12 +99,13 @@ internal sealed partial class ReplicaLog
     /// <summary>Completes when entries are committed, become durable, or were read from disk.</summary>
     private Task Changed => (_changed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
-    /// <summary>Sets term and vote.</summary>
+    /// <summary>Sets term and vote. The next leader may not need the snapshot that the last one has requested.</summary>
     public void SetHardState(long term, ServerId vote)
     {
         lock (_gate)
         {
             _hardState = new(new((ulong)term), vote);
+            _requested = default;
             _durability.HardStateChanged();
         }
     }
@@ -222,7 +226,8 @@ internal sealed partial class ReplicaLog
         lock (_gate)
         {
             LogPosition majority = new(IndexOf(replicators.MajorityIndex), new((ulong)replicators.Term));
-            return Leads(majority.Term) && _log.Has(majority) && CommitThrough(majority.Index);
+            return majority.Index > _commit && Leads(majority.Term) && _log.Has(majority) && replicators.HasLoggedMembers()
+                && CommitThrough(majority.Index);
         }
     }
 
@@ -296,6 +301,10 @@ internal sealed partial class ReplicaLog
         {
             _internal.Add(entry.Index);
         }
+        else if (SkipLookahead.IsSkip(entry.Kind, entry.Payload.Span))
+        {
+            _lastSkip = entry.Index;
+        }
     }
 
     private void Truncate(LogIndex from)
@@ -315,6 +324,11 @@ internal sealed partial class ReplicaLog
         }
 
         Invariant.Require(index <= _log.LastIndex, "only an entry of the log can be committed");
+        if (_commit < _lastSkip && (long)_lastSkip.Value > _written.Commit)
+        {
+            _durability.HardStateChanged();
+        }
+
         while (_commit < index)
         {
             _commit = _commit.Next;

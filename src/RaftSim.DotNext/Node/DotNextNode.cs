@@ -84,6 +84,9 @@ internal sealed class DotNextNode : IAsyncDisposable
         private set => Volatile.Write(ref _isStarted, value);
     }
 
+    /// <summary>Cancelled when the server stops.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
     /// <summary>The current term.</summary>
     public long Term => Log.Term;
 
@@ -127,6 +130,7 @@ internal sealed class DotNextNode : IAsyncDisposable
                     _replicators = new(Log, term, _options, _services.Clock)
                     {
                         Members = () => Volatile.Read(ref _cluster)?.Members ?? [],
+                        HasLoggedMembers = () => Name is { } name && MayCampaignAs(name),
                         RequestReplicationRound = RequestReplicationRound,
                         Wake = _services.Wake,
                         HigherTermSeen = higher => _ = ObserveTermAsync(higher),

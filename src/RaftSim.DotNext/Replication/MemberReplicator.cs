@@ -40,6 +40,9 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
     /// <summary>The member's match index and last contact.</summary>
     public MemberProgress Progress { get; } = new(all.Clock);
 
+    /// <summary>The shortest time in which the member has stored entries, or 0. Its vote takes at least as long.</summary>
+    public Duration LatencyMin { get; private set; }
+
     /// <summary>The latest read before which the member had not seen a higher term.</summary>
     public long ConfirmedRead => Volatile.Read(ref _confirmedRead);
 
@@ -77,12 +80,19 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         }
 
         _isIdle = false;
+        MonoTime sentAt = all.Clock();
         long last = all.Log.LastEntryIndex;
         long read = all.LatestRead;
         try
         {
             Result<ReplicationStatus> response = await Sender.SendAsync(client, from, last, _request.Token).ConfigureAwait(false);
             _failingSince = null;
+            Duration latency = all.Clock() - sentAt;
+            if (Sender.AckedIndex >= from && (LatencyMin == Duration.Zero || latency < LatencyMin))
+            {
+                LatencyMin = latency;
+            }
+
             RecordResponse(response.Term, Sender.AckedIndex, read);
             _isIdle = true;
             if (response.Term <= all.Term && response.Value.LastIndex < last)

@@ -40,6 +40,12 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     /// <summary>Returns the members that the node uses, including this server if it is one.</summary>
     public required Func<IEnumerable<IRaftClusterMember>> Members { get; init; }
 
+    /// <summary>
+    /// Returns whether the log has the stored member list. A deposed leader may have a later one from an advertisement, by which
+    /// its old responses could make a majority.
+    /// </summary>
+    public required Func<bool> HasLoggedMembers { get; init; }
+
     /// <summary>Makes DotNext begin a round without waiting for the next heartbeat.</summary>
     public required Action RequestReplicationRound { get; init; }
 

@@ -43,6 +43,20 @@ public sealed class LeadershipTransferTests
     }
 
     [Fact]
+    public async Task With_a_voter_of_an_earlier_release_the_others_only_stand_by()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        await cluster.AddNonVoterAsync(PeerHeartbeat.NonVoterLevel);
+        await cluster.CommitAsync(cluster.Change(ConfigurationChangeKind.Promote, 3));
+        await cluster.SettleAsync();
+
+        Transfer(cluster, 2);
+
+        await cluster.UntilAsync(() => cluster[3].Node.IsStandby);
+        Assert.Equal([(RaftMessageKind.StandBy, cluster[3].Id, cluster.Leader.Engine.Term)], TransferMessages(cluster));
+    }
+
+    [Fact]
     public async Task A_target_that_does_not_win_gets_its_election_timeout_back()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
@@ -191,7 +205,7 @@ public sealed class LeadershipTransferTests
         await cluster.DeposeAsync();
         DotNextNode node = cluster.Leader.Node;
         StandbyController standby = new(_timeout);
-        standby.Begin(node, new(5), cluster.Now);
+        standby.Begin(node, new(5), isFast: false, cluster.Now);
         await cluster.WithoutStepsUntilAsync(() => node.IsStarted && node.IsStandby);
 
         standby.Apply(node, leaderTerm is { } term ? new Term(term) : null, mayCampaign, cluster.Now + (_timeout * timeouts));

@@ -130,6 +130,37 @@ public sealed class MemberListCommitTests
         });
     }
 
+    // The next leader may have overwritten the entry on server 2 before it removed the others.
+    [Fact]
+    public async Task A_deposed_leader_does_not_count_old_responses_by_an_advertised_list()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
+        DotNextNode leader = cluster.Leader.Node;
+        cluster[3].Host.DiskHangs = cluster[4].Host.DiskHangs = true;
+        long index = (long)cluster.Propose().First.Value;
+        await cluster.UntilAsync(() => leader.ProgressOf(cluster[2].Name)?.Match == index);
+        Assert.True(await leader.ResignAsync());
+
+        leader.Members.Save(MembersOf(1, 2, 3), index + 5);
+        await TestBed.UntilAsync(() => leader.MemberNames.Count == 3);
+        leader.CommitIfLeader();
+
+        Assert.Equal(index - 1, leader.Log.LastCommittedEntryIndex);
+    }
+
+    [Fact]
+    public async Task A_campaign_that_waits_for_the_disk_ends_with_the_server_and_cannot_win()
+    {
+        EngineHost host = WithNode();
+        await host.StartAsync(StartRole.StandBy);
+        Task<long> campaign = host.Node.Trail.IncrementTermAsync(default, CancellationToken.None).AsTask();
+
+        await host.DisposeAsync();
+
+        long term = await campaign.WaitAsync(TestBed.Timeout);
+        await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, term));
+    }
+
     private static BufferedEntry List(long term, string names) => EntryOf(MemberList.Of(names.Select(name => $"{name}")), term);
 
     private static async Task<long> CampaignAsync(EngineHost host)

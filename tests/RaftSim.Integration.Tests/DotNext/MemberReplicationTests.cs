@@ -198,17 +198,21 @@ public sealed class MemberReplicationTests
         Assert.Equal(RaftRole.Leader, cluster.Leader.Engine.Role);
     }
 
-    // No request fails, and only the leader's loop runs.
+    // No request fails, and only the leader's loop runs. In the last case, its own clock jumps.
     [Theory]
-    [InlineData(19, false)]
-    [InlineData(20, true)]
-    public async Task A_leader_resigns_when_its_majority_is_silent_for_two_election_timeouts(int tenths, bool resigns)
+    [InlineData(19, 1, false)]
+    [InlineData(20, 1, true)]
+    [InlineData(1, 30, false)]
+    public async Task A_leader_resigns_when_its_majority_is_silent_for_two_election_timeouts(int steps, int tenths, bool resigns)
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
-        cluster.Advance(EngineHost.ElectionTimeout * tenths / 10);
 
-        cluster.Leader.Step(cluster.Now);
+        for (int step = 0; step < steps; step++)
+        {
+            cluster.Advance(EngineHost.ElectionTimeout * tenths / 10);
+            cluster.Leader.Step(cluster.Now);
+        }
 
         // DotNext handles this after the change of state.
         await cluster.Leader.Node.ObserveTermAsync(0).WaitAsync(TestBed.Timeout);

@@ -4,6 +4,8 @@ using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Wire;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -184,6 +186,21 @@ public sealed class ReplicaLogTests
 
         await host.CrashAsync();
         Assert.Equal(2, host.Log.LastCommittedEntryIndex);
+    }
+
+    [Fact]
+    public async Task A_skip_is_delivered_only_when_its_commit_is_durable()
+    {
+        await using EngineHost host = WithNode();
+        SkipCommand skip = new(new(new(1), Checksum: 7, WakeAt: null)) { Id = default, Time = default };
+        await host.ReceiveAsync(1, Command(1), Command(1) with { Content = WireCodec.EncodeCommand(skip) });
+
+        host.Log.CommitAsFollower(2);
+
+        Assert.True(host.Log.ReadCommitted(new(1)).IsEmpty);
+        host.Sync();
+        await host.CrashAsync();
+        Assert.Equal(2, host.Log.ReadCommitted(new(1)).Length);
     }
 
     // The base class is not initialized, so a member that a new version of DotNext adds would fail at run time.
