@@ -23,7 +23,8 @@ public sealed class AppendSenderTests
             long term = common.LastOrDefault(2);
             int side = random.Next(2);
             long[] terms = [.. Extend(common, term + side), LeaderTerm];
-            await using Link link = new(entriesMax: random.Next(1, 9), trailing: random.Next(5));
+            await using Link link = new(entriesMax: 1 << random.Next(7), trailing: random.Next(5));
+            link.FollowerCompacts = () => random.Next(3) == 0;
             await link.FillAsync(terms, Extend(common, term + 1 - side));
             Compact(link.Leader.Log, random.Next(terms.Length));
             Compact(link.Follower.Log, random.Next(common.Length + 1));
@@ -34,8 +35,6 @@ public sealed class AppendSenderTests
             long[] Extend(long[] log, long next) =>
                 [.. log, .. Enumerable.Range(0, random.Next(30)).Select(_ => next += random.Next(5) == 0 ? 2 : 0)];
         }
-
-        static void Compact(ReplicaLog log, int end) => log.SnapshotStored(new(new((ulong)end), new((ulong)log.TermAt(end))));
     }
 
     // Eleven steps back, the request that matches, and the one with the entries.
@@ -87,12 +86,15 @@ public sealed class AppendSenderTests
         Assert.Equal((acked > 0, acked), (await link.SendAsync(from: 1) == 3, link.Sender.AckedIndex));
     }
 
+    private static void Compact(ReplicaLog log, long at) => log.SnapshotStored(new(new((ulong)at), new((ulong)log.TermAt(at))));
+
     // Does what DotNext does on both sides of a request.
     private sealed class Link : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>, IAsyncDisposable
     {
         private long[] _terms = [];
         private (long Previous, bool IsLost) _request;
         private long _last;
+        private bool _isAccepted;
 
         public Link(int entriesMax = 256, int trailing = 0)
         {
@@ -107,6 +109,8 @@ public sealed class AppendSenderTests
         public EngineHost Follower { get; }
 
         public AppendSender Sender { get; }
+
+        public Func<bool> FollowerCompacts { get; set; } = static () => false;
 
         public Task FillAsync(long[] leader, long[] follower) =>
             Task.WhenAll(Leader.ReceiveAsync(1, _terms = leader), Follower.ReceiveAsync(1, follower));
@@ -130,6 +134,7 @@ public sealed class AppendSenderTests
             try
             {
                 ReplicationStatus status = (await Sender.SendAsync(this, from, Leader.Log.LastEntryIndex, default)).Value;
+                Assert.True(_isAccepted || Sender.IsSnapshot || Sender.AckedIndex == 0, "rejected entries are acknowledged");
                 return status.Result == HeartbeatResult.Rejected ? Math.Min(from - 1, status.LastIndex + 1) : _last + 1;
             }
             catch (TimeoutException) when (isLost)
@@ -144,21 +149,24 @@ public sealed class AppendSenderTests
             ReplicaLog log = Follower.Log;
             long previous = _request.Previous;
             _last = snapshotIndex ?? previous + entries.Count;
-            HeartbeatResult result = HeartbeatResult.Replicated;
+            HeartbeatResult result = HeartbeatResult.Rejected;
             if (snapshotIndex > log.LastCommittedEntryIndex)
             {
+                result = HeartbeatResult.Replicated;
                 log.SnapshotStored(new(new((ulong)_last), new((ulong)entries[0].Term)));
             }
             else if (snapshotIndex is null && previous <= log.LastEntryIndex
                 && (previous == 0 || log.TermAt(previous) == Leader.Log.TermAt(previous)))
             {
+                result = HeartbeatResult.Replicated;
                 await Follower.ReceiveAsync(previous + 1, [.. entries.Cast<BufferedEntry>()]);
-            }
-            else
-            {
-                result = HeartbeatResult.Rejected;
+                if (_last > log.LastCommittedEntryIndex && FollowerCompacts())
+                {
+                    Compact(log, _last);
+                }
             }
 
+            _isAccepted = result == HeartbeatResult.Replicated;
             ReplicationStatus status = new() { Result = result, LastIndex = snapshotIndex ?? log.LastEntryIndex };
             return _request.IsLost ? throw new TimeoutException() : new() { Term = log.Term, Value = status };
         }

@@ -133,6 +133,7 @@ internal sealed class EngineHost : IAsyncDisposable
     public async Task CrashAsync(LogPosition? snapshot = null, EngineState? state = null)
     {
         await Node.DisposeAsync();
+        Node = null!;
         RecoveredState stored =
             Disk.Recover(Options.Raft.Budget) with { Snapshot = snapshot is { } last ? new(last, default, default, 0) : null };
         Node = new(Services, StartAt(0) with { Recovered = stored }, state ?? EngineState.Decode(stored.EngineState!));

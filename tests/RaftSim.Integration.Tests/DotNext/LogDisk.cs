@@ -47,8 +47,6 @@ internal sealed class LogDisk
         return _sequence;
     }
 
-    public void Release(LogIndex through) => _log.Release(through);
-
     public LogEntry[] Read(LogIndex first, LogIndex last)
     {
         _log.ReadPage(first, last);

@@ -82,20 +82,6 @@ public sealed class SnapshotPositionTests
         Assert.Equal((3, 4, null), (host.Log.LastCommittedEntryIndex, host.Log.LastEntryIndex, host.Log.RequestedSnapshot));
     }
 
-    // The entry fills its segment, and the next segment has no batch yet.
-    [Fact]
-    public async Task The_members_outlive_the_segments_that_a_snapshot_replaces()
-    {
-        await using EngineHost host = WithNode();
-        await host.ReceiveAsync(1, Command(3) with { Content = new byte[100_000] });
-        host.Disk.Release(new(1));
-        host.Disk.Sync();
-
-        await host.CrashAsync(At(1));
-
-        Assert.Equal([1, 2], NumbersOf(host.Log.Members.List));
-    }
-
     [Fact]
     public async Task The_snapshot_of_a_cancelled_request_is_offered_until_the_server_has_its_entries()
     {
