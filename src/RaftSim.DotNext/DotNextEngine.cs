@@ -19,6 +19,9 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public string Name => "dotnext";
 
+    /// <inheritdoc/>
+    bool IRaftEngine.HasFiles => false;
+
     /// <summary>Test hook: called with a server's node before it starts to participate in the cluster.</summary>
     internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
 
@@ -46,7 +49,16 @@ public sealed class DotNextEngine : IRaftEngine
     }
 
     /// <inheritdoc/>
-    public IOpenEngine Open(EngineServices services) => new OpenDotNextEngine(services, this);
+    public IOpenEngine Open(EngineServices services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (services.ServerFiles is { } server)
+        {
+            LogMigration.Run(Path.GetDirectoryName(services.Folder)!, server, EngineLog.LoggerOf(services));
+        }
+
+        return new OpenDotNextEngine(services, this);
+    }
 
     /// <summary>
     /// Warns about non-default settings that have no effect on DotNext. They are not errors, because earlier releases accepted

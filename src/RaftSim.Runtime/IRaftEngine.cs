@@ -14,6 +14,9 @@ public interface IRaftEngine
     /// </summary>
     string Name { get; }
 
+    /// <summary>Whether the engine writes to <see cref="EngineServices.Folder"/>, and so may need a temporary one.</summary>
+    internal bool HasFiles => true;
+
     /// <summary>
     /// Validates the options. Returns one line per unsupported setting, naming the setting and the engine; empty if there is
     /// none. Default values are always supported.
@@ -59,4 +62,10 @@ public sealed record EngineServices
 
     /// <summary>Creates loggers.</summary>
     public required ILoggerFactory Loggers { get; init; }
+
+    /// <summary>
+    /// The server's own log and snapshots, usable only during <see cref="IRaftEngine.Open"/>; <see langword="null"/> without a
+    /// data directory. The server disposes their disk.
+    /// </summary>
+    internal DataFolder? ServerFiles { get; init; }
 }

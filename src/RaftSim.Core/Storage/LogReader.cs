@@ -226,6 +226,7 @@ public sealed class LogReader
     {
         LogIndex start = _chain.Replay.ToState().LogStart.Index;
         Finish(start <= snapshot ? null : new(_segments[0].File, 0, RecoveredState.LogGapMessage(start, snapshot)));
+        Result!.HasGap = start > snapshot;
     }
 
     private void Finish(LogDamage? corruption)

@@ -71,6 +71,9 @@ public sealed class LogReading
     /// <summary>The corruption for which a server would reject this log; <see langword="null"/> if it would accept it.</summary>
     public required LogDamage? Damage { get; init; }
 
+    /// <summary>Whether the only corruption is that the log begins after the end of the snapshot.</summary>
+    internal bool HasGap { get; set; }
+
     /// <summary>Rereads the log and visits every entry that was ever appended. Needed if it is too long for memory.</summary>
     internal Action<Action<LogEntry>>? Rescan { get; set; }
 

@@ -171,6 +171,9 @@ public sealed partial class WriteAheadLog
     /// <summary>While this is set, batches are queued but not written.</summary>
     internal bool IsPaused { get; set; }
 
+    /// <summary>Whether a disk operation has not completed yet.</summary>
+    internal bool HasOperations => _operations.Count > 0;
+
     /// <summary>Starts reading. Throws <see cref="InvalidOperationException"/> on a second call.</summary>
     public void Open()
     {

@@ -38,6 +38,12 @@ internal sealed partial class ReplicaLog
     public ReplicaLog(ConsensusStart start, EngineState state, Action wake)
     {
         RecoveredState recovered = start.Recovered.EngineState is null ? RecoveredState.Empty : start.Recovered;
+        if (recovered.Snapshot?.Last is { } end && end.Index == recovered.LogStart.Index && end.Index < recovered.LastIndex)
+        {
+            // A migration may have had to estimate this term (StoredEntries.FindStart), which must not cost the entries after it.
+            recovered = recovered with { LogStart = end };
+        }
+
         _options = start.Options.Raft with { DeliversOnlyDurable = start.DeliversOnlyDurable };
         _wake = wake;
         _log = new(_options.Budget);

@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Encodes a <see cref="MemberStore"/>. Format 1 is that of DotNext's own storage class: the version, then the list. Format 2
+/// Reads the file <c>members</c>. Format 1 is that of DotNext's own storage class: the version, then the list. Format 2
 /// appends its number and the CRC-32C of all preceding bytes, which release 0.4.0 ignores.
 /// </summary>
 internal static class MemberFileFormat
@@ -13,17 +13,6 @@ internal static class MemberFileFormat
 
     // Far more than the names of the largest configuration need.
     private const int BytesMax = 4 << 20;
-
-    /// <summary>Encodes a list in format 2.</summary>
-    public static byte[] Encode(MemberList list, long version)
-    {
-        byte[] bytes = new byte[sizeof(long) + list.Bytes.Length + TrailerBytes];
-        BinaryPrimitives.WriteInt64LittleEndian(bytes, version);
-        list.Bytes.Span.CopyTo(bytes.AsSpan(sizeof(long)));
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^TrailerBytes), Number);
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(^sizeof(uint)), ChecksumOf(bytes));
-        return bytes;
-    }
 
     /// <summary>Reads a file of either format; <see langword="null"/> if it is missing or corrupt.</summary>
     public static (MemberList List, long Version, bool HasChecksum)? Read(string file)

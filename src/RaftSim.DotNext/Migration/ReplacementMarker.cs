@@ -6,7 +6,6 @@ namespace RaftSim.DotNext;
 /// The content of the file <c>replacing</c>: one 64-bit number. A positive one is the index from which entries are being
 /// replaced. Otherwise it is 0 in format 1. In format 2 it has the sign bit, a checksum, and a commit index in the low 48 bits.
 /// </summary>
-/// <remarks>Release 0.4.0 ignores a file of any other length, and takes every number below 1 for no replacement.</remarks>
 /// <param name="From">The index from which entries are being replaced; 0 if none are.</param>
 /// <param name="Committed">An index that was committed and flushed; <see langword="null"/> if none is recorded.</param>
 internal readonly record struct ReplacementMarker(long From, long? Committed)
@@ -39,14 +38,6 @@ internal readonly record struct ReplacementMarker(long From, long? Committed)
         return number == WithChecksum(number & IndexMax)
             ? new(0, number & IndexMax)
             : throw Corruption.Of(file, "its checksum does not match");
-    }
-
-    /// <summary>Encodes the marker in format 2.</summary>
-    public byte[] Encode()
-    {
-        byte[] bytes = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(bytes, From > 0 ? From : WithChecksum(Math.Min(Committed ?? 0, IndexMax)));
-        return bytes;
     }
 
     // The lowest bit of the checksum field is always set, so a number that has lost its sign is far beyond every log.

@@ -1,12 +1,11 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.IO.Hashing;
-using Microsoft.Win32.SafeHandles;
 using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-/// <summary>Validates and reads the entries in DotNext's log files while DotNext does not have them open.</summary>
+/// <summary>Validates and reads the entries in DotNext's log files.</summary>
 /// <param name="path">The log directory.</param>
 internal sealed class StoredEntries(string path)
 {
@@ -42,39 +41,13 @@ internal sealed class StoredEntries(string path)
     private readonly Dictionary<string, (long Page, byte[] Bytes)> _pages = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Truncates a replacement that a crash interrupted. Returns the term of the last entry and the address after it. Throws
-    /// <see cref="ServerFailedException"/> for any other corruption, because the entry may have been acknowledged.
+    /// Returns the commit index, the last index before a replacement that a crash interrupted, and the last index in the files.
+    /// Throws <see cref="ServerFailedException"/> for any other corruption, because the entry may have been acknowledged.
     /// </summary>
     /// <param name="snapshot">The last position of the server's latest snapshot. Earlier entries are not needed.</param>
     /// <param name="replacing">
     /// The index from which entries were being replaced; 0 if none were, <see langword="null"/> if that is not known.
     /// </param>
-    public (long Term, long Address) Recover(LogPosition snapshot, long? replacing)
-    {
-        (_, long last, long stored) = Check(snapshot, replacing);
-        string file = Path.Combine(path, Checkpoint);
-        if (new FileInfo(file).Length == 0)
-        {
-            // DotNext leaves it empty until the first flush, which could not be told from a truncation.
-            AtomicFile.Replace(file, [1, .. new byte[CheckpointBytes - 1]]);
-        }
-        else if (last < stored)
-        {
-            byte[] checkpoint = File.ReadAllBytes(file);
-            BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), last);
-            using SafeFileHandle handle = File.OpenHandle(file, FileMode.Open, FileAccess.Write);
-            RandomAccess.Write(handle, checkpoint, 0);
-            FileSync.Sync(handle, file);
-        }
-
-        Slot slot = SlotOf(last);
-        return (last > (long)snapshot.Index.Value ? slot.Term : (long)snapshot.Term.Value, slot.End);
-    }
-
-    /// <summary>
-    /// Runs the validation of <see cref="Recover"/> without writing anything. Returns the commit index, the last index that a
-    /// server would keep, and the last index in the files.
-    /// </summary>
     public (long Commit, long Last, long Stored) Check(LogPosition snapshot, long? replacing)
     {
         (long commit, long stored) = ReadCheckpoint();
@@ -135,20 +108,23 @@ internal sealed class StoredEntries(string path)
     /// <summary>
     /// Returns the position after which the files have all entries. It is later than the snapshot if pages were deleted.
     /// </summary>
+    /// <remarks>
+    /// If its own slot is gone, it gets the term of the next entry. That is either right, or matches no entry of any server.
+    /// </remarks>
     /// <param name="snapshot">The last position of the server's latest snapshot.</param>
     /// <param name="currentTerm">The upper bound used as the last term if no entry is left.</param>
     public LogPosition FindStart(LogPosition snapshot, Term currentTerm)
     {
-        (long commit, long last) = ReadCheckpoint();
+        long last = ReadCheckpoint().Last;
         long snapshotIndex = (long)snapshot.Index.Value;
         long firstSlot = FirstPageOf(Metadata) * EntriesPerPage;
-        if (last > snapshotIndex && commit == last && firstSlot == last + 1)
+        if (last > snapshotIndex && firstSlot == last + 1)
         {
             return new(new((ulong)last), currentTerm);
         }
 
         long firstAddress = FirstPageOf(Data) * DataPageBytes;
-        long start = firstSlot > snapshotIndex + 1 ? firstSlot : snapshotIndex;
+        long start = Math.Max(firstSlot - 1, snapshotIndex);
         long slotsEnd = PagesOf(Metadata).Select(static page => page.Number + 1L).DefaultIfEmpty().Max() * EntriesPerPage;
         while (start < last && SlotOf(start + 1).Address < firstAddress)
         {
@@ -156,7 +132,8 @@ internal sealed class StoredEntries(string path)
             start = start < slotsEnd ? start + 1 : last;
         }
 
-        return start > snapshotIndex && start <= last ? new(new((ulong)start), new((ulong)SlotOf(start).Term)) : snapshot;
+        long term = SlotOf(Math.Max(start, firstSlot)).Term;
+        return start > snapshotIndex && start <= last && term > 0 ? new(new((ulong)start), new((ulong)term)) : snapshot;
     }
 
     /// <summary>
@@ -174,8 +151,7 @@ internal sealed class StoredEntries(string path)
             at += part.Length;
         }
 
-        EntryKind kind = slot.Has(HasKindFlag) ? (EntryKind)slot.Bytes.Span[KindOffset] : EntryKind.Noop;
-        return new(new((ulong)index), new((ulong)slot.Term), kind, payload);
+        return new(new((ulong)index), new((ulong)slot.Term), slot.Kind, payload);
     }
 
     /// <summary>Whether an entry is a DotNext member list.</summary>
@@ -219,7 +195,8 @@ internal sealed class StoredEntries(string path)
 
     private bool IsIntact(Slot slot)
     {
-        if (slot.Address < 0 || slot.Length is < 0 or > Limits.MessageBytesMax || slot.End < 0)
+        if (slot.Address < 0 || slot.Length is < 0 or > Limits.MessageBytesMax || slot.End < 0
+            || slot.Kind > EntryKind.Configuration)
         {
             return false;
         }
@@ -289,6 +266,8 @@ internal sealed class StoredEntries(string path)
         public long Address => Int64At(Bytes.Span, 16);
 
         public long End => Address + Length;
+
+        public EntryKind Kind => Has(HasKindFlag) ? (EntryKind)Bytes.Span[KindOffset] : EntryKind.Noop;
 
         public bool Has(byte flag) => (Bytes.Span[FlagsOffset] & flag) != 0;
     }

@@ -2,9 +2,9 @@ using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
-// Invariants that hold after every crash, and that the checks rely on:
+// Invariants that hold after every crash of a release up to 0.5.0, and that the checks rely on:
 // 1. DotNext's files are created after the server has stored that it belongs to a cluster (NodeBootstrap).
-// 2. The members, the checkpoint file and a complete state exist before the server stores StateHasFiles. So does the marker,
+// 2. The members, the checkpoint file and a complete state exist before the server stores the next state. So does the marker,
 //    in every release that gives the members a checksum.
 // 3. The checkpoint, the state and the marker are overwritten with one write of a fixed length. Pages never grow.
 // 4. An entry is committed only after a checkpoint includes it, and is never dropped afterwards. The marker records such an
@@ -36,21 +36,21 @@ internal sealed class StoredFiles(string path)
     private string StateFile => Path.Combine(_log, StoredVote.FileName);
 
     /// <summary>
-    /// Returns whether the files exist; if not, a server creates them. Throws <see cref="ServerFailedException"/> if one is
+    /// Returns whether the files exist; if not, they were never used. Throws <see cref="ServerFailedException"/> if one is
     /// corrupt, or if a required one is missing.
     /// </summary>
     /// <param name="bootstrapState">The state of the server's <see cref="NodeBootstrap"/>.</param>
     /// <param name="snapshot">The last position of the server's latest snapshot.</param>
     public bool Check(ulong bootstrapState, LogPosition snapshot)
     {
-        if (bootstrapState < NodeBootstrap.StateJoined && File.Exists(_members))
+        if (bootstrapState < NodeBootstrap.StateJoined && (File.Exists(_members) || Directory.Exists(_log)))
         {
             throw Corruption.Of(
                 Path.Combine(Path.GetDirectoryName(path)!, EngineMarker.ServerDirectory),
                 $"it belongs to no cluster, but {path} does");
         }
 
-        bool isRequired = bootstrapState > NodeBootstrap.StateJoined;
+        bool isRequired = bootstrapState > NodeBootstrap.StateJoined || snapshot.Index > LogIndex.Zero;
         string[] pages = [Path.Combine(_log, StoredEntries.Metadata), Path.Combine(_log, StoredEntries.Data)];
         string? missing = Array.Find([_members, StateFile, CheckpointFile], static file => !File.Exists(file))
             ?? Array.Find(pages, static directory => !Directory.Exists(directory));
@@ -117,7 +117,7 @@ internal sealed class StoredFiles(string path)
 
     private void CheckTerm(StoredEntries entries, LogPosition snapshot)
     {
-        long term = (long)StoredVote.ReadTerm(_log).Value;
+        long term = (long)StoredVote.Read(_log).Term.Value;
         long reached = Math.Max(entries.IntactTermAt(entries.ReadCheckpoint().Last), snapshot.Index > LogIndex.Zero ? 1 : 0);
         if (term < reached)
         {

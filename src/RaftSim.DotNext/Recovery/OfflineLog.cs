@@ -1,3 +1,4 @@
+using DotNext.Net.Cluster;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -7,80 +8,84 @@ using RaftSim.Wire;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Reads the log in a stopped server's data directory, in the same form that the storage tools use for the built-in engine. It
-/// bypasses DotNext, which would write to the files. The caller must hold the directory lock.
+/// Reads the log in a stopped server's data directory, in the same form that the storage tools use for the built-in engine. Until
+/// a migration is complete, that is the <see cref="LegacyLog"/>. The caller must hold the directory lock.
 /// </summary>
 internal sealed class OfflineLog
 {
     private static readonly string _engine = new DotNextEngine().Name;
 
-    private readonly StoredEntries _entries;
     private readonly List<string> _notes = [];
 
-    // The servers of all configurations, by name.
-    private readonly Dictionary<string, ServerId> _serversByName = new(StringComparer.Ordinal);
+    // The servers of all configurations, by the form in which a vote for them is stored.
+    private readonly Dictionary<ServerId, ServerId> _candidates = [];
 
     /// <summary>
     /// Reads the log. Throws <see cref="ServerFailedException"/> if a server would reject it or fail while replaying it.
     /// </summary>
     /// <param name="directory">The data directory.</param>
-    /// <param name="server">
-    /// The server's local log, which holds its identity, its snapshot and the initial configuration.
-    /// </param>
+    /// <param name="server">The server's own log and snapshot.</param>
     public OfflineLog(string directory, LogReading server)
     {
-        string engine = Path.Combine(directory, _engine);
-        LogPath = Path.Combine(engine, "log");
-        MembersPath = Path.Combine(engine, "members");
-        _entries = new(LogPath);
-        Start = server.Snapshot?.Snapshot.Last ?? default;
-        bool hasFiles = new StoredFiles(engine).Check(server.State.HardState.Term.Value, Start);
-        (Members, MembersVersion, _) = MemberFileFormat.Read(MembersPath) ?? (MemberList.Of([]), -1, false);
-        long last = (long)Start.Index.Value;
-        if (hasFiles)
+        RecoveredState state = new() { Cluster = server.State.Cluster };
+        Action<Action<LogEntry>>? rescan = null;
+        LegacyLog? legacy = LegacyLog.Read(directory, server);
+        if (legacy is not null)
         {
-            Start = Directory.Exists(Path.Combine(directory, "state")) ? FindStartOfStateOnDisk() : Start;
-            (Commit, last) = CheckEntries();
+            State = legacy.State;
+            state = state with { HardState = legacy.HardState, LogStart = legacy.Start, Unloaded = legacy.Outline() };
+            rescan = visit => VisitEntries(legacy, visit);
+            _notes.AddRange(legacy.Notes);
+        }
+        else if (server.State.EngineState is { } bytes)
+        {
+            State = EngineState.Decode(bytes);
+            state = server.State;
+            rescan = visit => VisitEntries(server, visit);
+        }
+        else
+        {
+            State = new(MemberList.Of([]), -1) { InitialConfiguration = LegacyLog.BootstrapConfigurationOf(server.State) };
         }
 
-        LogEntry? first = server.State.LoadedEntries is [{ } entry, ..] ? entry : null;
-        if ((server.Snapshot is { } stored ? SnapshotMap.Decode(stored.Manifest).Configuration : first?.Payload) is { } payload)
-        {
-            Adopt(NamedConfiguration.Decode(payload), isCommitted: true);
-        }
-
-        UnloadedLog outline = Scan(last);
-        Reading = Combine(server, outline, hasFiles ? StoredVote.Read(LogPath, _serversByName) : default);
-        Contents = LogContents.OfCustomEngine(Reading, first);
+        LogIndex snapshot = server.Snapshot?.Snapshot.Last.Index ?? default;
+        Commit = Math.Max(State.Commit, (long)snapshot.Value);
+        LogReading reading = Combine(server, state, rescan);
+        Contents = LogContents.OfCustomEngine(reading, State.InitialConfiguration);
         if (Contents.Problem is var (index, rule))
         {
-            throw new ServerFailedException($"entry {index} of the log in {LogPath}: {rule}");
+            throw new ServerFailedException(legacy is null
+                ? $"{EngineMarker.ServerDirectory}/{server.DamageAt(index, rule)}"
+                : $"entry {index} of the log in {legacy.LogPath}: {rule}");
+        }
+
+        ScanMembership(reading, snapshot);
+        (Term term, ServerId vote) = state.HardState;
+        ServerId candidate = vote.IsNone ? default : _candidates.GetValueOrDefault(vote, new("unknown"));
+        Reading = Combine(server, state with { HardState = new(term, candidate) }, rescan);
+        if (state.LogStart.Index > snapshot)
+        {
+            _notes.Add($"entries {snapshot.Next} to {state.LogStart.Index} are only in the state on disk; only the server can "
+                + "check that state, and changes of the configuration or of autopilot's settings in these entries are not shown");
+        }
+
+        if (server.State.EngineState is not null && Directory.Exists(LegacyLog.DirectoryIn(directory)))
+        {
+            _notes.Add($"the migration of {_engine}/ was interrupted; the server completes it at startup");
         }
     }
 
-    /// <summary>The directory of DotNext's log.</summary>
-    public string LogPath { get; }
-
-    /// <summary>The path of the <see cref="MemberStore"/>.</summary>
-    public string MembersPath { get; }
-
-    /// <summary>DotNext's entries, term and vote, with the server's identity, snapshot and segments.</summary>
+    /// <summary>The engine's entries, term and vote, with the server's identity, snapshot and segments.</summary>
     public LogReading Reading { get; }
 
     /// <summary>The decoded contents of <see cref="Reading"/>.</summary>
     public LogContents Contents { get; }
 
-    /// <summary>The position before the first entry.</summary>
-    public LogPosition Start { get; }
+    /// <summary>The stored state. It has no members if the server has only recorded its bootstrap.</summary>
+    public EngineState State { get; }
 
-    /// <summary>The stored commit index. Later entries may be committed, too.</summary>
+    /// <summary>The stored commit index, or the end of the snapshot. Later entries may be committed, too.</summary>
     public long Commit { get; }
-
-    /// <summary>The stored members.</summary>
-    public MemberList Members { get; }
-
-    /// <summary>The version of <see cref="Members"/>.</summary>
-    public long MembersVersion { get; }
 
     /// <summary>The index of the last member list in the log; 0 for none.</summary>
     public long LastMemberListIndex { get; private set; }
@@ -97,67 +102,53 @@ internal sealed class OfflineLog
     /// <summary>Whether a data directory belongs to this engine.</summary>
     public static bool IsIn(string directory) => string.Equals(EngineMarker.Read(directory), _engine, StringComparison.Ordinal);
 
-    /// <summary>Returns the name of one of the server's own files, relative to the data directory.</summary>
-    public static FileId InServerDirectory(FileId file) => new($"{EngineMarker.ServerDirectory}/{file}");
+    /// <summary>Returns the stored form of a vote for the member with a name.</summary>
+    public static ServerId VoteFor(string name) => EngineState.VoteFor(ClusterMemberId.FromEndPoint(MemberList.EndPointOf(name)));
 
-    // A server with an on-disk state machine starts from that state's checkpoint, which may be later than its metadata-only
-    // snapshot. DotNext then deletes the pages before the checkpoint.
-    private LogPosition FindStartOfStateOnDisk()
+    private static FileId InServerDirectory(FileId file) => new($"{EngineMarker.ServerDirectory}/{file}");
+
+    private static void VisitEntries(LegacyLog legacy, Action<LogEntry> visit)
     {
-        LogPosition start = _entries.FindStart(Start, StoredVote.ReadTerm(LogPath));
-        if (start != Start)
+        foreach (LogEntry entry in legacy.EntriesAfter(legacy.Start.Index))
         {
-            _notes.Add($"entries {Start.Index.Next} to {start.Index} are only in the state on disk; only the server can check "
-                + "that state, and changes of the configuration or of autopilot's settings in these entries are not shown");
+            visit(entry);
         }
-
-        return start;
     }
 
-    private (long Commit, long Last) CheckEntries()
+    // Leaves out the entry of the bootstrap, which has the same index and term as the entry that replaced it.
+    private static void VisitEntries(LogReading server, Action<LogEntry> visit) => server.Rescan!(entry =>
     {
-        (long commit, long last, long stored) = _entries.Check(Start, ReplacementMarker.Read(LogPath)?.From);
-        if (last < stored)
+        if (entry.Index > CommittedConfiguration.FirstIndex || entry.Kind != EntryKind.Configuration)
         {
-            _notes.Add(FormattableString.Invariant(
-                $"entries {last + 1} to {stored}: a crash interrupted their replacement; the server discards them at startup"));
+            visit(entry);
         }
-        else if (_entries.FindWrittenEnd(last) is var written && written > last)
-        {
-            _notes.Add(FormattableString.Invariant($"entries {last + 1} to {written} are beyond the checkpoint; ")
-                + "a crash leaves such entries unacknowledged, and the server discards them");
-        }
+    });
 
-        return (commit, last);
-    }
-
-    private UnloadedLog Scan(long last)
+    private void ScanMembership(LogReading reading, LogIndex snapshot)
     {
-        LogMetadata outline = new();
-        LogPosition end = Start;
-        foreach (LogEntry entry in EntriesThrough(last))
+        ReadOnlyMemory<byte> first =
+            reading.Snapshot is { } stored ? SnapshotMap.Decode(stored.Manifest).Configuration : State.InitialConfiguration;
+        if (!first.IsEmpty)
         {
-            long index = (long)entry.Index.Value;
-            end = new(entry.Index, entry.Term);
-            outline.Append(entry.Index, entry.Term, entry.Payload.Length);
-            LastMemberListIndex = _entries.IsMemberList(index) ? index : LastMemberListIndex;
+            Adopt(NamedConfiguration.Decode(first), isCommitted: true);
+        }
 
-            // LogContents reports a configuration that cannot be decoded.
-            if (entry.Kind == EntryKind.Configuration && NamedConfiguration.TryDecode(entry.Payload) is { } configuration)
+        reading.ForEachEntry(entry =>
+        {
+            if (entry.Index <= snapshot || Contents.IsLogReplaced)
             {
-                Adopt(configuration, isCommitted: index <= Commit);
+                return;
             }
-        }
 
-        return new(end, outline.Runs, []);
-    }
-
-    private IEnumerable<LogEntry> EntriesThrough(long last)
-    {
-        for (long index = (long)Start.Index.Value + 1; index <= last; index++)
-        {
-            yield return _entries.Read(index);
-        }
+            if (EntryKinds.IsMemberList(entry))
+            {
+                LastMemberListIndex = (long)entry.Index.Value;
+            }
+            else if (entry.Kind == EntryKind.Configuration && NamedConfiguration.TryDecode(entry.Payload) is { } configuration)
+            {
+                Adopt(configuration, isCommitted: (long)entry.Index.Value <= Commit);
+            }
+        });
     }
 
     private void Adopt(NamedConfiguration configuration, bool isCommitted)
@@ -170,27 +161,21 @@ internal sealed class OfflineLog
 
         foreach ((string name, ConfiguredServer server) in configuration.Servers)
         {
-            _serversByName[name] = server.Id;
+            _candidates[VoteFor(name)] = server.Id;
         }
     }
 
-    private LogReading Combine(LogReading server, UnloadedLog outline, HardState vote) => new(new FrameLocator())
+    private static LogReading Combine(LogReading server, RecoveredState state, Action<Action<LogEntry>>? rescan) => new(new())
     {
         Id = server.Id,
         Disk = server.Disk,
-        State = new() { Cluster = server.State.Cluster, HardState = vote, LogStart = Start, Unloaded = outline },
+        State = state,
         Segments = [.. server.Segments.Select(static segment => segment with { File = InServerDirectory(segment.File) })],
         Snapshot = server.Snapshot is { } snapshot ? snapshot with { File = InServerDirectory(snapshot.File) } : null,
         Unfinished = [.. server.Unfinished.Select(InServerDirectory)],
         Frames = server.Frames,
         SyncedThrough = server.SyncedThrough,
         Damage = null,
-        Rescan = visit =>
-        {
-            foreach (LogEntry entry in EntriesThrough((long)outline.Last.Index.Value))
-            {
-                visit(entry);
-            }
-        },
+        Rescan = rescan,
     };
 }

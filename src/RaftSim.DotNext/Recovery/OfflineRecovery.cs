@@ -1,18 +1,12 @@
-using DotNext.Net.Cluster;
-using DotNext.Net.Cluster.Consensus.Raft;
-using DotNext.Net.Cluster.Consensus.Raft.Membership;
-using DotNext.Net.Cluster.Consensus.Raft.StateMachine;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
-using DotNextEntry = DotNext.Net.Cluster.Consensus.Raft.StateMachine.LogEntry;
-using IDotNextStateMachine = DotNext.Net.Cluster.Consensus.Raft.StateMachine.IStateMachine;
 
 namespace RaftSim.DotNext;
 
 // Safety argument (each hazard, and what prevents it):
-// 1. Two different entries share an index and term. The new term is far above any that elections have used, and is durable
-//    before the first entry is written. A retry uses another term.
+// 1. Two different entries share an index and term. The new term is far above any that elections have used.
 // 2. A survivor without this log is elected. The other survivors use the new member list only for voting until this server has
 //    replicated it (MemberAdvertisement). Release 0.3.0 adopts a committed member list immediately, so the list is committed
 //    here only for one or two survivors, where every majority includes this server.
@@ -21,11 +15,7 @@ namespace RaftSim.DotNext;
 // 4. An older member list replaces the new one. The new version is the index of its entry, which is above every list in the
 //    log. The stored version may be beyond the end of the log, because lists also arrive out of band. Empty entries then fill
 //    the gap.
-// 5. An interruption leaves a member list that is inconsistent with the log. The write order is term, member list,
-//    configuration, commit index, member file. Until the last step the server counts votes as before, or completes that step
-//    itself from committed entries. A retry detects that the members differ from the configuration, and appends both entries
-//    again.
-// 6. The state machine misses entries. They are only stored here, and the server applies them when it starts.
+// 5. An interruption leaves members that differ from the log. Term, both entries, commit index and members are one batch.
 //
 // As with the built-in engine, only the operator can keep removed servers from returning with their old data directories, or
 // avoid recovering a server with a shorter log. The command warns about both.
@@ -33,10 +23,11 @@ namespace RaftSim.DotNext;
 // Two survivors always need the commit, because the other one may not know this one as a voter. A single one needs it if it was
 // not a voter, or moves. The other survivors recognize the recovery by its term, and do not campaign until they have its entries.
 
-/// <summary>Writes a <see cref="MembershipRecovery"/> to DotNext's files. The directory must be locked.</summary>
+/// <summary>Writes a <see cref="MembershipRecovery"/> to the log. The directory must be locked.</summary>
 internal sealed class OfflineRecovery
 {
     private const int CommittedSurvivorsMax = 2;
+    private const int EmptyEntriesPerBatchMax = 100_000;
 
     private readonly OfflineLog _log;
     private readonly NamedConfiguration _newConfig;
@@ -49,7 +40,7 @@ internal sealed class OfflineRecovery
         _log = log;
         _newConfig = log.Latest.Next(plan.After);
         _name = _newConfig.NameOf(plan.Self.Disk)!;
-        _listIndex = Math.Max((long)log.Contents.Last.Index.Value, log.MembersVersion) + 1;
+        _listIndex = Math.Max((long)log.Contents.Last.Index.Value, Math.Max(log.State.MembersVersion, MemberStore.Initial)) + 1;
         _commitReason = UnelectableReason(plan.Self);
         Plan = plan with { Index = new((ulong)_listIndex + 1) };
     }
@@ -58,7 +49,7 @@ internal sealed class OfflineRecovery
     public MembershipRecovery Plan { get; }
 
     /// <summary>Whether the survivors are a majority of DotNext's members. They then need no recovery.</summary>
-    public bool IsMajority => _newConfig.Names.Count(IsMember) > _log.Members.Members.Count / 2;
+    public bool IsMajority => _newConfig.Names.Count(IsMember) > _log.State.Members.Members.Count / 2;
 
     /// <summary>Warnings about risks specific to this engine.</summary>
     public IReadOnlyList<string> Notes => _newConfig.Servers.Count == 1 ? [] :
@@ -76,7 +67,7 @@ internal sealed class OfflineRecovery
     /// <param name="problem">Why the recovery is not possible; empty if it is.</param>
     public static OfflineRecovery? Prepare(OfflineLog log, IReadOnlyList<ServerAddress> peers, Prng prng, out string problem)
     {
-        bool isInEffect = log.MembersVersion >= log.LastMemberListIndex && log.Members.HasExactly(log.Latest.Names);
+        bool isInEffect = log.State.MembersVersion >= log.LastMemberListIndex && log.State.Members.HasExactly(log.Latest.Names);
         if (MembershipRecovery.PlanFrom(log.Reading, log.Contents, isInEffect, peers, prng, out problem) is not { } plan)
         {
             return null;
@@ -94,12 +85,50 @@ internal sealed class OfflineRecovery
     }
 
     /// <summary>
-    /// Writes the recovery durably. Throws <see cref="DataFolderException"/> or <see cref="IOException"/> if the disk fails;
-    /// running the recovery again then completes it.
+    /// Migrates the directory if necessary, and writes the recovery durably. Throws <see cref="DataFolderException"/> if the disk
+    /// is full or fails.
     /// </summary>
-    public Task WriteAsync() => throw new NotImplementedException($"{IsCommitted}");
+    /// <param name="directory">The data directory.</param>
+    /// <param name="server">The server's own files, open for exclusive use.</param>
+    public void Write(string directory, DataFolder server)
+    {
+        LogMigration.Run(directory, server, NullLogger.Instance);
+        LogPosition last = _log.Contents.Last;
+        bool restarts = _log.Contents.IsLogReplaced || last.Index == LogIndex.Zero;
+        List<LogEntry> entries = [];
+        for (LogIndex index = last.Index.Next; index < Plan.Index.Previous; index = index.Next)
+        {
+            // A gap may be too large for one batch. Its entries alone change no membership.
+            entries.Add(new(index, Plan.Term, EntryKind.Noop, default));
+            if (entries.Count == EmptyEntriesPerBatchMax)
+            {
+                Append(_log.State);
+            }
+        }
 
-    private bool IsMember(string name) => _log.MembersVersion > MemberStore.Provisional && _log.Members.Contains(name);
+        MemberList members = MemberList.Of(_newConfig.Names);
+        entries.Add(new(Plan.Index.Previous, Plan.Term, EntryKind.Noop, members.Bytes));
+        entries.Add(new(Plan.Index, Plan.Term, EntryKind.Configuration, _newConfig.Payload));
+        long commit = IsCommitted ? (long)Plan.Index.Value : _log.Commit;
+        Append(_log.State with { Members = members, MembersVersion = _listIndex, Commit = commit });
+
+        void Append(EngineState state)
+        {
+            server.Append(_log.Reading, new()
+            {
+                // The server acts as the leader of the new term, so it votes for itself.
+                HardState = new(Plan.Term, OfflineLog.VoteFor(_name)),
+                RestartAt = restarts ? last : null,
+                Entries = new ReadOnlyMemory<LogEntry>[] { entries.ToArray() },
+                EngineState = state.Encode(),
+            });
+            restarts = false;
+            entries.Clear();
+        }
+    }
+
+    private bool IsMember(string name) =>
+        _log.State.MembersVersion > MemberStore.Provisional && _log.State.Members.Contains(name);
 
     private string? UnelectableReason(ConfiguredServer self)
     {

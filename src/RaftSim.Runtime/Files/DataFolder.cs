@@ -13,13 +13,22 @@ public sealed class DataFolder : IDisposable
     private readonly string _directory;
     private readonly IDisk _disk;
     private readonly Func<DiskCompletion> _nextCompletion;
+    private WriteAheadLog? _log;
+    private ulong _sequence;
 
-    private DataFolder(string directory, IDisk disk, Func<DiskCompletion> nextCompletion)
+    /// <summary>Uses an open disk. No operation is left in progress when a method returns.</summary>
+    internal DataFolder(string directory, IDisk disk, Func<DiskCompletion> nextCompletion)
     {
         _directory = directory;
         _disk = disk;
         _nextCompletion = nextCompletion;
     }
+
+    /// <inheritdoc cref="WriteAheadLogOptions.SegmentBytes"/>
+    internal long SegmentBytes { get; init; } = 64L << 20;
+
+    /// <inheritdoc cref="IDisk.FreeBytes"/>
+    internal long? FreeBytes => _disk.FreeBytes;
 
     /// <summary>
     /// Opens a directory for reading only; nothing in it is created or changed. Throws <see cref="DataFolderException"/>
@@ -69,22 +78,31 @@ public sealed class DataFolder : IDisposable
     }
 
     /// <summary>
-    /// Appends a batch to the log, as its server would. The batch is durable when this returns. Must be called only
-    /// once. Throws <see cref="DataFolderException"/> when the log is rejected or the disk fails; it is then unknown
-    /// whether the batch is in the log.
+    /// Appends a batch to the log, as its server would. The batch is durable when this returns. Throws
+    /// <see cref="DataFolderException"/> when the log is rejected, or the disk is full or fails; it is then unknown whether the
+    /// batch is in the log.
     /// </summary>
     /// <param name="reading">The result of reading this directory.</param>
     /// <param name="batch">The batch.</param>
     public void Append(LogReading reading, in LogBatch batch)
     {
         ArgumentNullException.ThrowIfNull(reading);
-        WriteAheadLog log = new(
-            _disk, new() { RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging });
-        log.Open();
-        WaitForEvent(log, WriteAheadLogEventKind.Opened);
-        log.Append(batch);
+        WriteAheadLog log = _log ?? OpenLog(reading);
+        log.Append(batch with { Sequence = ++_sequence });
         log.Flush();
         WaitForEvent(log, WriteAheadLogEventKind.Durable);
+    }
+
+    /// <summary>Opens the log for writing, which makes everything in it durable. Throws like <see cref="Append"/>.</summary>
+    internal WriteAheadLog OpenLog(LogReading reading)
+    {
+        WriteAheadLog log = new(_disk, new()
+        {
+            RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging, SegmentBytes = SegmentBytes,
+        });
+        log.Open();
+        WaitForEvent(log, WriteAheadLogEventKind.Opened);
+        return _log = log;
     }
 
     /// <summary>Releases the directory.</summary>
@@ -104,15 +122,37 @@ public sealed class DataFolder : IDisposable
 
     private void WaitForEvent(WriteAheadLog log, WriteAheadLogEventKind kind)
     {
-        WriteAheadLogEvent logEvent;
-        while (!log.TryTakeEvent(out logEvent))
+        if (Drain(log, kind))
         {
-            log.Complete(_nextCompletion());
+            return;
         }
 
-        if (logEvent.Kind != kind)
+        // The second attempt preallocates less.
+        log.RetrySpace();
+        if (!Drain(log, kind))
         {
-            throw new DataFolderException(_directory, logEvent.Text);
+            throw new DataFolderException(_directory, "the disk is full; free some space, and try again");
         }
+    }
+
+    // Completes all operations, and returns whether the event has occurred.
+    private bool Drain(WriteAheadLog log, WriteAheadLogEventKind kind)
+    {
+        bool hasOccurred = false;
+        while (log.HasOperations)
+        {
+            log.Complete(_nextCompletion());
+            while (log.TryTakeEvent(out WriteAheadLogEvent logEvent))
+            {
+                hasOccurred |= logEvent.Kind == kind;
+                if (logEvent.Kind == WriteAheadLogEventKind.Failed)
+                {
+                    _log = null;
+                    throw new DataFolderException(_directory, logEvent.Text);
+                }
+            }
+        }
+
+        return hasOccurred;
     }
 }

@@ -461,7 +461,7 @@ public sealed class RaftServerOptions
         WallClockOrigin = wallClockOrigin,
         EngineName = EngineName,
         LogMemoryBytes = LogMemoryBytes,
-        SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
+        SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 
     // True for a joining server that reuses the initial servers' settings, and so is not in Peers.

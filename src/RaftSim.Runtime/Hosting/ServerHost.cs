@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private readonly Lock _lifecycle = new();
     private readonly PauseGate _pause = new();
 
+    // Receives the disk's completions until the engine is open, because the loop does not exist yet.
+    private volatile BlockingCollection<DiskCompletion>? _engineCompletions = [];
     private ITransport? _transport;
     private IDisk? _disk;
     private ApplyStage? _apply;
@@ -253,12 +256,12 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         (_transport, Address) = _resources.OpenTransport(HandleReceived);
-        _disk = _resources.OpenDisk(completion =>
-            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
+        _disk = _resources.OpenDisk(HandleDiskCompletion);
         SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
-        _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         (_disk as FileDisk)?.Syncs = syncs;
         (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
+        _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
+        _engineCompletions = null;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
@@ -311,7 +314,10 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     {
         Name = Name,
         Address = Address,
-        Folder = Path.Combine(_resources.EngineDirectory(), engine.Name),
+        Folder = Path.Combine(engine.HasFiles ? _resources.EngineDirectory() : DataDirectory ?? "", engine.Name),
+        ServerFiles = DataDirectory is { } directory
+            ? new(directory, _disk!, _engineCompletions!.Take) { SegmentBytes = _options.SegmentBytes }
+            : null,
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
@@ -322,6 +328,18 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>
         transport is IStreamTransport streams && _resources.Link is { } link ? link.Wrap(streams) : transport as IStreamTransport;
+
+    private void HandleDiskCompletion(DiskCompletion completion)
+    {
+        if (_engineCompletions is { } completions)
+        {
+            completions.Add(completion, CancellationToken.None);
+        }
+        else
+        {
+            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk));
+        }
+    }
 
     private void HandleReceived(Envelope envelope)
     {

@@ -76,7 +76,7 @@ internal static class StorageRecovery
         }
         else
         {
-            dotNext.WriteAsync().GetAwaiter().GetResult();
+            dotNext.Write(log.FullPath, directory);
         }
 
         terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "

@@ -68,9 +68,13 @@ internal sealed class StoredLog
     public (LogReading Reading, LogContents Contents) Read(DataFolder directory)
     {
         LogReading reading = directory.ReadPaged(ReportProgress);
-        if (reading.Damage is { } corruption)
+        if (_isDotNext)
         {
-            throw Corrupted(_isDotNext ? corruption with { File = OfflineLog.InServerDirectory(corruption.File) } : corruption);
+            DotNext = ReadDotNext(reading);
+        }
+        else if (reading.Damage is { } corruption)
+        {
+            throw Corrupted(corruption);
         }
 
         if (reading.Segments.Count == 0)
@@ -78,9 +82,9 @@ internal sealed class StoredLog
             throw new UsageException($"--data-dir \"{_pathArgument}\": {DescribeMissingLog()}");
         }
 
-        if (_isDotNext)
+        if (DotNext is { } log)
         {
-            return ReadDotNext(reading);
+            return (log.Reading, log.Contents);
         }
 
         LogContents contents = LogContents.Of(reading);
@@ -89,12 +93,11 @@ internal sealed class StoredLog
             : (reading, contents);
     }
 
-    private (LogReading Reading, LogContents Contents) ReadDotNext(LogReading server)
+    private OfflineLog ReadDotNext(LogReading server)
     {
         try
         {
-            DotNext = new OfflineLog(FullPath, server);
-            return (DotNext.Reading, DotNext.Contents);
+            return new OfflineLog(FullPath, server);
         }
         catch (ServerFailedException e)
         {

@@ -72,44 +72,46 @@ public sealed class LogContents
     public static LogContents Of(LogReading reading)
     {
         ArgumentNullException.ThrowIfNull(reading);
+        return new LogContents().Replay(reading, trustsStart: false);
+    }
+
+    /// <summary>
+    /// Like <see cref="Of"/>, for the log of a custom engine. After a migration, it may begin later than a metadata-only snapshot
+    /// ends, and with an estimated term.
+    /// </summary>
+    /// <param name="reading">The log.</param>
+    /// <param name="initial">The initial configuration, which the engine keeps outside its entries; empty if it has none.</param>
+    internal static LogContents OfCustomEngine(LogReading reading, ReadOnlyMemory<byte> initial)
+    {
         LogContents contents = new();
-        contents.Last = reading.State.LogStart;
+        if (reading.Snapshot is null && !initial.IsEmpty)
+        {
+            contents.Configuration = WireCodec.Configurations.Decode(initial);
+            contents.ConfigurationIndex = new(1);
+            contents.ConfigurationTerm = new(1);
+        }
+
+        return contents.Replay(reading, trustsStart: reading.State.LogStart.Index >= reading.Snapshot?.Snapshot.Last.Index);
+    }
+
+    private LogContents Replay(LogReading reading, bool trustsStart)
+    {
+        Last = reading.State.LogStart;
         LogPosition snapshot = default;
         if (reading.Snapshot is { } stored)
         {
-            contents.Restore(stored);
+            Restore(stored);
             snapshot = stored.Snapshot.Last;
-            if (!ContainsEntry(reading, snapshot))
+            if (!trustsStart && !ContainsEntry(reading, snapshot))
             {
-                contents.IsLogReplaced = true;
-                contents.Last = snapshot;
-                return contents;
+                IsLogReplaced = true;
+                Last = snapshot;
+                return this;
             }
         }
 
-        reading.ForEachEntry(entry => contents.Add(entry, isInSnapshot: entry.Index <= snapshot.Index));
-        return contents;
-    }
-
-    /// <summary>Like <see cref="Of"/>, for the log of a custom engine, which has no entries that the snapshot includes.</summary>
-    /// <param name="reading">The log.</param>
-    /// <param name="first">The initial configuration, which the server keeps outside that log; null if it has none.</param>
-    internal static LogContents OfCustomEngine(LogReading reading, LogEntry? first)
-    {
-        LogContents contents = new() { Last = reading.State.LogStart };
-        if (reading.Snapshot is { } stored)
-        {
-            contents.Restore(stored);
-        }
-        else if (first is { } entry)
-        {
-            contents.Configuration = WireCodec.Configurations.Decode(entry.Payload);
-            contents.ConfigurationIndex = entry.Index;
-            contents.ConfigurationTerm = entry.Term;
-        }
-
-        reading.ForEachEntry(entry => contents.Add(entry, isInSnapshot: false));
-        return contents;
+        reading.ForEachEntry(entry => Add(entry, isInSnapshot: entry.Index <= snapshot.Index));
+        return this;
     }
 
     private static bool ContainsEntry(LogReading reading, in LogPosition last) => last.Index >= reading.State.LogStart.Index
