@@ -106,7 +106,7 @@ internal static partial class LogMigration
         };
     }
 
-    [LoggerMessage(20, LogLevel.Information, "Migrating {Entries} entries from {Directory} into the server's log. "
+    [LoggerMessage(20, LogLevel.Warning, "Migrating {Entries} entries from {Directory} into the server's log. "
         + "Releases up to 0.5.0 cannot open the data directory afterwards")]
     private static partial void Migrating(ILogger logger, ulong entries, string directory);
 
