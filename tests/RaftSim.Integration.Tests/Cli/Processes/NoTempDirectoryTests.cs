@@ -18,6 +18,7 @@ public sealed class NoTempDirectoryTests : IDisposable
     [InlineData(Engines.Builtin, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
     [InlineData(Engines.DotNext, "--data-dir=data", "the state belongs to Large, but this cluster runs")]
     [InlineData(Engines.Builtin, "--ephemeral", "more than 67108864 bytes need a temporary file; set VARIABLE to a directory.")]
+    [InlineData(Engines.DotNext, "--ephemeral", "more than 67108864 bytes need a temporary file; set VARIABLE to a directory.")]
     public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
     {
         await using ChildServer server = Start(
@@ -45,16 +46,6 @@ public sealed class NoTempDirectoryTests : IDisposable
         aboutLarge = aboutLarge.Replace("VARIABLE", _variable, StringComparison.Ordinal);
         Assert.Contains($"500 (failed to restore from snapshot: {aboutLarge}", error.Split('\n')[^2], StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_directory.Path, "raftsim-*", SearchOption.AllDirectories));
-    }
-
-    [Fact]
-    public async Task An_engine_without_any_directory_names_the_cause()
-    {
-        await using ChildServer server = Start(
-            "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", "dotnext", "--ephemeral");
-        await server.Error.WaitForAsync(
-            "missing" + Path.DirectorySeparatorChar + $": specify a data directory, or set {_variable}.");
-        Assert.Equal(1, await server.EndAsync());
     }
 
     // A file in place of the directory stops the superuser, too, and Windows cannot create the directory.

@@ -118,6 +118,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.5.0", Engines.Builtin)]
     [InlineData("release-0.5.0", Engines.DotNext)]
     [InlineData("format-2", Engines.DotNext)]
+    [InlineData("one-log", Engines.DotNext)]
     [Vetted]
     public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
     {
@@ -174,6 +175,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.5.0-dotnext", Engines.DotNext)]
     [InlineData("format-2-dotnext", Engines.DotNext)]
+    [InlineData("one-log-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.DotNext;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -328,8 +330,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer survivor = await StartAsync(engine, servers: 2);
         await TestBed.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
         await TestBed.AddAsync(survivor, times: 100);
-        await UntilAsync(
-            () => (engine == Engines.Builtin ? survivor.Status.LogStart : survivor.Status.Snapshot).Index.Value >= 60);
+        await UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
         await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
 
         string[] directory = ["--data-dir", survivor.Name];
@@ -344,34 +345,40 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(100, await SumAsync(survivor));
     }
 
-    // A server that starts from a checkpoint lets DotNext delete the entries before it, and may crash before it stores a stub.
-    // Entry 191 ends a page, so no entry at all is left then.
+    // Release 0.5.0 let DotNext delete the pages before the checkpoint, and could crash before it stored a stub. Entry 63 ends
+    // a page, so only the checkpoint has its term. The stored state has the sum 130, and each later entry adds 1.
     [Theory]
-    [InlineData(150)]
-    [InlineData(191)]
-    public async Task A_survivor_whose_DotNext_log_begins_at_its_checkpoint_is_recovered(ulong lastIndex)
+    [InlineData(70, 80, false)]
+    [InlineData(63, 80, false)]
+    [InlineData(63, 63, false)]
+    [InlineData(70, 80, true)]
+    [InlineData(63, 63, true)]
+    public async Task An_old_DotNext_log_that_begins_at_its_checkpoint_is_migrated(long checkpoint, long last, bool recovers)
     {
-        _configure = static options => options.SnapshotEntries = 100_000;
-        LocalServer survivor = await StartAsync(Engines.DotNext, servers: 2);
-        await TestBed.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+        await Archives.ExtractStoredAsync("state-on-disk-dotnext.tar.gz", _directory.Path);
+        LegacyFiles files = new(Path.Combine(_directory.Path, "s1"));
+        LogEntry add = new StoredEntries(files.Log).Read(36);
+        files.WriteEntries(37, checkpoint, term: 1, add);
+        files.WriteEntries(checkpoint + 1, last, term: 2, add);
+        files.SetTerm(3);
+        files.SetCheckpoint(checkpoint, last);
+        files.SetMembers(3, recovers ? ["s1:1", "s2:1"] : ["s1:1"]);
+        File.Delete(Path.Combine(files.Log, "metadata", "0"));
+        byte[] state = await File.ReadAllBytesAsync(StateFile);
+        LegacyFiles.EditHeader(state.AsSpan(sizeof(long), 72), offset: 48, checkpoint);
+        await File.WriteAllBytesAsync(StateFile, state);
 
-        // Opening the second session takes one entry.
-        int sum = (int)(lastIndex - (await TestBed.AddAsync(survivor, times: 1)).Value);
-        LogIndex last = await TestBed.AddAsync(survivor, times: sum - 1);
-        await UntilAsync(() => survivor.Status.Applied >= last);
-        await _cluster.Servers.Single(server => server != survivor).KillAsync().WaitAsync(TestBed.Timeout);
-        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
-        await survivor.StartAsync().WaitAsync(TestBed.Timeout);
-        await UntilAsync(() => !File.Exists(Path.Combine(_directory.Path, survivor.Name, "dotnext", "log", "metadata", "1")));
-        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
-        Array.ForEach(Directory.GetFiles(Path.Combine(_directory.Path, survivor.Name, "server"), "*.snap"), File.Delete);
+        files.Migrate();
+        string[] command = recovers ? ["recover", "--peers", "s1", "--yes"] : ["verify"];
+        (string text, _) = await InProcess.EndAsync(0, _directory.Path, null, ["storage", .. command, "--data-dir", "s1"]);
 
-        (string text, _) = await InProcess.EndAsync(
-            0, _directory.Path, null, "storage", "recover", "--data-dir", survivor.Name, "--peers", survivor.Name, "--yes");
-
-        Assert.Matches("note: entries 1 to (128|191|192) are only in the state on disk", text);
-        await StartAgainAsync(survivor);
-        Assert.Equal(sum, await SumAsync(survivor));
+        Assert.Contains("note: entries 31 to 63 are only in the state on disk", text, StringComparison.Ordinal);
+        LocalServer server = await StartAsync(Engines.DotNext);
+        Assert.Equal(130 + last - checkpoint, await SumAsync(server));
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        Assert.Equal((0, false), (files.Read().Notes.Count, files.Read().Contents.IsLogReplaced));
+        await StartAgainAsync(server);
+        Assert.Equal(130 + last - checkpoint, await SumAsync(server));
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
@@ -414,7 +421,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         {
             options.SnapshotEntries = 10;
             options.TrailingEntries = 2;
-            options.SegmentBytes = options.Engine is null ? 4_096 : options.SegmentBytes;
+            options.SegmentBytes = 4_096;
             TestBed.KeepDeadServers(options);
             _configure(options);
         }

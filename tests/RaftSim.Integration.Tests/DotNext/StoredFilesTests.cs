@@ -1,11 +1,9 @@
-using System.Buffers.Binary;
 using System.Globalization;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
-using RaftSim.Server;
 using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.DotNext;
@@ -64,58 +62,61 @@ public sealed class StoredFilesTests : IDisposable
     [InlineData(Members, "flip 30")]
     [InlineData(Replacing, "flip 0")]
     [InlineData(Replacing, "flip 7")]
-    public async Task A_corrupt_file_is_refused(string file, string change)
+    [InlineData(Checkpoint, "indexes 146 146")]
+    [InlineData(State, "term 1")]
+    public async Task A_corrupt_or_older_file_of_format_2_is_refused(string file, string change)
     {
-        await RunAsync();
+        await Archives.ExtractStoredAsync("format-2-dotnext.tar.gz", _directory.Path);
         Change(file, change);
-        await RequireRefusedAsync(file);
-    }
-
-    [Theory]
-    [InlineData(Checkpoint)]
-    [InlineData(State)]
-    public async Task An_older_copy_of_a_file_is_refused(string file)
-    {
-        await RunAsync();
-        byte[] older = await File.ReadAllBytesAsync(At(file));
-        await RunAsync();
-        await File.WriteAllBytesAsync(At(file), older);
         await RequireRefusedAsync(file);
     }
 
     [Fact]
     public async Task The_member_list_shows_that_an_empty_checkpoint_of_an_earlier_release_is_corrupt()
     {
-        await RunAsync();
-        Change(Replacing, "length 0");
+        await Archives.ExtractStoredAsync("variables-dotnext.tar.gz", _directory.Path);
+        File.Delete(Assert.Single(Directory.GetFiles(At("server"), "*.snap")));
         Change(Checkpoint, "length 0");
         await RequireRefusedAsync(Checkpoint);
     }
 
-    [Fact]
-    public async Task A_server_does_not_use_the_log_under_a_new_identity()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_server_does_not_use_the_log_under_a_new_identity(bool hasMembers)
     {
-        await RunAsync();
+        await Archives.ExtractStoredAsync("release-0.5.0-dotnext.tar.gz", _directory.Path);
         Directory.Delete(At("server"), recursive: true);
+        if (!hasMembers)
+        {
+            File.Delete(At(Members));
+        }
 
-        // The first attempt creates the identity.
-        await FailToStartAsync();
+        // The first attempt creates the directory.
+        Assert.Contains($"{At("server")} is corrupt: ", await FailToStartAsync(), StringComparison.Ordinal);
         await RequireRefusedAsync("server");
+    }
+
+    [Fact]
+    public async Task A_server_does_not_start_without_the_files_that_it_has_not_migrated()
+    {
+        await Archives.ExtractStoredAsync("release-0.5.0-dotnext.tar.gz", _directory.Path);
+        Directory.Delete(At("dotnext"), recursive: true);
+
+        Assert.Contains($"{At("dotnext")} is missing or corrupt", await FailToStartAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Entries_beyond_the_checkpoint_are_noted_and_discarded()
     {
-        await RunAsync();
-        byte[] checkpoint = File.ReadAllBytes(At(Checkpoint));
-        byte[] marker = File.ReadAllBytes(At(Replacing));
-        long last = new StoredEntries(At("dotnext/log")).ReadCheckpoint().Last;
-        await RunAsync();
-        await File.WriteAllBytesAsync(At(Checkpoint), checkpoint);
-        await File.WriteAllBytesAsync(At(Replacing), marker);
+        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _directory.Path);
+        Change(Checkpoint, "indexes 140 140");
 
-        Assert.StartsWith($"note: entries {last + 1} to ", await VerifyAsync(), StringComparison.Ordinal);
-        await RunAsync();
+        Assert.StartsWith("note: entries 141 to 146 are beyond", await VerifyAsync(), StringComparison.Ordinal);
+        await using ServerHost server = Open();
+        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        Assert.Matches("^ok: .* 20 entries", await VerifyAsync());
     }
 
     // The server has stored a leader's snapshot, but DotNext has not flushed. The snapshot may be of a later term.
@@ -149,46 +150,19 @@ public sealed class StoredFilesTests : IDisposable
         Assert.False(new StoredFiles(At("dotnext")).Check(NodeBootstrap.StateJoined, default));
     }
 
-    // Release 0.4.0 decodes the list after the version, ignores the rest, and takes a marker below 1 for no replacement.
     [Fact]
-    public async Task Files_are_migrated_to_a_format_that_release_0_4_0_reads_and_rewrites()
+    public async Task Every_flipped_bit_in_the_member_file_is_detected()
     {
-        await Archives.ExtractStoredAsync("release-0.4.0-dotnext.tar.gz", _directory.Path);
-        byte[] original = await File.ReadAllBytesAsync(At(Members));
-        for (int start = 0; start < 2; start++)
-        {
-            await using (ServerHost server = Open())
-            {
-                await server.StartAsync().WaitAsync(TestBed.Timeout);
-            }
-
-            byte[] members = await File.ReadAllBytesAsync(At(Members));
-            Assert.Equal(original.Length + 8, members.Length);
-            Assert.Equal(original[..8], members[..8]);
-            Assert.True(MemberList.Decode(members.AsMemory(8)).HasExactly(MemberList.Decode(original.AsMemory(8)).Names));
-            byte[] marker = await File.ReadAllBytesAsync(At(Replacing));
-            Assert.Equal((8, true), (marker.Length, BinaryPrimitives.ReadInt64LittleEndian(marker) < 0));
-
-            await File.WriteAllBytesAsync(At(Members), original);
-            Change(Replacing, "index 0");
-            await VerifyAsync();
-        }
-    }
-
-    [Fact]
-    public void Every_flipped_bit_in_the_member_file_is_detected()
-    {
-        string path = Path.Combine(_directory.Path, "members");
-        using MemberStore written = new(path);
-        written.Save(MemberList.Of(["s1:4647", "s2:4647"]), 7);
-        byte[] bytes = File.ReadAllBytes(path);
+        await Archives.ExtractStoredAsync("release-0.5.0-dotnext.tar.gz", _directory.Path);
+        string path = At(Members);
+        Assert.NotNull(MemberFileFormat.Read(path));
+        byte[] bytes = await File.ReadAllBytesAsync(path);
         for (int bit = 0; bit < bytes.Length * 8; bit++)
         {
             byte[] flipped = [.. bytes];
             flipped[bit / 8] ^= (byte)(1 << (bit % 8));
-            File.WriteAllBytes(path, flipped);
-            using MemberStore read = new(path);
-            Assert.True(read.Version < MemberStore.Provisional, $"bit {bit}");
+            await File.WriteAllBytesAsync(path, flipped);
+            Assert.True(MemberFileFormat.Read(path) is null, $"bit {bit}");
         }
     }
 
@@ -227,7 +201,8 @@ public sealed class StoredFilesTests : IDisposable
         Assert.Equal(before, Describe());
 
         // Some files are too large for a hash.
-        string Describe() => string.Join('\n', new DirectoryInfo(At("dotnext")).EnumerateFiles("*", SearchOption.AllDirectories)
+        string Describe() => string.Join('\n', new DirectoryInfo(Data).EnumerateFiles("*", SearchOption.AllDirectories)
+            .Where(static one => !DirectoryLock.IsLockFile(one.Name))
             .Select(static one => $"{one.FullName} {one.Length} {one.LastWriteTimeUtc:O}").Order(StringComparer.Ordinal));
     }
 
@@ -240,15 +215,6 @@ public sealed class StoredFilesTests : IDisposable
             await server.Completion.WaitAsync(TestBed.Timeout);
         });
         return refused.Message;
-    }
-
-    // Runs a cluster of one server until it has committed entries in a new term.
-    private async Task RunAsync()
-    {
-        await using ServerHost server = Open();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
-            () => server.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
     }
 
     private ServerHost Open()

@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Text.Json.Nodes;
 using RaftSim.DotNext;
+using RaftSim.Integration.Tests.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -12,8 +12,6 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests what is particular to <c>raftsim storage</c> with <c>dotnext</c>, on a stopped cluster of three.</summary>
 public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 {
-    private const int LastOffset = 12;
-
     private static readonly string[] _addresses = ["127.0.0.1:24101", "127.0.0.1:24111", "127.0.0.1:24121"];
 
     private readonly TempDirectory _directory = new();
@@ -22,6 +20,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     private JsonNode _before = null!;
 
     private string Data => Path.Combine(_directory.Path, "s1");
+
+    private LegacyFiles Files => new(Data);
 
     private long Last => (long)_before["LastIndex"]!;
 
@@ -85,19 +85,24 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         Assert.Equal(before, StoredDirectory.Fingerprint(Data));
     }
 
-    // Entries count only up to the checkpoint, so restoring it and the members gives the state after each step.
+    // Release 0.5.0 wrote the term, each of the two entries, and the members one after another.
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task A_second_run_completes_an_interrupted_recovery(int durableEntries)
+    public async Task A_recovery_that_was_interrupted_in_an_earlier_release_is_completed(int durableEntries)
     {
-        byte[] members = await File.ReadAllBytesAsync(At("dotnext", "members"));
+        _directory.Copy("s1", "old");
         await RecoverAsync(_addresses[0]);
-        await File.WriteAllBytesAsync(At("dotnext", "members"), members);
-        byte[] checkpoint = await File.ReadAllBytesAsync(At("dotnext", "log", "checkpoint"));
-        BinaryPrimitives.WriteInt64LittleEndian(checkpoint.AsSpan(LastOffset), Last + durableEntries);
-        await File.WriteAllBytesAsync(At("dotnext", "log", "checkpoint"), checkpoint);
+        LegacyFiles files = Files;
+        LogEntry[] entries = [.. files.Read().Reading.State.Entries.TakeLast(2)];
+        Directory.Delete(Data, recursive: true);
+        _directory.Copy("old", "s1");
+        long term = (long)entries[0].Term.Value;
+        files.SetTerm(term);
+        files.WriteEntries(Last + 1, Last + 1, term, entries[0]);
+        files.WriteEntries(Last + 2, Last + 2, term, entries[1]);
+        files.SetCheckpoint(Last, Last + durableEntries);
 
         Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
 
@@ -105,15 +110,52 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync(_addresses[0]);
     }
 
-    [Fact]
-    public async Task Members_that_are_newer_than_the_log_are_replaced()
+    [Theory]
+    [InlineData(100)]
+    [InlineData(100_001)]
+    public async Task Members_that_are_newer_than_the_log_are_replaced(int beyondLog)
     {
-        SaveMembers("s1", Last + 100, _addresses);
+        SaveMembers("s1", Last + beyondLog, _addresses);
 
         await RecoverAsync(_addresses[0]);
 
-        RequireMembers(Last + 101, _addresses[0]);
+        RequireMembers(Last + beyondLog + 1, _addresses[0]);
         await RequireClusterAsync(_addresses[0]);
+    }
+
+    // The log is copied from its first page on, because the snapshot is hidden meanwhile. With another term it replaces that log.
+    [Theory]
+    [InlineData(false, 147)]
+    [InlineData(true, 120)]
+    public async Task A_log_that_begins_before_its_snapshot_is_recovered(bool isReplaced, long last)
+    {
+        string snapshot = Assert.Single(Directory.GetFiles(At("server"), "*.snap"));
+        File.Move(snapshot, At("hidden"));
+        Directory.CreateDirectory(At("state"));
+        Files.SetCheckpoint(100, Last);
+        Files.Migrate();
+        Directory.Delete(At("state"));
+        Assert.EndsWith("but there is no snapshot", await RefuseAsync(_addresses[0]), StringComparison.Ordinal);
+        File.Move(At("hidden"), snapshot);
+        if (isReplaced)
+        {
+            Files.RaiseSnapshotTerm();
+        }
+
+        _before = await InspectAsync();
+        await RecoverAsync(_addresses[0]);
+
+        Assert.Equal((120, last + 2), CommitAndLast());
+        await RequireClusterAsync(_addresses[0]);
+    }
+
+    [Fact]
+    public async Task Corruption_of_a_migrated_log_is_reported_with_file_and_offset()
+    {
+        Files.Migrate();
+        StoredDirectory.Flip(At("server"), StoredDirectory.First, 3_000);
+
+        Assert.Matches($@": server/{StoredDirectory.First}, offset \d+: .* was synced$", await RefuseAsync(_addresses[0]));
     }
 
     [Fact]
@@ -139,7 +181,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         await RecoverAsync(_addresses[..2]);
 
-        Assert.Equal((Last + 2, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+        Assert.Equal((Last + 2, Last + 2), CommitAndLast());
         await RequireClusterAsync(_addresses[..2]);
     }
 
@@ -164,8 +206,13 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         for (int i = 0; i < survivors; i++)
         {
             await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(TestBed.Timeout);
-            using MemberStore file = new(Path.Combine(_directory.Path, $"s{i + 1}", "dotnext", "members"));
-            Assert.Equal((Last + 1, true), (file.Version, file.List.HasExactly(_addresses[..survivors])));
+        }
+
+        await DisposeAsync();
+        for (int i = 0; i < survivors; i++)
+        {
+            EngineState state = new LegacyFiles(Path.Combine(_directory.Path, $"s{i + 1}")).Read().State;
+            Assert.Equal((Last + 1, true), (state.MembersVersion, state.Members.HasExactly(_addresses[..survivors])));
         }
     }
 
@@ -173,12 +220,12 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_recovery_with_three_survivors_commits_nothing()
     {
-        long commit = new StoredEntries(At("dotnext", "log")).ReadCheckpoint().Commit;
+        long commit = CommitAndLast().Commit;
         SaveMembers("s1", Last, [.. _addresses, "127.0.0.1:24131"]);
 
         await RecoverAsync(_addresses);
 
-        Assert.Equal((commit, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+        Assert.Equal((commit, Last + 2), CommitAndLast());
     }
 
     [Theory]
@@ -192,7 +239,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         string text = await RecoverAsync(_addresses[..2]);
 
         Assert.Equal(expected, text.Contains("are a majority", StringComparison.Ordinal));
-        Assert.Equal((Last + 2, Last + 2), new StoredEntries(At("dotnext", "log")).ReadCheckpoint());
+        Assert.Equal((Last + 2, Last + 2), CommitAndLast());
     }
 
     // The others could not reach it, because they use their committed configurations.
@@ -205,10 +252,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Provisional_members_do_not_count_as_voters()
     {
-        using (MemberStore file = new(At("dotnext", "members")))
-        {
-            file.SaveProvisional(MemberList.Of(_addresses[..2]), file.Version);
-        }
+        SaveMembers("s1", MemberStore.Provisional, _addresses[..2]);
 
         Assert.Contains("is not a voter", await RefuseAsync(_addresses), StringComparison.Ordinal);
         Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[..2]), StringComparison.Ordinal);
@@ -246,8 +290,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task An_interrupted_replacement_is_noted_and_left_as_it_is()
     {
-        await RecoverAsync(_addresses[0]);
-        await File.WriteAllBytesAsync(At("dotnext", "log", "replacing"), BitConverter.GetBytes(Last + 1));
+        Files.SetCheckpoint(Last, Last + 2);
+        Files.SetReplacing(Last + 1);
         string before = StoredDirectory.Fingerprint(Data);
 
         (string text, _) = await InProcess.EndAsync(0, Data, null, "storage", "verify", "--data-dir", Data);
@@ -274,16 +318,19 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         return line;
     }
 
-    private void SaveMembers(string server, long version, string[] names)
+    private void SaveMembers(string server, long version, string[] names) =>
+        new LegacyFiles(Path.Combine(_directory.Path, server)).SetMembers(version, names);
+
+    private (long Commit, long Last) CommitAndLast()
     {
-        using MemberStore file = new(Path.Combine(_directory.Path, server, "dotnext", "members"));
-        Assert.True(file.Save(MemberList.Of(names), version));
+        OfflineLog log = Files.Read();
+        return (log.State.Commit, (long)log.Contents.Last.Index.Value);
     }
 
     private void RequireMembers(long version, string name)
     {
-        using MemberStore file = new(At("dotnext", "members"));
-        Assert.Equal((version, name), (file.Version, MemberList.NameOf(Assert.Single(file.List.Members))));
+        EngineState state = Files.Read().State;
+        Assert.Equal((version, name), (state.MembersVersion, Assert.Single(state.Members.Names)));
     }
 
     // Starts s1 and the servers after it at these addresses. They must be the only voters, and have the stored settings.
