@@ -14,6 +14,9 @@ public interface IRaftEngine
     /// </summary>
     string Name { get; }
 
+    /// <summary>Whether the engine writes to <see cref="EngineServices.Folder"/>, and so may need a temporary one.</summary>
+    internal bool HasFiles => true;
+
     /// <summary>
     /// Whether the engine never blocks, and may be called from within its own <see cref="EngineServices.Wake"/>. Any thread may
     /// then run an iteration of the server's loop, as with the built-in engine.
@@ -65,4 +68,10 @@ public sealed record EngineServices
 
     /// <summary>Creates loggers.</summary>
     public required ILoggerFactory Loggers { get; init; }
+
+    /// <summary>
+    /// The server's own log and snapshots, usable only during <see cref="IRaftEngine.Open"/>; <see langword="null"/> without a
+    /// data directory. The server disposes their disk.
+    /// </summary>
+    internal DataFolder? ServerFiles { get; init; }
 }
