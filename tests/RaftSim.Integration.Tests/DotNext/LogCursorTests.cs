@@ -49,13 +49,13 @@ public sealed class LogCursorTests
         await using EngineHost host = WithNode();
         await host.ReceiveAsync(1, 1);
         host.Log.CommitAsFollower(1);
-        _ = host.Log.InstallAsync(new(new(9), new(1)), CancellationToken.None).AsTask();
         LogCursor cursor = new(new(DiskOf(1)), host.Options);
         if (!host.Log.Members.Save(MembersOf(1, 2, 3), version))
         {
             host.Log.SetHardState(term, default);
         }
 
+        _ = host.Log.InstallAsync(new(new(9), new(1)), CancellationToken.None).AsTask();
         host.Write();
         Assert.Equal((0, false), (cursor.Advance(host.Log).Length, cursor.TakeOffer(host.Log, IdOf(2)) is not null));
 

@@ -83,6 +83,18 @@ public sealed class SnapshotPositionTests
     }
 
     [Fact]
+    public async Task A_new_term_ends_the_request_for_a_snapshot()
+    {
+        await using EngineHost host = WithNode();
+        _ = host.Log.InstallAsync(At(2), CancellationToken.None).AsTask();
+
+        host.Log.SetHardState(4, default);
+        host.Sync();
+
+        Assert.Null(host.Log.RequestedSnapshot);
+    }
+
+    [Fact]
     public async Task The_snapshot_of_a_cancelled_request_is_offered_until_the_server_has_its_entries()
     {
         await using EngineHost host = WithNode();
