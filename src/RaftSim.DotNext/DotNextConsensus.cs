@@ -27,9 +27,6 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     private readonly PeerTracker _peers;
     private readonly StandbyController _standby;
     private readonly List<RaftMessage> _messages = [];
-
-    // Sent once the leader's node has stopped. A heartbeat that overtook them would make the voters refuse the successor.
-    private readonly List<RaftMessage> _transferMessages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
     private Leadership? _leadership;
     private MonoTime? _lastLedAt;
@@ -204,12 +201,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             _heartbeatAt = _now;
         }
 
-        if (Node is { IsStarted: true })
-        {
-            _messages.AddRange(_transferMessages);
-            _transferMessages.Clear();
-        }
-
+        _standby.TakeMessages(Node, _messages);
         _slices[0] = entries;
         RaftMessage[] messages = [.. _messages];
         _messages.Clear();
@@ -534,23 +526,10 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
 
     private void StepDownIfReady()
     {
-        if (!IsLeader || !_leadership.TryStepDown(_now))
+        if (IsLeader && _leadership.TryStepDown(_now))
         {
-            return;
+            RaftMessage request = new() { Kind = RaftMessageKind.TimeoutNow, From = _start.Id, To = TransferTarget, Term = Term };
+            _standby.Yield(Node!, Configuration, request, _leadership.AllowsFastTransfer(_peers), _now);
         }
-
-        bool isFast = _leadership.AllowsFastTransfer(_peers);
-        ulong round = isFast ? StandbyController.FastRound : 0;
-        foreach (ConfiguredServer server in Configuration.Servers)
-        {
-            bool isTarget = server.Id == TransferTarget;
-            if (server.Id != _start.Id && (isFast || !isTarget))
-            {
-                RaftMessageKind kind = isTarget ? RaftMessageKind.TimeoutNow : RaftMessageKind.StandBy;
-                _transferMessages.Add(new() { Kind = kind, From = _start.Id, To = server.Id, Term = Term, Round = round });
-            }
-        }
-
-        _standby.Begin(Node, Term, isFast, _now);
     }
 }

@@ -65,7 +65,10 @@ internal sealed class LogReplay(LogPaging? paging = null)
             _entries.RemoveAll(entry => entry.Index == _start.Index);
         }
 
-        RecoveredState state = new() { Cluster = _cluster, HardState = _hardState, LogStart = _start, EngineState = _engineState };
+        RecoveredState state = new()
+        {
+            Cluster = _cluster, HardState = _hardState, LogStart = _start, EngineState = _engineState,
+        };
         return _outline is null
             ? state with { Entries = _entries }
             : state with { Unloaded = new UnloadedLog(LogCheckpoint.Last, _outline.Runs, _entries) };

@@ -131,7 +131,8 @@ internal sealed class NodeBootstrap
     /// Whether the node can start for the first time. The first leader takes a response of a started node for proof that the
     /// initial configuration is stored.
     /// </summary>
-    public bool IsReadyToStart(LogIndex delivered) => Node is { Name: null, Log.IsHardStateDurable: true } && delivered >= _replayEnd;
+    public bool IsReadyToStart(LogIndex delivered) =>
+        Node is { Name: null, Log.IsHardStateDurable: true } && delivered >= _replayEnd;
 
     /// <summary>
     /// Starts the node once log replay has determined its name. Restarts it if the server was removed and re-added under

@@ -43,7 +43,8 @@ internal sealed class LeaderMonitor(
         bool IsResponsive(string name)
         {
             MonoTime heartbeat = _respondedAt.GetValueOrDefault(committed.Current.Find(name).Disk);
-            MonoTime latest = MonoTime.Max(_listeningSince, MonoTime.Max(heartbeat, node.ProgressOf(name)?.RespondedAt ?? default));
+            MonoTime request = node.ProgressOf(name)?.RespondedAt ?? default;
+            MonoTime latest = MonoTime.Max(_listeningSince, MonoTime.Max(heartbeat, request));
             return string.Equals(name, node.Name, StringComparison.Ordinal) || now - latest < electionTimeout * SilenceTimeouts;
         }
     }

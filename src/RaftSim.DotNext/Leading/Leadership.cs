@@ -108,7 +108,7 @@ internal sealed class Leadership(
         return true;
     }
 
-    /// <summary>Whether all voters that have responded support a fast transfer, and could vote within its short timeout.</summary>
+    /// <summary>Whether all voters that have responded support a fast transfer, and could vote in time for one.</summary>
     public bool AllowsFastTransfer(PeerTracker peers) =>
         !node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor)
         && committed.Current.Servers.All(peer => peer.Server.Suffrage != Suffrage.Voter

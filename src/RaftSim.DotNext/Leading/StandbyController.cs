@@ -1,3 +1,5 @@
+using RaftSim.Raft;
+
 namespace RaftSim.DotNext;
 
 // DotNext has no leadership transfer, and a node refuses votes for an election timeout after it has heard from a leader. A node
@@ -9,14 +11,48 @@ namespace RaftSim.DotNext;
 /// <param name="electionTimeout">The election timeout.</param>
 internal sealed class StandbyController(Duration electionTimeout)
 {
-    /// <summary>The round of a <see cref="Raft.RaftMessageKind.StandBy"/> message for a fast transfer.</summary>
+    /// <summary>The round of a <see cref="RaftMessageKind.StandBy"/> message for a fast transfer.</summary>
     public const ulong FastRound = 1;
+
+    private readonly List<RaftMessage> _messages = [];
 
     // The term of the leader that requested standby, and when the request expires even if no new leader was elected.
     private (Term Term, MonoTime Until)? _request;
 
     // Set while the node has the short timeout. From then on it keeps that only for as long as it leads.
     private MonoTime? _successorUntil;
+
+    /// <summary>Makes a leader step down for the recipient of a request to campaign, and asks the others to stand by.</summary>
+    public void Yield(DotNextNode node, Configuration configuration, in RaftMessage timeoutNow, bool isFast, MonoTime now)
+    {
+        if (isFast)
+        {
+            _messages.Add(timeoutNow);
+        }
+
+        foreach (ConfiguredServer server in configuration.Servers)
+        {
+            if (server.Id != timeoutNow.From && server.Id != timeoutNow.To)
+            {
+                _messages.Add(timeoutNow with { Kind = RaftMessageKind.StandBy, To = server.Id, Round = isFast ? FastRound : 0 });
+            }
+        }
+
+        Begin(node, timeoutNow.Term, isFast, now);
+    }
+
+    /// <summary>
+    /// Adds the messages of <see cref="Yield"/> to a list, once the leader's node is replaced. One of its heartbeats could
+    /// otherwise follow them, and make the voters refuse the successor.
+    /// </summary>
+    public void TakeMessages(DotNextNode? node, List<RaftMessage> messages)
+    {
+        if (_messages.Count > 0 && node is { IsStarted: true })
+        {
+            messages.AddRange(_messages);
+            _messages.Clear();
+        }
+    }
 
     /// <summary>Enters standby at the request of a leader. For a fast transfer, the node also becomes ready to vote.</summary>
     public void Begin(DotNextNode? node, Term term, bool isFast, MonoTime now)

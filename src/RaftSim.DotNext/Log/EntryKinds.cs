@@ -10,7 +10,8 @@ internal static class EntryKinds
     public static ReadOnlyMemory<byte> NoopPayload { get; } = new byte[1];
 
     /// <summary>Whether an entry is DotNext's own. Such entries are not delivered to the server.</summary>
-    public static bool IsInternal(in LogEntry entry) => entry.Kind == EntryKind.Noop && entry.Payload.Length != NoopPayload.Length;
+    public static bool IsInternal(in LogEntry entry) =>
+        entry.Kind == EntryKind.Noop && entry.Payload.Length != NoopPayload.Length;
 
     /// <summary>Whether an entry is a <see cref="MemberList"/>.</summary>
     public static bool IsMemberList(in LogEntry entry) => IsInternal(entry) && !entry.Payload.IsEmpty;

@@ -15,7 +15,9 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     private readonly Inflights _unapplied = new(int.MaxValue, options.Raft.Budget.Window);
 
     // The state machine waits at a command that is to be skipped, and the servers agree on that through later entries.
-    private readonly LogIndex _skipIndex = Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
+    private readonly LogIndex _skipIndex =
+        Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
+
     private LogPosition _delivered;
 
     // Beyond the delivered entry if internal ones follow it.

@@ -189,7 +189,8 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Appends an entry to the log of the leader. Returns its index, or 0 when this server does not lead in that term and
     /// nothing was appended.
     /// </summary>
-    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term) => Append(kind, [new Proposal(payload)], term);
+    public LogIndex Append(EntryKind kind, ReadOnlyMemory<byte> payload, Term term) =>
+        Append(kind, [new Proposal(payload)], term);
 
     /// <summary>Appends entries, with the same result for the first one. Only the server loop may call this.</summary>
     public LogIndex Append(EntryKind kind, ReadOnlySpan<Proposal> batch, Term term)

@@ -56,7 +56,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
                 return;
             }
 
-            if (response is not { Value.LastIndex: long last } || response.Value.Value.Result == HeartbeatResult.UnsupportedVersion)
+            if (response is not { Value: { LastIndex: long last, Result: not HeartbeatResult.UnsupportedVersion } })
             {
                 await Task.Delay(_heartbeat, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;

@@ -83,9 +83,6 @@ public sealed class FileDisk : IDisk, IDisposable
         _lock.Dispose();
     }
 
-    /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
-    internal Action? BeforeSync { get; set; }
-
     /// <summary>Measures the syncs. Must be set before the first operation.</summary>
     internal SyncMonitor Syncs { get; set; } = SyncMonitor.None;
 
@@ -253,7 +250,6 @@ public sealed class FileDisk : IDisk, IDisposable
     private void Sync(in DiskOp op)
     {
         using SyncMonitor.Measurement sync = Syncs.Measure(isDirectory: op.Kind == DiskOpKind.SyncDirectory);
-        BeforeSync?.Invoke();
         if (op.Kind == DiskOpKind.Sync)
         {
             FileSync.Sync(Open(op.File), PathOf(op.File));

@@ -431,9 +431,6 @@ public sealed class RaftServerOptions
     /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
     internal Action<ServerNode>? IterationObserver { get; set; }
 
-    /// <summary>In a fault test, is called before the log is synced, and may block to simulate a slow disk.</summary>
-    internal Action? BeforeSync { get; set; }
-
     /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
     internal bool RefusesForeignCommands
     {

@@ -259,7 +259,6 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _disk = _resources.OpenDisk(HandleDiskCompletion);
         SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
         (_disk as FileDisk)?.Syncs = syncs;
-        (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         _engineCompletions = null;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)

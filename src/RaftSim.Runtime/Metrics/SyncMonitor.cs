@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Measures the syncs of one server, whichever engine makes them, and detects a slow disk. Thread-safe.</summary>
+/// <summary>Measures the syncs of one server, and detects a slow disk. Thread-safe.</summary>
 /// <param name="time">The clock.</param>
 /// <param name="electionTimeout">The election timeout, by which a sync counts as slow.</param>
 /// <param name="measured">Called with the duration of each sync, and with whether it was that of a directory.</param>

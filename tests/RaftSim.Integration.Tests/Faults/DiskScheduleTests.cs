@@ -79,6 +79,24 @@ public sealed class DiskScheduleTests
         return NewTest(engine).RunAsync(new(servers: 1, seed: 1, [fault, write, FaultStep.Restart(0), write]));
     }
 
+    [Theory]
+    [InlineData(Engines.Builtin, FaultStepKind.FillDisk)]
+    [InlineData(Engines.Builtin, FaultStepKind.SlowSync)]
+    [InlineData(Engines.DotNext, FaultStepKind.FillDisk)]
+    [InlineData(Engines.DotNext, FaultStepKind.SlowSync)]
+    public Task A_leader_whose_disk_is_full_or_hangs_is_replaced(string engine, FaultStepKind kind)
+    {
+        FaultStep replace = new("Replace()", async run =>
+        {
+            int first = run.Resolve(FaultStep.Leader);
+            await (kind == FaultStepKind.FillDisk ? FaultStep.FillDisk(first) : FaultStep.SlowSync(first, 60_000)).Run(run);
+            await run.RequireAsync("the leader has stayed", async () =>
+                await run.RequestAsync((first + 1) % 3, new ProposeRequest("x"u8.ToArray())) is CommandReply
+                && run.Cluster.Leader is >= 0 and var leader && leader != first);
+        });
+        return NewTest(engine).RunAsync(new(servers: 3, seed: 1, [replace]));
+    }
+
     // A server that does not sync in time is crashed instead.
     [Theory]
     [ClassData(typeof(Engines))]

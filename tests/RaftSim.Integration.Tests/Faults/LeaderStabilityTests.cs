@@ -34,7 +34,7 @@ public sealed class LeaderStabilityTests
                 $"CutStream({one}, {bytes})",
                 one,
                 (run, server) => FaultStep.CutStream(FaultStep.Leader, server, bytes).Run(run))),
-            Gen.Choose(0, 4).Select(server => FaultStep.SlowSync(server, FlushMilliseconds(target))),
+            Gen.Choose(0, 4).Select(server => FaultStep.SlowSync(server, SyncLatencyOf(target))),
             Gen.Constant(CrashFirstFollower()),
             Gen.Constant(FaultStep.Heal()));
         Gen<(int, FaultStep[])> schedules = Gen.Elements(3, 3, 5).Zip(fault.ArrayOf(5));
@@ -51,10 +51,30 @@ public sealed class LeaderStabilityTests
     [Theory]
     [ClassData(typeof(Engines))]
     public Task Slow_syncs_on_all_servers_only_delay_writes(string engine) =>
-        RunAsync(engine, 3, [.. Enumerable.Range(0, 3).Select(server => FaultStep.SlowSync(server, FlushMilliseconds(engine)))]);
+        RunAsync(engine, 3, [.. Enumerable.Range(0, 3).Select(server => FaultStep.SlowSync(server, SyncLatencyOf(engine)))]);
 
-    // A flush of DotNext's log takes three syncs.
-    private static int FlushMilliseconds(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public Task Steady_writes_on_slow_disks_all_succeed(string engine)
+    {
+        List<ServerReply?> replies = [];
+        FaultStep steadyWrites = new("SteadyWrites()", async run =>
+        {
+            Enumerable.Range(0, 3).ToList().ForEach(server => run.Cluster.SetSyncLatency(server, SyncLatencyOf(engine)));
+            List<Task<ServerReply?>> writes = [];
+            for (int write = 0; write < 30; write++)
+            {
+                writes.Add(run.RequestAsync(run.Resolve(FaultStep.Leader), SumMachine.Add(1), 30_000));
+                await run.WaitAsync(200);
+            }
+
+            replies.AddRange(await Task.WhenAll(writes));
+        });
+        return RunAsync(engine, 3, [steadyWrites], replies);
+    }
+
+    // On DotNext, a sync outlasts the timeout of its request.
+    private static int SyncLatencyOf(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
 
     private static FaultStep MoveAway(int follower) => OnFollower($"MoveAway({follower})", follower, static (run, server) =>
     {
@@ -68,7 +88,7 @@ public sealed class LeaderStabilityTests
     private static FaultStep OnFollower(string code, int follower, Func<ScheduleRun, int, Task> action) => new(code, run =>
         action(run, (run.Resolve(FaultStep.Leader) + 1 + (follower % (run.Cluster.Count - 1))) % run.Cluster.Count));
 
-    private static Task RunAsync(string target, int servers, FaultStep[] faults)
+    private static Task RunAsync(string target, int servers, FaultStep[] faults, List<ServerReply?>? replies = null)
     {
         (int Leader, Term Term, long Real, long Running) start = default;
         FaultStep begin = new("Begin()", async run =>
@@ -85,7 +105,7 @@ public sealed class LeaderStabilityTests
             TimeSpan paused = Stopwatch.GetElapsedTime(start.Real) - RunningTime.Clock.GetElapsedTime(start.Running);
             if (target is not Engines.DotNext || paused <= _pauseMax)
             {
-                Assert.IsType<CommandReply>(reply);
+                AssertEach([reply, .. replies ?? []], static one => Assert.IsType<CommandReply>(one));
                 Assert.Equal((start.Leader, start.Term), (run.Cluster.Leader, run.Cluster.StateOf(start.Leader).Term));
             }
         });
