@@ -515,7 +515,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         }
 
         _leadership?.Reconcile(HasNonVoters, _now);
-        if (_leadership is not null && _leadership.StepDownIfUnfit(_now))
+        if (_leadership?.StepDownIfUnfit(_now) == true)
         {
             EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name);
         }

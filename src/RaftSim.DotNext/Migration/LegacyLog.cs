@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Storage;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using RaftSim.Runtime;
-using RaftSim.Server;
 using RaftSim.Storage;
 
 namespace RaftSim.DotNext;
