@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Threading.Channels;
 using DotNext.IO.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;

@@ -1,4 +1,3 @@
-using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;

@@ -1,6 +1,5 @@
 using FsCheck;
 using FsCheck.Fluent;
-using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
