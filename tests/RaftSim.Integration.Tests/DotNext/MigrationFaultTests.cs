@@ -184,11 +184,7 @@ public sealed class MigrationFaultTests : IAsyncLifetime, IDisposable
         Assert.True(stopped is null or OperationCanceledException, $"{stopped}");
         if (mode is { } crash)
         {
-            _disk.CrashImmediately(_prng, crash);
-        }
-        else
-        {
-            _disk.Kill(_prng);
+            _disk.Crash(_prng, crash);
         }
 
         return stopped is null;
@@ -226,13 +222,27 @@ public sealed class MigrationFaultTests : IAsyncLifetime, IDisposable
     private DataFolder Open(Action<int>? beforeOperation)
     {
         int operation = 0;
-        return new(Data, _disk, Complete) { SegmentBytes = 4_096 };
+        QueuedDisk queue = new();
+        return new(Data, beforeOperation is null ? _disk : queue, Complete) { SegmentBytes = 4_096 };
 
         DiskCompletion Complete()
         {
             beforeOperation?.Invoke(operation++);
+            if (queue.Operations.TryDequeue(out DiskOp next))
+            {
+                _disk.Submit(next);
+            }
+
             Assert.True(_disk.TryComplete(_wake, out DiskCompletion completion), "no operation is in progress");
             return completion;
         }
+    }
+
+    // Holds operations back, so that none is executed after the point of an interruption.
+    private sealed class QueuedDisk : IDisk
+    {
+        public Queue<DiskOp> Operations { get; } = new();
+
+        public void Submit(in DiskOp op) => Operations.Enqueue(op);
     }
 }
