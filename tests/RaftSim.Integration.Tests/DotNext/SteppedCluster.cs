@@ -179,7 +179,10 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
         OpenGates();
         foreach (SteppedServer server in _servers)
         {
-            await server.Host.DisposeAsync();
+            // The disks go on, because a leader stops only after its last request to a removed member.
+            Task stopped = server.Host.DisposeAsync().AsTask();
+            await WithoutStepsUntilAsync(() => stopped.IsCompleted);
+            await stopped;
         }
     }
 
