@@ -37,14 +37,16 @@ public sealed class AppendSenderTests
         }
     }
 
-    // Eleven steps back, the request that matches, and the one with the entries.
+    // Eleven steps back to the only entry that the follower can match, the request that matches, and 16 with the entries.
     [Fact]
     public async Task A_divergent_tail_is_found_in_a_logarithmic_number_of_requests()
     {
-        await using Link link = new(entriesMax: 1_024);
-        await link.FillAsync([1, 1, .. Enumerable.Repeat(LeaderTerm, 800)], [.. Enumerable.Repeat(1L, 802)]);
+        await using Link link = new(entriesMax: 50);
+        long[] common = [.. Enumerable.Repeat(1L, 100), 2];
+        await link.FillAsync([.. common, .. Enumerable.Repeat(LeaderTerm, 800)], [.. common, .. Enumerable.Repeat(2L, 800)]);
+        Compact(link.Follower.Log, common.Length);
 
-        Assert.True(await link.ConvergesAsync(requests: 13, isLost: static () => false));
+        Assert.True(await link.ConvergesAsync(requests: 28, isLost: static () => false));
     }
 
     [Fact]
