@@ -82,18 +82,16 @@ public sealed class SnapshotPositionTests
         Assert.Equal((3, 4, null), (host.Log.LastCommittedEntryIndex, host.Log.LastEntryIndex, host.Log.RequestedSnapshot));
     }
 
-    // The entry fills its segment, and the next segment has no batch yet.
     [Fact]
-    public async Task The_members_outlive_the_segments_that_a_snapshot_replaces()
+    public async Task A_new_term_ends_the_request_for_a_snapshot()
     {
         await using EngineHost host = WithNode();
-        await host.ReceiveAsync(1, Command(3) with { Content = new byte[100_000] });
-        host.Disk.Release(new(1));
-        host.Disk.Sync();
+        _ = host.Log.InstallAsync(At(2), CancellationToken.None).AsTask();
 
-        await host.CrashAsync(At(1));
+        host.Log.SetHardState(4, default);
+        host.Sync();
 
-        Assert.Equal([1, 2], NumbersOf(host.Log.Members.List));
+        Assert.Null(host.Log.RequestedSnapshot);
     }
 
     [Fact]
