@@ -55,8 +55,10 @@ internal sealed class LeaderMonitor(
         LogIndex durable = new((ulong)node.Log.DurableIndex);
         AppendSender[] senders = [.. node.Replicators.InUse.Select(static member => member.Sender)];
 
-        // A voter whose syncs outlast a request could not win an election, so it does not count as faster.
-        _disk.Compare(durable, new((ulong)senders.Select(static sender => sender.PromptIndex).DefaultIfEmpty().Max()), now);
+        // A successor needs the votes of a majority, and a vote times out like a request. So that majority must be faster.
+        long prompt = senders.Select(static sender => sender.PromptIndex).OrderDescending()
+            .ElementAtOrDefault(node.Members.List.Members.Count / 2);
+        _disk.Compare(durable, new((ulong)prompt), now);
         bool blocksVoter = node.IsDiskStalled && senders.Any(static sender => sender.WaitsForDisk);
         return _disk.DetectHang(durable, blocksVoter, now) || now >= _disk.Deadline;
     }

@@ -80,6 +80,7 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     protected override void Configure(RaftServerOptions options, int server)
     {
         base.Configure(options, server);
+        options.SegmentBytes = 8 << 10;
         options.SystemTime = RunningTime.Clock;
         options.ElectionTimeout = Duration.Milliseconds(Setup.Schedule.Servers <= 3 && !nodes.ChangesMembership ? 200 : 400);
         options.InitialAutopilot = options.InitialAutopilot with

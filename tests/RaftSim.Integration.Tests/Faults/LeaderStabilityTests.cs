@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using FsCheck;
 using FsCheck.Fluent;
@@ -57,18 +58,18 @@ public sealed class LeaderStabilityTests
     [ClassData(typeof(Engines))]
     public Task Steady_writes_on_slow_disks_all_succeed(string engine)
     {
-        List<ServerReply?> replies = [];
+        const int Writes = 30;
+        ConcurrentQueue<ServerReply?> replies = [];
         FaultStep steadyWrites = new("SteadyWrites()", async run =>
         {
             Enumerable.Range(0, 3).ToList().ForEach(server => run.Cluster.SetSyncLatency(server, SyncLatencyOf(engine)));
-            List<Task<ServerReply?>> writes = [];
-            for (int write = 0; write < 30; write++)
+            for (int write = 0; write < Writes; write++)
             {
-                writes.Add(run.RequestAsync(run.Resolve(FaultStep.Leader), SumMachine.Add(1), 30_000));
+                run.History.Send(run.Resolve(FaultStep.Leader), SumMachine.Add(1), replies.Enqueue);
                 await run.WaitAsync(200);
             }
 
-            replies.AddRange(await Task.WhenAll(writes));
+            await run.RequireAsync("a write got no response", () => Task.FromResult(replies.Count == Writes));
         });
         return RunAsync(engine, 3, [steadyWrites], replies);
     }
@@ -88,7 +89,7 @@ public sealed class LeaderStabilityTests
     private static FaultStep OnFollower(string code, int follower, Func<ScheduleRun, int, Task> action) => new(code, run =>
         action(run, (run.Resolve(FaultStep.Leader) + 1 + (follower % (run.Cluster.Count - 1))) % run.Cluster.Count));
 
-    private static Task RunAsync(string target, int servers, FaultStep[] faults, List<ServerReply?>? replies = null)
+    private static Task RunAsync(string target, int servers, FaultStep[] faults, IEnumerable<ServerReply?>? replies = null)
     {
         (int Leader, Term Term, long Real, long Running) start = default;
         FaultStep begin = new("Begin()", async run =>
