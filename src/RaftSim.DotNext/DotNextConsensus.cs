@@ -467,14 +467,14 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             heartbeat.Members?.ApplyTo(node);
         }
 
-        _messages.Add(PeerHeartbeat.ResponseTo(message, _protocolLevel, Term));
+        _messages.Add(PeerHeartbeat.ResponseTo(message, _protocolLevel, Term, node.IsDiskStalled));
     }
 
     private void HandleResponse(in RaftMessage message)
     {
         _peers.RecordResponse(message, _now);
         _bootstrap.RecordResponse(message.Disk);
-        _leadership?.Monitor.RecordResponse(message.Disk, _now);
+        _leadership?.Monitor.RecordResponse(message.Disk, PeerHeartbeat.IsDiskStalled(message), _now);
         long term = PeerHeartbeat.TermOf(message);
         if (Leader.IsNone && Node is { IsStarted: true } node && PeerHeartbeat.ShouldAdoptTerm(node.Term, term))
         {

@@ -18,6 +18,6 @@ internal static partial class EngineLog
     public static partial void RoundTripTooLong(
         ILogger logger, string server, Duration roundTrip, Duration electionTimeout, Duration needed);
 
-    [LoggerMessage(3, LogLevel.Warning, "{Server} steps down, because its disk hangs or is full")]
+    [LoggerMessage(3, LogLevel.Warning, "The disk of {Server} hangs or is full. It steps down if a majority has faster disks")]
     public static partial void DiskHangs(ILogger logger, string server);
 }

@@ -49,8 +49,8 @@ internal sealed record PeerHeartbeat
         SentAt = new((long)message.Hint.Value),
     };
 
-    /// <summary>Returns the response to a heartbeat, with the responder's protocol level and term.</summary>
-    public static RaftMessage ResponseTo(in RaftMessage heartbeat, ulong level, Term term) => new()
+    /// <summary>Returns the response to a heartbeat, with the responder's protocol level, term and state of its disk.</summary>
+    public static RaftMessage ResponseTo(in RaftMessage heartbeat, ulong level, Term term, bool isDiskStalled = false) => new()
     {
         Kind = RaftMessageKind.HeartbeatReply,
         From = heartbeat.To,
@@ -59,6 +59,7 @@ internal sealed record PeerHeartbeat
         Term = heartbeat.Term,
         LogTerm = term,
         Round = level,
+        Reject = isDiskStalled,
         Hint = heartbeat.Hint,
     };
 
@@ -67,6 +68,9 @@ internal sealed record PeerHeartbeat
     /// </summary>
     public static (ulong Level, MonoTime? SentAt) ReadResponse(in RaftMessage response) =>
         (response.Round, response.Hint == LogIndex.Zero ? null : new MonoTime((long)response.Hint.Value));
+
+    /// <summary>Returns whether the responder's disk is stalled. Releases up to 0.5.0 never say so.</summary>
+    public static bool IsDiskStalled(in RaftMessage response) => response.Reject;
 
     /// <summary>Returns the responder's term. Releases up to 0.5.0 send 0.</summary>
     public static long TermOf(in RaftMessage response) => (long)response.LogTerm.Value;

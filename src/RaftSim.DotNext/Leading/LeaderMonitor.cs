@@ -1,5 +1,3 @@
-using RaftSim.Raft;
-
 namespace RaftSim.DotNext;
 
 /// <summary>
@@ -16,16 +14,18 @@ internal sealed class LeaderMonitor(
     // In election timeouts. Heartbeats may queue behind a large request on a slow link.
     private const int SilenceTimeouts = 2;
 
-    private readonly Dictionary<DiskId, MonoTime> _respondedAt = [];
-    private readonly LeaderDiskMonitor _disk = new(electionTimeout);
+    private readonly Dictionary<DiskId, (MonoTime At, bool IsDiskStalled)> _responses = [];
     private MonoTime _listeningSince = electedAt;
     private MonoTime _checkedAt = electedAt;
 
     /// <summary>Records that a server has responded to a <see cref="PeerHeartbeat"/>.</summary>
-    public void RecordResponse(DiskId from, MonoTime now) => _respondedAt[from] = now;
+    public void RecordResponse(DiskId from, bool isDiskStalled, MonoTime now) => _responses[from] = (now, isDiskStalled);
+
+    /// <summary>Whether a server has reported a stalled disk, with which it would not campaign.</summary>
+    public bool IsDiskStalled(DiskId disk) => _responses.GetValueOrDefault(disk).IsDiskStalled;
 
     /// <summary>Whether a server has responded to a heartbeat, which proves that its node is running.</summary>
-    public bool HasResponded(DiskId disk) => _respondedAt.ContainsKey(disk);
+    public bool HasResponded(DiskId disk) => _responses.ContainsKey(disk);
 
     /// <summary>Whether a majority still responds, be it to heartbeats or to DotNext's requests (dissertation §6.2).</summary>
     public bool HasQuorum(MonoTime now)
@@ -42,24 +42,22 @@ internal sealed class LeaderMonitor(
 
         bool IsResponsive(string name)
         {
-            MonoTime heartbeat = _respondedAt.GetValueOrDefault(committed.Current.Find(name).Disk);
+            MonoTime heartbeat = _responses.GetValueOrDefault(committed.Current.Find(name).Disk).At;
             MonoTime request = node.ProgressOf(name)?.RespondedAt ?? default;
             MonoTime latest = MonoTime.Max(_listeningSince, MonoTime.Max(heartbeat, request));
             return string.Equals(name, node.Name, StringComparison.Ordinal) || now - latest < electionTimeout * SilenceTimeouts;
         }
     }
 
-    /// <summary>Whether the leader should step down for its disk, by the rules of <see cref="LeaderDiskMonitor"/>.</summary>
+    /// <summary>
+    /// Whether the leader's disk is stalled, and a majority is ahead of it or waits for it. A successor needs the votes of that
+    /// majority, and a vote times out like a request. A disk that is only slow delays no commit.
+    /// </summary>
     public bool DetectHungDisk(MonoTime now)
     {
-        LogIndex durable = new((ulong)node.Log.DurableIndex);
-        AppendSender[] senders = [.. node.Replicators.InUse.Select(static member => member.Sender)];
+        return node.IsDiskStalled && node.Replicators.InUse.Count(IsFaster) > node.Members.List.Members.Count / 2;
 
-        // A successor needs the votes of a majority, and a vote times out like a request. So that majority must be faster.
-        long prompt = senders.Select(static sender => sender.PromptIndex).OrderDescending()
-            .ElementAtOrDefault(node.Members.List.Members.Count / 2);
-        _disk.Compare(durable, new((ulong)prompt), now);
-        bool blocksVoter = node.IsDiskStalled && senders.Any(static sender => sender.WaitsForDisk);
-        return _disk.DetectHang(durable, blocksVoter, now) || now >= _disk.Deadline;
+        bool IsFaster(MemberReplicator member) => now - member.Progress.RespondedAt < electionTimeout * SilenceTimeouts
+            && (member.Sender.PromptIndex > node.Log.DurableIndex || member.Sender.WaitsForDisk);
     }
 }

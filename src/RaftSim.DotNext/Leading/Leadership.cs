@@ -18,11 +18,14 @@ internal sealed class Leadership(
     // Connecting, a pre-vote and a vote take five round trips, and the target has its short timeout for one election timeout.
     private const int FastTransferDivisor = 8;
 
+    private static readonly Duration _warningInterval = Duration.Seconds(60);
+
     private readonly ServerOptions _options = start.Options;
 
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
     private MonoTime? _diskHangsSince;
+    private MonoTime _warnAt;
 
     /// <summary>The term.</summary>
     public Term Term => term;
@@ -99,7 +102,7 @@ internal sealed class Leadership(
     {
         if (_transfer.HasYielded || Membership.IsChangingMembers
             || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
-            || !(ProgressOfMember(target)?.Match >= node.Log.LastEntryIndex))
+            || !(ProgressOfCandidate(target)?.Match >= node.Log.LastEntryIndex))
         {
             return false;
         }
@@ -116,13 +119,12 @@ internal sealed class Leadership(
 
     /// <summary>
     /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true
-    /// when it first finds the disk hanging.
+    /// when a warning about the disk is due.
     /// </summary>
     public bool StepDownIfUnfit(MonoTime now)
     {
-        bool hasHung = _diskHangsSince is not null;
         bool hangs = Monitor.DetectHungDisk(now);
-        if (hangs != hasHung)
+        if (hangs != _diskHangsSince.HasValue)
         {
             _diskHangsSince = hangs ? now : null;
         }
@@ -136,7 +138,13 @@ internal sealed class Leadership(
             BeginTransfer(null, now);
         }
 
-        return hangs && !hasHung;
+        if (!node.IsDiskStalled || now < _warnAt)
+        {
+            return false;
+        }
+
+        _warnAt = now + _warningInterval;
+        return true;
     }
 
     /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>
@@ -178,8 +186,10 @@ internal sealed class Leadership(
     private string? PeerNameOf(in ConfiguredServer server) =>
         server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
 
-    private MemberProgress? ProgressOfMember(in ConfiguredServer server) =>
-        PeerNameOf(server) is { } name && node.Members.List.Contains(name) ? node.ProgressOf(name) : null;
+    private MemberProgress? ProgressOfCandidate(in ConfiguredServer server) =>
+        PeerNameOf(server) is { } name && node.Members.List.Contains(name) && !Monitor.IsDiskStalled(server.Disk)
+            ? node.ProgressOf(name)
+            : null;
 
     // Returns the responsive voter with the highest match index.
     private ServerId FindTransferTarget(MonoTime now)
@@ -187,7 +197,7 @@ internal sealed class Leadership(
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && ProgressOfMember(server) is { RespondedAt: { } respondedAt } progress
+            if (server.Suffrage == Suffrage.Voter && ProgressOfCandidate(server) is { RespondedAt: { } respondedAt } progress
                 && now - respondedAt <= _options.ElectionTimeout && progress.Match > best.Match)
             {
                 best = (server.Id, progress.Match);

@@ -65,7 +65,9 @@ internal static partial class LogMigration
 
     private static void RequireSpace(string directory, DataFolder server, IEnumerable<LogEntry> entries)
     {
-        long needed = ReserveBytes + entries.Sum(static entry => LogBudget.CostOf(entry));
+        // The end of a segment stays unused if the next batch does not fit.
+        long bytes = entries.Sum(static entry => LogBudget.CostOf(entry));
+        long needed = ReserveBytes + bytes + (bytes / server.SegmentBytes * Math.Min(2 * BatchBytesMax, server.SegmentBytes));
         if (server.FreeBytes is { } free && free < needed)
         {
             throw new DataFolderException(directory, $"migrating its log needs {ByteCount.Format(needed)} of free disk space, "

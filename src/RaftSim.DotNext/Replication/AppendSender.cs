@@ -24,7 +24,7 @@ internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat
     /// <summary>The last entry that was acknowledged without a retry, which shows that the follower's disk is fast.</summary>
     public long PromptIndex { get; private set; }
 
-    /// <summary>Whether the last request had no entries, because the leader's disk has not delivered them.</summary>
+    /// <summary>Whether the follower needs entries or a snapshot that the leader must read from its disk.</summary>
     public bool WaitsForDisk { get; private set; }
 
     /// <summary>Whether the last request had the snapshot instead of entries.</summary>
@@ -54,8 +54,8 @@ internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat
             read = log.ReadAsLeader(term, from, to);
         }
 
-        WaitsForDisk = read.Loaded is not null;
         IsSnapshot = read.Snapshot is not null;
+        WaitsForDisk = IsSnapshot || read.Loaded is not null;
         long last = read.Snapshot?.Index ?? from + read.Entries.Count - 1;
         bool hasNewEntries = last > SentThrough;
         SentThrough = Math.Max(SentThrough, last);

@@ -27,6 +27,9 @@ public sealed class DataFolder : IDisposable
     /// <inheritdoc cref="WriteAheadLogOptions.SegmentBytes"/>
     internal long SegmentBytes { get; init; } = 64L << 20;
 
+    /// <summary>The server that the log must belong to before it is written; none for the one that was read.</summary>
+    internal ServerId RequestedId { get; init; }
+
     /// <inheritdoc cref="IDisk.FreeBytes"/>
     internal long? FreeBytes => _disk.FreeBytes;
 
@@ -98,7 +101,8 @@ public sealed class DataFolder : IDisposable
     {
         WriteAheadLog log = new(_disk, new()
         {
-            RequestedId = reading.Id, NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging, SegmentBytes = SegmentBytes,
+            RequestedId = RequestedId.IsNone ? reading.Id : RequestedId,
+            NewId = reading.Id, NewDisk = reading.Disk, Paging = _paging, SegmentBytes = SegmentBytes,
         });
         log.Open();
         WaitForEvent(log, WriteAheadLogEventKind.Opened);

@@ -315,7 +315,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Address = Address,
         Folder = Path.Combine(engine.HasFiles ? _resources.EngineDirectory() : DataDirectory ?? "", engine.Name),
         ServerFiles = DataDirectory is { } directory
-            ? new(directory, _disk!, _engineCompletions!.Take) { SegmentBytes = _options.SegmentBytes }
+            ? new(directory, _disk!, _engineCompletions!.Take) { SegmentBytes = _options.SegmentBytes, RequestedId = _options.Id }
             : null,
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),

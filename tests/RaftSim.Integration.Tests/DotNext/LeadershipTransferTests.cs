@@ -87,7 +87,50 @@ public sealed class LeadershipTransferTests
 
         Assert.False(cluster.Leader.Node.IsLeaderIn(1));
         await cluster.UntilAsync(() => TransferMessages(cluster).Any());
-        Assert.Single(cluster.Logger.Lines, line => line.StartsWith("Warning: s1 steps down, because", StringComparison.Ordinal));
+        Assert.Single(cluster.Logger.Lines, line => line.StartsWith("Warning: The disk of s1 hangs", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_leader_whose_disk_hangs_only_warns_without_a_faster_majority()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
+        cluster[1].Host.DiskHangs = cluster[3].Host.DiskHangs = true;
+        await ReplicateAsync(cluster, to: 2);
+
+        PassTimeouts(cluster, 3);
+
+        AssertStillLeads(cluster);
+        Assert.Contains(cluster.Logger.Lines, line => line.StartsWith("Warning: The disk of s1 hangs", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_leader_whose_disk_hangs_steps_down_while_a_voter_waits_for_its_snapshot()
+    {
+        await using SteppedCluster cluster =
+            await SteppedCluster.StartAsync(3, static options => options with { TrailingEntries = 0 });
+        await cluster.BlockRequestsAsync(3);
+        await cluster.CommitAsync(cluster.Propose());
+        cluster.Leader.Engine.SnapshotTaken(cluster.Leader.Engine.DescribeSnapshot(cluster.Leader.Engine.Commit), cluster.Now);
+        cluster.OpenGates();
+        await cluster.UntilAsync(() => cluster[3].Offer is not null);
+        cluster[1].Host.DiskHangs = true;
+        await ReplicateAsync(cluster, to: 2);
+
+        PassTimeouts(cluster, 3);
+
+        await cluster.UntilAsync(() => cluster.Leader.Engine.Role != RaftRole.Leader);
+    }
+
+    [Fact]
+    public async Task A_voter_that_reports_a_stalled_disk_is_no_successor()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
+        RaftMessage heartbeat = cluster.Leader.Sent[^1] with { Disk = EngineHost.DiskOf(2) };
+
+        cluster.Leader.Engine.Receive(
+            PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, heartbeat.Term, isDiskStalled: true), cluster.Now);
+
+        Assert.Equal(ProposeResult.NoSuccessor, Transfer(cluster, null).Result);
     }
 
     [Fact]
@@ -213,6 +256,21 @@ public sealed class LeadershipTransferTests
         // DotNext handles this after the change of state.
         Assert.True(await node.ObserveTermAsync(node.Term).WaitAsync(TestBed.Timeout));
         Assert.Equal(expected, node.IsStandby);
+    }
+
+    private static Task ReplicateAsync(SteppedCluster cluster, int to)
+    {
+        long index = (long)cluster.Propose().First.Value;
+        return cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[to].Name)?.Match == index);
+    }
+
+    private static void PassTimeouts(SteppedCluster cluster, int timeouts)
+    {
+        for (int step = 0; step < timeouts * 2; step++)
+        {
+            cluster.Advance(_timeout / 2);
+            cluster.Step();
+        }
     }
 
     private static ProposeOutcome Transfer(SteppedCluster cluster, int? target) =>
