@@ -21,7 +21,7 @@ internal sealed class CommittedConfiguration(DiskId localDisk)
     /// <summary>The index of its entry.</summary>
     public LogIndex Index { get; private set; }
 
-    /// <summary>Whether it comes from DotNext's log, as opposed to being the initial configuration.</summary>
+    /// <summary>Whether it comes from the log, as opposed to being the initial configuration.</summary>
     public bool IsReplicated => Index > FirstIndex;
 
     /// <summary>The name of this server in the latest configuration that contains it, unless another one has it now.</summary>

@@ -45,7 +45,7 @@ internal sealed class OfflineRecovery
         Plan = plan with { Index = new((ulong)_listIndex + 1) };
     }
 
-    /// <summary>The plan, with the index that the configuration gets in DotNext's log. Its batch is not used.</summary>
+    /// <summary>The plan, with the index that the configuration gets in the log. Its batch is not used.</summary>
     public MembershipRecovery Plan { get; }
 
     /// <summary>Whether the survivors are a majority of DotNext's members. They then need no recovery.</summary>

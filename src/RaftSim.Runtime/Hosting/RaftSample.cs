@@ -10,7 +10,7 @@ namespace RaftSim.Runtime;
 internal sealed record RaftSample(
     Term Term, bool IsElected, LogIndex Commit, LogIndex First, IReadOnlyList<Term> Terms, IReadOnlyList<string> Voters);
 
-/// <summary>A consensus module that keeps its own log, and lets a fault test read it.</summary>
+/// <summary>A consensus module of a custom engine that lets a fault test read its log.</summary>
 internal interface ISampledConsensus
 {
     /// <summary>
