@@ -19,6 +19,12 @@ public sealed class DotNextEngine : IRaftEngine
     /// <inheritdoc/>
     public string Name => "dotnext";
 
+    /// <inheritdoc/>
+    bool IRaftEngine.RunsInline => true;
+
+    /// <inheritdoc/>
+    bool IRaftEngine.HasFiles => false;
+
     /// <summary>Test hook: called with a server's node before it starts to participate in the cluster.</summary>
     internal Action<DotNextNode> NodeOpened { get; init; } = static _ => { };
 
@@ -46,7 +52,16 @@ public sealed class DotNextEngine : IRaftEngine
     }
 
     /// <inheritdoc/>
-    public IOpenEngine Open(EngineServices services) => new OpenDotNextEngine(services, this);
+    public IOpenEngine Open(EngineServices services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (services.ServerFiles is { } server)
+        {
+            LogMigration.Run(Path.GetDirectoryName(services.Folder)!, server, EngineLog.LoggerOf(services));
+        }
+
+        return new OpenDotNextEngine(services, this);
+    }
 
     /// <summary>
     /// Warns about non-default settings that have no effect on DotNext. They are not errors, because earlier releases accepted
@@ -60,17 +75,6 @@ public sealed class DotNextEngine : IRaftEngine
             EngineLog.IgnoredSetting(
                 logger, services.Name, nameof(options.InflightAppendsMax), "it sends one message to a follower at a time");
         }
-
-        if (options.TrailingBytes != _defaults.TrailingBytes)
-        {
-            EngineLog.IgnoredSetting(
-                logger, services.Name, nameof(options.TrailingBytes), "only TrailingEntries limits the log before a snapshot");
-        }
-
-        if (options.SegmentBytes != _defaults.SegmentBytes)
-        {
-            EngineLog.IgnoredSetting(logger, services.Name, nameof(options.SegmentBytes), "its log has files of a fixed size");
-        }
     }
 }
 
@@ -83,6 +87,9 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
     public bool HasNonVoters => _consensus?.HasNonVoters ?? true;
 
     /// <inheritdoc/>
+    bool IConsensusEngine.IsLogPaged => true;
+
+    /// <inheritdoc/>
     public IConsensus Start(ConsensusStart start)
     {
         if (_consensus is null)
@@ -90,7 +97,16 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
             DotNextEngine.WarnAboutIgnoredSettings(start.Options, services);
         }
 
-        return _consensus = new DotNextConsensus(start, services, engine);
+        try
+        {
+            return _consensus = new DotNextConsensus(start, services, engine);
+        }
+        catch (ServerFailedException e)
+        {
+            // Reported as it is. The exception also ends this step of the server, which could otherwise bootstrap a cluster.
+            services.Fail(e);
+            throw;
+        }
     }
 
     /// <inheritdoc/>

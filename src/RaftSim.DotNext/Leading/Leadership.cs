@@ -11,19 +11,21 @@ namespace RaftSim.DotNext;
 /// <param name="committed">The committed configuration.</param>
 /// <param name="term">The term.</param>
 /// <param name="start">The identity and the settings of this server.</param>
-internal sealed class Leadership(DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start)
+/// <param name="electedAt">The current time.</param>
+internal sealed class Leadership(
+    DotNextNode node, CommittedConfiguration committed, Term term, ConsensusStart start, MonoTime electedAt)
 {
+    // Connecting, a pre-vote and a vote take five round trips, and the target has its short timeout for one election timeout.
+    private const int FastTransferDivisor = 8;
+
+    private static readonly Duration _warningInterval = Duration.Seconds(60);
+
     private readonly ServerOptions _options = start.Options;
-
-    // The data directory ids of the servers that have responded to a heartbeat, which proves that their nodes are running.
-    private readonly HashSet<DiskId> _responded = [];
-
-    // The commands that were accepted in this iteration of the server loop, and the index of the last one.
-    private readonly List<BufferedEntry> _proposed = [];
-    private long _lastProposed;
 
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
+    private MonoTime? _diskHangsSince;
+    private MonoTime _warnAt;
 
     /// <summary>The term.</summary>
     public Term Term => term;
@@ -31,11 +33,11 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Whether an entry of this term, and therefore every earlier entry, has been delivered to the server.</summary>
     public bool HasCommitted { get; set; }
 
-    /// <summary>Whether commands wait for <see cref="AppendProposed"/>.</summary>
-    public bool HasProposed => _proposed.Count > 0;
-
     /// <summary>The pending linearizable reads.</summary>
-    public PendingReads Reads { get; } = new(() => node.ConfirmReadAsync(term));
+    public PendingReads Reads { get; } = new(node.Replicators);
+
+    /// <summary>Detects the reasons to step down.</summary>
+    public LeaderMonitor Monitor { get; } = new(node, committed, start.Options.ElectionTimeout, electedAt);
 
     /// <summary>The membership changes of this term.</summary>
     public MembershipChanges Membership { get; } = new(node, committed, term, start.Options);
@@ -46,10 +48,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     /// <summary>Returns the target of the transfer in progress; the default if there is none.</summary>
     public ServerId TransferTargetAt(MonoTime now) => now < _transfer.Until ? _transfer.Target : default;
 
-    /// <summary>Records that a server has responded to a heartbeat.</summary>
-    public void RecordResponse(DiskId from) => _responded.Add(from);
-
-    /// <summary>Accepts commands for <see cref="AppendProposed"/>, unless too many entries are not applied yet.</summary>
+    /// <summary>Appends commands, unless too many entries are not applied yet.</summary>
     public ProposeOutcome Propose(ReadOnlySpan<Proposal> batch, LogIndex applied)
     {
         if (Membership.IsChangingMembers)
@@ -57,42 +56,17 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
             return new(ProposeResult.ChangePending, default, term, default);
         }
 
-        // Read the last index before checking leadership. In the other order, a new leader could truncate the log in between,
-        // and an index would be assigned twice.
-        long last = node.Log.LastEntryIndex + _proposed.Count;
-        if (!node.IsLeaderIn((long)term.Value))
-        {
-            return new(ProposeResult.NotLeader, default, term, start.Id);
-        }
-
         // DotNext's internal entries never reach the server, so they count as applied once it has applied all others.
-        long appliedIndex = applied >= node.Entries.Queue.Last ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (last - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
+        long appliedIndex = applied >= node.Log.ServerCommit ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
+        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
 
-        foreach (ref readonly Proposal proposal in batch)
-        {
-            _proposed.Add(new((long)term.Value, proposal.Payload) { CommandId = (int)EntryKind.Command });
-        }
-
-        _lastProposed = last + batch.Length;
-        return new(ProposeResult.Accepted, new((ulong)last + 1), term, default);
-    }
-
-    /// <summary>
-    /// Appends the accepted commands, so that they share one flush and one round of replication. Must be called before anything
-    /// else uses the end of the log. If the leadership has ended, they are lost like any entry that was not replicated.
-    /// </summary>
-    public void AppendProposed()
-    {
-        if (_proposed.Count > 0)
-        {
-            long first = (long)node.Append([.. _proposed]).Value;
-            Invariant.Require(first == 0 || first + _proposed.Count - 1 == _lastProposed, "commands must get their indexes");
-            _proposed.Clear();
-        }
+        LogIndex first = node.Append(EntryKind.Command, batch, term);
+        return first == LogIndex.Zero
+            ? new(ProposeResult.NotLeader, default, term, start.Id)
+            : new(ProposeResult.Accepted, first, term, default);
     }
 
     /// <inheritdoc cref="IConsensus.TransferLeadership"/>
@@ -128,12 +102,48 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     {
         if (_transfer.HasYielded || Membership.IsChangingMembers
             || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
-            || !(ProgressOfMember(target)?.Match >= node.Log.LastEntryIndex))
+            || !(ProgressOfCandidate(target)?.Match >= node.Log.LastEntryIndex))
         {
             return false;
         }
 
         _transfer = (target.Id, now + (_options.ElectionTimeout * 2), true);
+        return true;
+    }
+
+    /// <summary>Whether all voters that have responded support a fast transfer, and could vote in time for one.</summary>
+    public bool AllowsFastTransfer(PeerTracker peers) =>
+        !node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor)
+        && committed.Current.Servers.All(peer => peer.Server.Suffrage != Suffrage.Voter
+            || !Monitor.HasResponded(peer.Server.Disk) || peers.LevelOf(peer.Server.Disk) >= PeerHeartbeat.LoggedListLevel);
+
+    /// <summary>
+    /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true
+    /// when a warning about the disk is due.
+    /// </summary>
+    public bool StepDownIfUnfit(MonoTime now)
+    {
+        bool hangs = Monitor.DetectHungDisk(now);
+        if (hangs != _diskHangsSince.HasValue)
+        {
+            _diskHangsSince = hangs ? now : null;
+        }
+
+        if (!Monitor.HasQuorum(now) || now - _diskHangsSince >= _options.ElectionTimeout)
+        {
+            _ = node.ResignAsync();
+        }
+        else if (hangs)
+        {
+            BeginTransfer(null, now);
+        }
+
+        if (!node.IsDiskStalled || now < _warnAt)
+        {
+            return false;
+        }
+
+        _warnAt = now + _warningInterval;
         return true;
     }
 
@@ -153,7 +163,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
 
         IReadOnlyList<string> members = node.MemberNames;
         node.ReplicateTo(term, committed.Current.Servers
-            .Where(peer => !members.Contains(peer.Name, StringComparer.Ordinal) && _responded.Contains(peer.Server.Disk))
+            .Where(peer => !members.Contains(peer.Name, StringComparer.Ordinal) && Monitor.HasResponded(peer.Server.Disk))
             .Select(static peer => (peer.Name, peer.Server.Disk)));
     }
 
@@ -176,8 +186,10 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
     private string? PeerNameOf(in ConfiguredServer server) =>
         server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
 
-    private MemberProgress? ProgressOfMember(in ConfiguredServer server) =>
-        PeerNameOf(server) is { } name && node.Members.List.Contains(name) ? node.ProgressOf(name) : null;
+    private MemberProgress? ProgressOfCandidate(in ConfiguredServer server) =>
+        PeerNameOf(server) is { } name && node.Members.List.Contains(name) && !Monitor.IsDiskStalled(server.Disk)
+            ? node.ProgressOf(name)
+            : null;
 
     // Returns the responsive voter with the highest match index.
     private ServerId FindTransferTarget(MonoTime now)
@@ -185,7 +197,7 @@ internal sealed class Leadership(DotNextNode node, CommittedConfiguration commit
         (ServerId Id, long Match) best = (default, -1);
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && ProgressOfMember(server) is { RespondedAt: { } respondedAt } progress
+            if (server.Suffrage == Suffrage.Voter && ProgressOfCandidate(server) is { RespondedAt: { } respondedAt } progress
                 && now - respondedAt <= _options.ElectionTimeout && progress.Match > best.Match)
             {
                 best = (server.Id, progress.Match);

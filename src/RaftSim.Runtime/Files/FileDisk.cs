@@ -41,6 +41,9 @@ public sealed class FileDisk : IDisk, IDisposable
     /// <summary>Renames a file over another one. Tests replace this to simulate OS errors.</summary>
     internal Action<string, string> Move { private get; init; } = FileMove.Move;
 
+    /// <inheritdoc cref="RaftServerOptions.InterceptDisk"/>
+    internal Func<DiskOp, DiskCompletion?>? Intercept { private get; init; }
+
     /// <summary>
     /// Called on the disk thread after it has reported completions, before the next operation. If set, <see cref="Submit"/> does
     /// not wake that thread, so <see cref="Wake"/> must follow.
@@ -79,9 +82,6 @@ public sealed class FileDisk : IDisk, IDisposable
 
         _lock.Dispose();
     }
-
-    /// <inheritdoc cref="RaftServerOptions.BeforeSync"/>
-    internal Action? BeforeSync { get; set; }
 
     /// <summary>Measures the syncs. Must be set before the first operation.</summary>
     internal SyncMonitor Syncs { get; set; } = SyncMonitor.None;
@@ -142,7 +142,7 @@ public sealed class FileDisk : IDisk, IDisposable
         DiskCompletion? deferredWrite = null;
         while (_queue.TryTake(out DiskOp op))
         {
-            DiskCompletion completion = ExecuteWithRetries(op);
+            DiskCompletion completion = Intercept?.Invoke(op) ?? ExecuteWithRetries(op);
             if (deferredWrite is { } deferred)
             {
                 _completed(deferred);
@@ -250,7 +250,6 @@ public sealed class FileDisk : IDisk, IDisposable
     private void Sync(in DiskOp op)
     {
         using SyncMonitor.Measurement sync = Syncs.Measure(isDirectory: op.Kind == DiskOpKind.SyncDirectory);
-        BeforeSync?.Invoke();
         if (op.Kind == DiskOpKind.Sync)
         {
             FileSync.Sync(Open(op.File), PathOf(op.File));

@@ -422,11 +422,14 @@ public sealed class RaftServerOptions
     /// <summary>Observes the state machine in a fault test; otherwise <see langword="null"/>.</summary>
     internal IApplyObserver? ApplyObserver { get; set; }
 
+    /// <summary>
+    /// In a fault test, is called on the disk thread before each operation, and may block. Returns a completion that replaces the
+    /// operation, or <see langword="null"/> to execute it.
+    /// </summary>
+    internal Func<Storage.DiskOp, Storage.DiskCompletion?>? InterceptDisk { get; set; }
+
     /// <summary>In a fault test, is called by the server loop after each iteration.</summary>
     internal Action<ServerNode>? IterationObserver { get; set; }
-
-    /// <summary>In a fault test, is called before the log is synced, and may block to simulate a slow disk.</summary>
-    internal Action? BeforeSync { get; set; }
 
     /// <inheritdoc cref="ServerOptions.RefusesForeignCommands"/>
     internal bool RefusesForeignCommands
@@ -461,7 +464,7 @@ public sealed class RaftServerOptions
         WallClockOrigin = wallClockOrigin,
         EngineName = EngineName,
         LogMemoryBytes = LogMemoryBytes,
-        SegmentBytes = DataFolder is null && Engine is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
+        SegmentBytes = DataFolder is null ? Math.Min(SegmentBytes, MemorySegmentBytesMax) : SegmentBytes,
     };
 
     // True for a joining server that reuses the initial servers' settings, and so is not in Peers.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private readonly Lock _lifecycle = new();
     private readonly PauseGate _pause = new();
 
+    // Receives the disk's completions until the engine is open, because the loop does not exist yet.
+    private volatile BlockingCollection<DiskCompletion>? _engineCompletions = [];
     private ITransport? _transport;
     private IDisk? _disk;
     private ApplyStage? _apply;
@@ -253,12 +256,11 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         (_transport, Address) = _resources.OpenTransport(HandleReceived);
-        _disk = _resources.OpenDisk(completion =>
-            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk)));
+        _disk = _resources.OpenDisk(HandleDiskCompletion);
         SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
-        _engine = _options.Engine?.Open(ServicesFor(_options.Engine, syncs));
         (_disk as FileDisk)?.Syncs = syncs;
-        (_disk as FileDisk)?.BeforeSync = _options.BeforeSync;
+        _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
+        _engineCompletions = null;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
         {
             Metrics = _metrics,
@@ -266,7 +268,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             IsLeaderInTerm = term => Status is { Role: Raft.RaftRole.Leader } status && status.Term == term,
             SkipSetting = _options.SkipSetting,
             StateDirectory = _stateMachine is IDiskStateMachine ? _resources.CreateStateDirectory() : "",
-            OnPosted = _options.Engine is null ? HandleInline : null,
+            OnPosted = MayRunInline ? HandleInline : null,
             DeferMax = MayBatch ? BatchDelayMax : null,
         };
         ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
@@ -295,7 +297,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             new Prng(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))),
             _clock.Now,
             _engine);
-        if (_options.Engine is null)
+        if (MayRunInline)
         {
             (_disk as FileDisk)?.OnCompletionsReported = HandleInline;
             (_transport as TcpTransport)?.Delivered = HandleInline;
@@ -307,23 +309,36 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private void WarnAboutSlowDisk(TimeSpan sync) =>
         ServerLog.SlowDisk(_logger, Name, Duration.Milliseconds((long)sync.TotalMilliseconds), _options.ElectionTimeout);
 
-    private EngineServices ServicesFor(IRaftEngine engine, SyncMonitor syncs) => new()
+    private EngineServices ServicesFor(IRaftEngine engine) => new()
     {
         Name = Name,
         Address = Address,
-        Folder = Path.Combine(_resources.EngineDirectory(), engine.Name),
+        Folder = Path.Combine(engine.HasFiles ? _resources.EngineDirectory() : DataDirectory ?? "", engine.Name),
+        ServerFiles = DataDirectory is { } directory
+            ? new(directory, _disk!, _engineCompletions!.Take) { SegmentBytes = _options.SegmentBytes, RequestedId = _options.Id }
+            : null,
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
-        Wake = () => _inbox.TryPost(default),
+        Wake = WakeForEngine,
         Fail = Fail,
         Loggers = _loggers,
-        BeforeSync = _options.BeforeSync,
-        Syncs = syncs,
     };
 
     private IStreamTransport? StreamsOf(ITransport? transport) =>
         transport is IStreamTransport streams && _resources.Link is { } link ? link.Wrap(streams) : transport as IStreamTransport;
+
+    private void HandleDiskCompletion(DiskCompletion completion)
+    {
+        if (_engineCompletions is { } completions)
+        {
+            completions.Add(completion, CancellationToken.None);
+        }
+        else
+        {
+            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk));
+        }
+    }
 
     private void HandleReceived(Envelope envelope)
     {

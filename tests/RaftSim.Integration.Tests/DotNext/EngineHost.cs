@@ -1,6 +1,6 @@
+using System.Reflection;
 using System.Threading.Channels;
 using DotNext.IO.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
@@ -12,19 +12,22 @@ using RaftSim.Wire;
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>
-/// What a server provides to its engine, for tests of the engine's components. Servers are numbered from 1. The election timeout
+/// What a server provides to its engine, including the disk. Servers are numbered from 1. The election timeout
 /// is so long that DotNext never begins an election, and no request times out.
 /// </summary>
 internal sealed class EngineHost : IAsyncDisposable
 {
     public static readonly Duration ElectionTimeout = Duration.Seconds(3_600);
 
-    private readonly TempDirectory _directory = new();
+    private static readonly FieldInfo _memberHandlers =
+        typeof(MemberStore).GetField(nameof(MemberStore.ConfigurationChanged), BindingFlags.NonPublic | BindingFlags.Instance)!;
+
     private readonly LoopbackTransport _transport;
     private readonly Channel<bool> _wakes = Channel.CreateUnbounded<bool>();
     private volatile Exception? _failure;
+    private object? _heldHandlers;
 
-    public EngineHost(int number, LoopbackHub? hub = null)
+    public EngineHost(int number, Func<ServerOptions, ServerOptions>? configure = null, LoopbackHub? hub = null)
     {
         Number = number;
         ServerAddress address = new(NameOf(number));
@@ -38,13 +41,15 @@ internal sealed class EngineHost : IAsyncDisposable
             ElectionTimeout = ElectionTimeout,
             HeartbeatInterval = Duration.Milliseconds(25),
         };
+        Options = configure?.Invoke(Options) ?? Options;
+        Disk.Recover(Options.Raft.Budget);
         Services = new()
         {
             Name = Options.Name,
             Address = address,
-            Folder = Path.Combine(_directory.Path, "dotnext"),
+            Folder = "unused",
             Transport = _transport,
-            Clock = static () => default,
+            Clock = () => Now,
             Wake = () => _wakes.Writer.TryWrite(true),
             Fail = failure => _failure = failure,
             Loggers = NullLoggerFactory.Instance,
@@ -56,6 +61,18 @@ internal sealed class EngineHost : IAsyncDisposable
     public ServerOptions Options { get; }
 
     public EngineServices Services { get; }
+
+    public MonoTime Now { get; set; }
+
+    public LogDisk Disk { get; } = new();
+
+    /// <summary>Whether <see cref="Sync"/> completes nothing from the next batch with entries on.</summary>
+    public bool DiskHangs { get; set; }
+
+    /// <summary>The node, once there is one. The host disposes it.</summary>
+    public DotNextNode Node { get; set; } = null!;
+
+    public ReplicaLog Log => Node.Log;
 
     /// <summary>The error with which the engine has stopped its server.</summary>
     public Exception? Failure => _failure;
@@ -84,22 +101,12 @@ internal sealed class EngineHost : IAsyncDisposable
     public static NamedConfiguration NamedByAddress(Configuration servers, bool hasNonVoters = false) =>
         NamedConfiguration.Decode(WireCodec.Configurations.Encode(servers)).Next(servers, hasNonVoters);
 
-    /// <summary>Stores commands with these terms at an index, as a follower does.</summary>
-    public static Task ReceiveAsync(GatedLog log, long index, params long[] terms) =>
-        ReceiveAsync(log, index, [.. terms.Select(Command)]);
-
-    /// <summary>Stores entries at an index, as a follower does.</summary>
-    public static async Task ReceiveAsync(GatedLog log, long index, params BufferedEntry[] entries)
+    /// <summary>Creates server 1 of two, with an empty log and a node that is not started.</summary>
+    public static EngineHost WithNode(Func<ServerOptions, ServerOptions>? configure = null)
     {
-        await using LogEntryProducer<BufferedEntry> message = new(entries);
-        await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
-    }
-
-    /// <summary>Commits the entries through an index, and waits until DotNext has applied them.</summary>
-    public static async Task CommitAsync(DotNextNode node, long index)
-    {
-        await ((IAuditTrail)node.Log).CommitAsync(index, CancellationToken.None);
-        await node.Log.WaitForApplyAsync(index).AsTask().WaitAsync(TestBed.Timeout);
+        EngineHost host = new(1, configure);
+        host.Open(MembersOf(1, 2), MemberStore.Initial);
+        return host;
     }
 
     public static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
@@ -113,28 +120,115 @@ internal sealed class EngineHost : IAsyncDisposable
     public ConsensusStart StartAt(ulong state, params LogEntry[] entries) =>
         new(Options, IdOf(Number), DiskOf(Number), new() { HardState = new(new(state), default), Entries = entries }, default);
 
-    /// <summary>Creates the files of a node, which is not started.</summary>
-    public async Task<DotNextNode> OpenAsync(MemberList members, long version)
+    /// <summary>Creates a node, which is not started.</summary>
+    public DotNextNode Open(MemberList members, long version, bool deliversOnlyDurable = false)
     {
-        DotNextNode node = new(Services, Options, DiskOf(Number), default, (members, version));
-        Assert.True(await node.ReplayTask.WaitAsync(TestBed.Timeout));
-        return node;
+        Node = new(Services, StartAt(0) with { DeliversOnlyDurable = deliversOnlyDurable }, new(members, version));
+        Sync();
+        return Node;
     }
 
-    public Task StartedAsync(DotNextNode node) => WokenUntilAsync(() => node.IsStarted);
+    /// <summary>Replaces the node with one that has only what was synced, and perhaps a snapshot or another state.</summary>
+    public async Task CrashAsync(LogPosition? snapshot = null, EngineState? state = null)
+    {
+        await Node.DisposeAsync();
+        Node = null!;
+        RecoveredState stored =
+            Disk.Recover(Options.Raft.Budget) with { Snapshot = snapshot is { } last ? new(last, default, default, 0) : null };
+        Node = new(Services, StartAt(0) with { Recovered = stored }, state ?? EngineState.Decode(stored.EngineState!));
+    }
 
-    /// <summary>Checks a condition whenever the engine wakes its server, until it holds.</summary>
+    /// <summary>Begins to write the next batch. Returns false if there is none.</summary>
+    public bool Write()
+    {
+        LogBatch? batch = Log.TakeWrite(Now);
+        if (batch is not null)
+        {
+            Disk.Append(batch.Value);
+        }
+
+        return batch is not null;
+    }
+
+    public void CompleteWrites() => Log.WriteCompleted(Disk.Sync(), Now);
+
+    /// <summary>Executes all writes and reads of the log.</summary>
+    public void Sync()
+    {
+        while ((Write() || Disk.HasUnsyncedBatches) && !(DiskHangs && Disk.HasUnsyncedEntries))
+        {
+            CompleteWrites();
+        }
+
+        while (!Disk.HasUnsyncedBatches && Log.TryTakeRead(out LogIndex first, out LogIndex last))
+        {
+            Log.ReadCompleted(Disk.Read(first, last));
+        }
+    }
+
+    /// <summary>Syncs, and waits for a call that needs that.</summary>
+    public Task SyncAsync(Task pending)
+    {
+        Sync();
+        return pending.WaitAsync(TestBed.Timeout);
+    }
+
+    /// <summary>Handles a leader's message. Completes when the node acknowledges it.</summary>
+    public async Task AppendAsync(long index, params BufferedEntry[] entries)
+    {
+        await using LogEntryProducer<BufferedEntry> message = new(entries);
+        await Node.Trail.AppendAsync(message, index, skipCommitted: true, CancellationToken.None);
+    }
+
+    /// <summary>Durably stores entries at an index, as a follower does.</summary>
+    public Task ReceiveAsync(long index, params BufferedEntry[] entries) => SyncAsync(AppendAsync(index, entries));
+
+    public Task ReceiveAsync(long index, params long[] terms) => ReceiveAsync(index, [.. terms.Select(Command)]);
+
+    public long[] Terms() => [.. Enumerable.Range(1, (int)Log.LastEntryIndex).Select(index => Log.TermAt(index))];
+
+    /// <summary>Makes the log that of a term's leader.</summary>
+    public void Lead(long term)
+    {
+        Log.SetHardState(term, default);
+        Log.RecordElection(term);
+    }
+
+    /// <summary>Keeps DotNext from using the lists that are stored from now on, as if its thread for that were delayed.</summary>
+    public void HoldMemberLists()
+    {
+        _heldHandlers = _memberHandlers.GetValue(Node.Members);
+        _memberHandlers.SetValue(Node.Members, null);
+    }
+
+    public void ReleaseMemberLists()
+    {
+        if (Interlocked.Exchange(ref _heldHandlers, null) is { } handlers)
+        {
+            _memberHandlers.SetValue(Node.Members, handlers);
+            Node.Members.PublishStored();
+        }
+    }
+
+    public Task StartAsync(StartRole role)
+    {
+        Node.Start(NameOf(Number), role);
+        return WokenUntilAsync(() => Node.IsStarted);
+    }
+
+    /// <summary>Syncs and checks a condition whenever the engine wakes its server, until it holds.</summary>
     public async Task WokenUntilAsync(Func<bool> holds)
     {
-        while (!holds())
+        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        for (Sync(); !holds(); Sync())
         {
-            await _wakes.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+            await _wakes.Reader.ReadAsync(timeout.Token);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
+        await (Node?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _transport.DisposeAsync();
-        _directory.Dispose();
     }
 }

@@ -1,4 +1,3 @@
-using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -12,16 +11,15 @@ public sealed class MemberAdvertisementTests
     private const long RecoveryTerm = OldTerm + (1 << 20);
 
     [Theory]
-    [InlineData(MemberFile.Provisional, null)]
-    [InlineData(MemberFile.Initial, null)]
+    [InlineData(MemberStore.Provisional, null)]
+    [InlineData(MemberStore.Initial, null)]
     [InlineData(Commit, Commit)]
     [InlineData(Commit + 9, Commit + 9)]
     public async Task A_committed_list_is_advertised_with_its_version_even_ahead_of_the_log(long stored, long? advertised)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, stored);
+        await using EngineHost host = await OpenAsync(stored);
 
-        MemberAdvertisement? sent = MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel);
+        MemberAdvertisement? sent = MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel);
 
         Assert.Equal((advertised, advertised is null ? null : OldTerm), (sent?.Version, sent?.LastTerm));
     }
@@ -31,65 +29,60 @@ public sealed class MemberAdvertisementTests
     [InlineData(false)]
     public async Task An_uncommitted_list_of_a_recovery_is_advertised_as_provisional(bool hasEntry)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
-        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        await using EngineHost host = await OpenAsync(Commit);
+        await host.Node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
         if (hasEntry)
         {
-            await ReceiveAsync(node.Log, Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
+            await host.ReceiveAsync(Commit + 2, EntryOf(MembersOf(1, 2), RecoveryTerm));
         }
 
-        node.Members.Save(MembersOf(1, 2), Commit + 2);
+        host.Node.Members.Save(MembersOf(1, 2), Commit + 2);
 
-        Assert.Equal(MemberFile.Provisional, MemberAdvertisement.Of(node, PeerHeartbeat.LoggedListLevel)?.Version);
-        Assert.Equal(hasEntry, node.MayCampaignAs(NameOf(1)));
+        Assert.Equal(MemberStore.Provisional, MemberAdvertisement.Of(host.Node, PeerHeartbeat.LoggedListLevel)?.Version);
+        Assert.Equal(hasEntry, host.Node.MayCampaignAs(NameOf(1)));
     }
 
     [Theory]
-    [InlineData(MemberFile.Provisional, false)]
+    [InlineData(MemberStore.Provisional, false)]
     [InlineData(Commit - 1, false)]
     [InlineData(Commit, false)]
     [InlineData(Commit + 1, true)]
     public async Task Only_a_newer_list_is_stored(long version, bool isStored)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        Advertise(node, version, OldTerm + 1, 1, 2);
+        Advertise(host.Node, version, OldTerm + 1, 1, 2);
 
-        Require(node, isStored ? version : Commit, isStored ? [1, 2] : [1, 2, 3]);
+        Require(host.Node, isStored ? version : Commit, isStored ? [1, 2] : [1, 2, 3]);
     }
 
     [Theory]
-    [InlineData(Commit + 1, RecoveryTerm, MemberFile.Provisional)]
-    [InlineData(Commit + 1, RecoveryTerm - 1_000, MemberFile.Provisional)]
+    [InlineData(Commit + 1, RecoveryTerm, MemberStore.Provisional)]
+    [InlineData(Commit + 1, RecoveryTerm - 1_000, MemberStore.Provisional)]
     [InlineData(Commit + 1, OldTerm + 1_000, Commit + 1)]
     [InlineData(Commit, RecoveryTerm, Commit)]
     public async Task A_list_that_is_ahead_of_the_log_becomes_provisional_with_the_term_of_a_recovery(
         long stored, long term, long expected)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, stored);
+        await using EngineHost host = await OpenAsync(stored);
 
-        await ((IPersistentState)node.Log).UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
+        await host.Node.Trail.UpdateTermAsync(term, resetLastVote: true, CancellationToken.None);
 
-        Require(node, expected, [1, 2, 3]);
+        Require(host.Node, expected, [1, 2, 3]);
     }
 
     [Fact]
     public async Task A_survivor_stores_the_recovered_members_as_provisional_and_only_in_standby()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Require(node, MemberFile.Provisional, [1, 2, 3]);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Require(host.Node, MemberStore.Provisional, [1, 2, 3]);
 
-        node.Start(NameOf(1), StartRole.StandBy);
-        await host.StartedAsync(node);
-        Advertise(node, 9, RecoveryTerm, 1, 2);
-        Require(node, MemberFile.Provisional, [1, 2]);
+        await host.StartAsync(StartRole.StandBy);
+        Advertise(host.Node, 9, RecoveryTerm, 1, 2);
+        Require(host.Node, MemberStore.Provisional, [1, 2]);
     }
 
     [Theory]
@@ -97,60 +90,56 @@ public sealed class MemberAdvertisementTests
     [InlineData(true)]
     public async Task A_server_that_knows_of_a_recovery_ignores_one_that_has_missed_it(bool hasRecoveredLog)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
+        await using EngineHost host = await OpenAsync(Commit, hasRecoveredLog ? RecoveryTerm : OldTerm);
         if (!hasRecoveredLog)
         {
-            Advertise(node, 9, RecoveryTerm, 1, 2);
+            Advertise(host.Node, 9, RecoveryTerm, 1, 2);
         }
 
-        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+        Advertise(host.Node, 20, OldTerm, 1, 2, 3, 4);
 
-        Require(node, hasRecoveredLog ? Commit : MemberFile.Provisional, [1, 2, 3]);
+        Require(host.Node, hasRecoveredLog ? Commit : MemberStore.Provisional, [1, 2, 3]);
     }
 
     // The list would shadow those of the recovered log, and this server would later advertise it to all others.
     [Fact]
     public async Task A_survivor_that_has_only_the_term_of_a_recovery_ignores_a_list_from_before()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
-        await ((IPersistentState)node.Log).UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
+        await using EngineHost host = await OpenAsync(Commit);
+        await host.Node.Trail.UpdateTermAsync(RecoveryTerm, resetLastVote: true, CancellationToken.None);
 
-        Advertise(node, 20, OldTerm, 1, 2, 3, 4);
+        Advertise(host.Node, 20, OldTerm, 1, 2, 3, 4);
 
-        Require(node, Commit, [1, 2, 3]);
+        Require(host.Node, Commit, [1, 2, 3]);
     }
 
     [Theory]
-    [InlineData(MemberFile.Initial, new[] { 1, 2 }, true)]
-    [InlineData(MemberFile.Initial, new[] { 2, 3 }, false)]
-    [InlineData(MemberFile.Provisional, new[] { 1, 2 }, false)]
-    [InlineData(MemberFile.Provisional, new[] { 1 }, true)]
+    [InlineData(MemberStore.Initial, new[] { 1, 2 }, true)]
+    [InlineData(MemberStore.Initial, new[] { 2, 3 }, false)]
+    [InlineData(MemberStore.Provisional, new[] { 1, 2 }, false)]
+    [InlineData(MemberStore.Provisional, new[] { 1 }, true)]
     public async Task Provisional_members_do_not_campaign(long version, int[] members, bool expected)
     {
         await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(members), version);
+        host.Open(MembersOf(members), version);
 
-        Assert.Equal(expected, node.MayCampaignAs(NameOf(1)));
+        Assert.Equal(expected, host.Node.MayCampaignAs(NameOf(1)));
     }
 
     [Fact]
     public async Task A_list_from_the_log_is_not_made_provisional_in_place_of_an_earlier_one()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await OpenAsync(host, Commit);
+        await using EngineHost host = await OpenAsync(Commit);
 
-        node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
+        host.Node.Members.SaveProvisional(MembersOf(1, 2), expectedVersion: Commit - 1);
 
-        Require(node, Commit, [1, 2, 3]);
+        Require(host.Node, Commit, [1, 2, 3]);
     }
 
     [Fact]
     public async Task Servers_without_a_leader_exchange_their_lists()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(3);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(3);
         long version = (long)cluster.Leader.Node.AppendMembers(MembersOf(1, 2, 3), cluster.Leader.Engine.Term).Value;
         await cluster.UntilAsync(() => cluster.Leader.Node.Members.Version == version);
@@ -166,8 +155,7 @@ public sealed class MemberAdvertisementTests
     [InlineData(PeerHeartbeat.NonVoterLevel, false)]
     public async Task A_list_ahead_of_the_log_is_not_relayed_to_an_earlier_release(ulong level, bool isRelayed)
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer recipient = await cluster.AddNonVoterAsync(level);
         await cluster.DeposeAsync();
 
@@ -181,8 +169,7 @@ public sealed class MemberAdvertisementTests
     [Fact]
     public async Task A_leader_ignores_advertisements()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         long version = cluster.Leader.Node.Members.Version;
         PeerHeartbeat heartbeat = new() { Configuration = ConfigurationOf(voters: 2), Members = new(MembersOf(2).Bytes, 99, 1) };
 
@@ -200,12 +187,13 @@ public sealed class MemberAdvertisementTests
         Assert.Equal(members, NumbersOf(node.Members.List));
     }
 
-    private static async Task<DotNextNode> OpenAsync(EngineHost host, long version, long term = OldTerm)
+    private static async Task<EngineHost> OpenAsync(long version, long term = OldTerm)
     {
-        DotNextNode node = await host.OpenAsync(MembersOf(1, 2, 3), version);
-        await ((IPersistentState)node.Log).UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
-        await ReceiveAsync(node.Log, 1, 1, 1, 1, 1, term);
-        await CommitAsync(node, Commit);
-        return node;
+        EngineHost host = new(1);
+        DotNextNode node = host.Open(MembersOf(1, 2, 3), version);
+        await node.Trail.UpdateTermAsync(OldTerm, resetLastVote: true, CancellationToken.None);
+        await host.ReceiveAsync(1, 1, 1, 1, 1, term);
+        node.Log.CommitAsFollower(Commit);
+        return host;
     }
 }

@@ -1,60 +1,46 @@
-using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
-using RaftSim.Runtime;
+using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
 /// <summary>Tests the rules that keep a server from counting votes by a member list that is two changes old.</summary>
-public sealed class MemberListCommitTests : IDisposable
+public sealed class MemberListCommitTests
 {
     private const long RecoveryTerm = 1_500_000;
 
-    private readonly TempDirectory _directory = new();
-    private readonly MemberFile _members;
-
-    public MemberListCommitTests() => _members = new MemberFile(Path.Combine(_directory.Path, "members"));
-
-    public void Dispose()
-    {
-        _members.Dispose();
-        _directory.Dispose();
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_follower_that_stores_a_list_commits_the_previous_one(bool isCutOff)
-    {
-        await using GatedLog log = Open();
-        await ReceiveAsync(log, isCutOff, Command(1), List(1, "abcd"));
-        Assert.Equal(0, log.LastCommittedEntryIndex);
-
-        await ReceiveAsync(log, isCutOff, Command(1), List(1, "abcde"), Command(1));
-
-        Assert.Equal((2, 5), (log.LastCommittedEntryIndex, log.LastEntryIndex));
-        await log.WaitForApplyAsync(2).AsTask().WaitAsync(TestBed.Timeout);
-        Assert.True(_members.List.HasExactly(["a", "b", "c", "d"]));
-    }
-
-    // Release 0.4.0 leaves such a log, and so does a crash before the next checkpoint.
     [Fact]
-    public async Task A_server_that_starts_with_two_lists_commits_the_first()
+    public async Task A_follower_that_stores_a_list_commits_the_previous_one()
     {
-        await using (GatedLog before = Open())
-        {
-            // DotNext's own method has no guards.
-            await using LogEntryProducer<BufferedEntry> entries = new(List(1, "abcd"), List(1, "abcde"));
-            await before.AppendAsync(entries, 1, skipCommitted: true, CancellationToken.None);
-            await before.FlushAsync();
-        }
+        await using EngineHost host = WithNode();
+        await host.ReceiveAsync(1, Command(1), List(1, "abcd"));
+        Assert.Equal(0, host.Log.LastCommittedEntryIndex);
 
-        await using GatedLog log = Open();
-        await log.InitializeAsync().WaitAsync(TestBed.Timeout);
+        await host.ReceiveAsync(3, Command(1), List(1, "abcde"), Command(1));
 
-        Assert.Equal((1, 1), (log.LastCommittedEntryIndex, _members.Version));
+        Assert.Equal((2, 5), (host.Log.LastCommittedEntryIndex, host.Log.LastEntryIndex));
+        Assert.True(host.Node.Members.List.HasExactly(["a", "b", "c", "d"]));
+    }
+
+    // Release 0.4.0 leaves such a state. With the small budget, the commands stay on disk.
+    [Theory]
+    [InlineData(1_000, 0)]
+    [InlineData(1_000_000, 2)]
+    public async Task A_server_that_starts_with_two_lists_commits_the_first(int memory, int loaded)
+    {
+        await using EngineHost host = WithNode(options => options with { LogMemoryBytes = memory });
+        await host.ReceiveAsync(1, [Command(1), List(1, "abcd"), List(1, "abcde"), .. Enumerable.Repeat(Command(1), 20)]);
+
+        await host.CrashAsync(state: new(MembersOf(1, 2), MemberStore.Initial));
+        host.Sync();
+
+        Assert.Equal((2, 2, loaded), (host.Log.LastCommittedEntryIndex, host.Log.Members.Version, Loaded()));
+        host.Log.CommitAsFollower(3);
+        Assert.Equal((3, 1UL), (host.Log.Members.Version, host.Log.ServerCommit.Value));
+
+        int Loaded() => host.Log.ReadCommitted(new(1)).Length;
     }
 
     [Theory]
@@ -62,12 +48,12 @@ public sealed class MemberListCommitTests : IDisposable
     [InlineData(true, 1)]
     public async Task The_list_of_an_offline_recovery_proves_nothing(bool isFromLeader, long commit)
     {
-        await using GatedLog log = Open();
+        await using EngineHost host = WithNode();
         BufferedEntry first = isFromLeader ? Command(RecoveryTerm) : new(RecoveryTerm, default);
 
-        await ReceiveAsync(log, isCutOff: false, List(1, "abcd"), first, List(RecoveryTerm, "abc"));
+        await host.ReceiveAsync(1, List(1, "abcd"), first, List(RecoveryTerm, "abc"));
 
-        Assert.Equal(commit, log.LastCommittedEntryIndex);
+        Assert.Equal(commit, host.Log.LastCommittedEntryIndex);
     }
 
     // Without this, the voters of a committed configuration may not know that they are members.
@@ -78,70 +64,111 @@ public sealed class MemberListCommitTests : IDisposable
     public async Task A_configuration_proves_its_list_unless_a_recovery_or_an_early_release_wrote_it(
         long term, bool hasNonVoters, long commit)
     {
-        await using GatedLog log = Open();
-        Configuration servers = NamedConfiguration.Decode(EngineHost.ConfigurationOf(voters: 3).Payload).Configuration;
-        BufferedEntry configuration = EngineHost.EntryOf(EngineHost.NamedByAddress(servers, hasNonVoters), term);
-        await ReceiveAsync(log, isCutOff: false, Command(1), List(term, "abc"));
+        await using EngineHost host = WithNode();
+        Configuration servers = NamedConfiguration.Decode(ConfigurationOf(voters: 3).Payload).Configuration;
+        BufferedEntry configuration = EntryOf(NamedByAddress(servers, hasNonVoters), term);
+        await host.ReceiveAsync(1, Command(1), List(term, "abc"));
 
-        await ReceiveAsync(log, isCutOff: true, configuration);
+        await host.ReceiveAsync(3, configuration);
 
-        Assert.Equal(commit, log.LastCommittedEntryIndex);
+        Assert.Equal(commit, host.Log.LastCommittedEntryIndex);
     }
 
     [Fact]
     public async Task A_winner_that_campaigned_with_outdated_members_appends_nothing()
     {
-        await using GatedLog log = Open();
-        log.MayCampaign = static () => false;
-        long term = await ((IPersistentState)log).IncrementTermAsync(default, CancellationToken.None);
-        log.MayCampaign = static () => true;
+        await using EngineHost host = WithNode();
+        await host.ReceiveAsync(1, Command(1), EntryOf(MembersOf(1, 2, 3)));
+        host.Node.Members.Override(MembersOf(1));
+        await host.StartAsync(StartRole.StandBy);
 
-        await Assert.ThrowsAsync<NotLeaderException>(async () =>
-            await ((IAuditTrail<IRaftLogEntry>)log).AppendAsync(new EmptyLogEntry { Term = term }, CancellationToken.None));
+        // The end of the override shows that DotNext has no change left in its queue, for which it would read the latest list.
+        await TestBed.UntilAsync(() => host.Node.UsesStoredMembers);
+        host.HoldMemberLists();
+        host.Log.CommitAsFollower(2);
+        long early = await CampaignAsync(host);
+        host.ReleaseMemberLists();
+        await TestBed.UntilAsync(() => host.Node.UsesStoredMembers);
 
-        Assert.Equal((0, 0), (log.ElectedTerm, log.LastEntryIndex));
+        await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, early));
+
+        Assert.Equal((0, 2), (host.Log.ElectedTerm, host.Log.LastEntryIndex));
+        await WinAsync(host, await CampaignAsync(host));
+        Assert.Equal((early + 1, 3), (host.Log.ElectedTerm, host.Log.LastEntryIndex));
     }
 
-    // DotNext's candidate has stopped its timer by the time that it is refused.
+    [Fact]
+    public async Task The_winner_of_an_earlier_term_does_not_lead_the_current_one()
+    {
+        await using EngineHost host = WithNode();
+        await host.StartAsync(StartRole.StandBy);
+        long won = await CampaignAsync(host);
+        await host.Node.Trail.UpdateTermAsync(won + 1, resetLastVote: true, CancellationToken.None);
+
+        await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, won));
+
+        Assert.Equal((false, 0), (host.Log.ElectedTerm == host.Log.Term, host.Log.LastEntryIndex));
+    }
+
+    // DotNext's candidate has stopped its timer by the time that it is refused. This one's list is ahead of its log.
     [Fact]
     public async Task A_refused_winner_campaigns_again()
     {
-        int refusalsLeft = 2;
-        await using LocalCluster cluster = await TestBed.StartAsync(3, null, new(), static _ => new SumMachine(), options =>
+        await using EngineHost host = new(1, static options => options with { ElectionTimeout = Duration.Milliseconds(100) });
+        DotNextNode node = host.Open(MembersOf(1), version: 9);
+        await host.StartAsync(StartRole.StandBy);
+        await CampaignUntilAsync(() => node.Term > 3);
+        Assert.Equal(0, node.Log.ElectedTerm);
+
+        node.Members.SaveProvisional(MembersOf(1), expectedVersion: 9);
+        await CampaignUntilAsync(() => node.Log.ElectedTerm > 0);
+
+        Task CampaignUntilAsync(Func<bool> holds) => host.WokenUntilAsync(() =>
         {
-            TestBed.KeepDeadServers(options);
-            options.ElectionTimeout = Duration.Milliseconds(300);
-            options.Engine = new DotNextEngine
-            {
-                NodeOpened = node =>
-                {
-                    int campaigns = options.Name is "s1" ? 1 : 0;
-                    node.Log.MayCampaign = () => campaigns++ > 0 || Interlocked.Decrement(ref refusalsLeft) < 0;
-                },
-            };
+            new StandbyController(host.Options.ElectionTimeout).Apply(node, null, mayCampaign: true, host.Now);
+            return holds();
         });
-        await TestBed.SettledAsync(cluster);
-
-        await cluster.Servers[0].KillAsync();
-
-        await TestBed.AddAsync(cluster.Servers[1], times: 1);
-        Assert.InRange(Volatile.Read(ref refusalsLeft), 0, 1);
     }
 
-    private static BufferedEntry Command(long term) => new(term, new byte[] { 1 }) { CommandId = (int)EntryKind.Command };
-
-    private static BufferedEntry List(long term, string names) =>
-        EngineHost.EntryOf(MemberList.Of(names.Select(static name => $"{name}")), term);
-
-    private static async Task ReceiveAsync(GatedLog log, bool isCutOff, params BufferedEntry[] entries)
+    // The next leader may have overwritten the entry on server 2 before it removed the others.
+    [Fact]
+    public async Task A_deposed_leader_does_not_count_old_responses_by_an_advertised_list()
     {
-        await using ILogEntryProducer<BufferedEntry> message =
-            isCutOff ? new TruncatedMessage<BufferedEntry>(entries) : new LogEntryProducer<BufferedEntry>(entries);
-        Exception? failure = await Record.ExceptionAsync(async () => await ((IAuditTrail<IRaftLogEntry>)log)
-            .AppendAsync(message, log.LastEntryIndex + 1, skipCommitted: true, CancellationToken.None));
-        Assert.Equal(isCutOff ? typeof(IOException) : null, failure?.GetType());
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
+        DotNextNode leader = cluster.Leader.Node;
+        cluster[3].Host.DiskHangs = cluster[4].Host.DiskHangs = true;
+        long index = (long)cluster.Propose().First.Value;
+        await cluster.UntilAsync(() => leader.ProgressOf(cluster[2].Name)?.Match == index);
+        Assert.True(await leader.ResignAsync());
+
+        leader.Members.Save(MembersOf(1, 2, 3), index + 5);
+        await TestBed.UntilAsync(() => leader.MemberNames.Count == 3);
+        leader.CommitIfLeader();
+
+        Assert.Equal(index - 1, leader.Log.LastCommittedEntryIndex);
     }
 
-    private GatedLog Open() =>
-        new(new LogDirectory(Path.Combine(_directory.Path, "log")), new CommittedEntries(_members, static () => { }));
+    [Fact]
+    public async Task A_campaign_that_waits_for_the_disk_ends_with_the_server_and_cannot_win()
+    {
+        EngineHost host = WithNode();
+        await host.StartAsync(StartRole.StandBy);
+        Task<long> campaign = host.Node.Trail.IncrementTermAsync(default, CancellationToken.None).AsTask();
+
+        await host.DisposeAsync();
+
+        long term = await campaign.WaitAsync(TestBed.Timeout);
+        await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, term));
+    }
+
+    private static BufferedEntry List(long term, string names) => EntryOf(MemberList.Of(names.Select(name => $"{name}")), term);
+
+    private static async Task<long> CampaignAsync(EngineHost host)
+    {
+        await host.SyncAsync(host.Node.Trail.IncrementTermAsync(default, CancellationToken.None).AsTask());
+        return host.Log.Term;
+    }
+
+    private static async Task WinAsync(EngineHost host, long term) =>
+        await host.Node.Trail.AppendAsync(new EmptyLogEntry { Term = term }, CancellationToken.None);
 }

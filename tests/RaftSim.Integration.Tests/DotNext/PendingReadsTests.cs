@@ -2,64 +2,44 @@ using RaftSim.DotNext;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests which round of heartbeats confirms a read (dissertation §6.4).</summary>
+/// <summary>Tests which response confirms a read (dissertation §6.4).</summary>
 [Deterministic]
 public sealed class PendingReadsTests
 {
-    private readonly List<TaskCompletionSource<bool>> _rounds = [];
-    private readonly PendingReads _reads;
-
-    public PendingReadsTests() => _reads = new(() =>
-    {
-        _rounds.Add(new());
-        return _rounds[^1].Task;
-    });
-
     [Fact]
-    public void Reads_share_one_round_and_are_confirmed_once()
+    public async Task Reads_share_one_request_and_a_read_that_arrives_during_it_needs_the_next_one()
     {
-        Assert.Empty(_reads.TakeConfirmed());
-        _reads.Add(1);
-        _reads.Add(2);
-        Assert.Empty(_reads.TakeConfirmed());
-        Assert.Empty(_reads.TakeConfirmed());
+        await using EngineHost host = EngineHost.WithNode();
+        (MemberReplicators all, StubMember second, _) = StubMember.Follow(host, term: 1);
+        PendingReads reads = new(all);
+        reads.Add(1);
+        reads.Add(2);
+        _ = second.SendAsync();
+        reads.Add(3);
+        Assert.Empty(reads.TakeConfirmed());
 
-        Assert.Single(_rounds).SetResult(true);
+        await second.RespondAsync(term: 1);
+        Assert.Equal([1, 2], reads.TakeConfirmed());
+        Assert.Empty(reads.TakeConfirmed());
 
-        Assert.Equal([1, 2], _reads.TakeConfirmed());
-        Assert.Empty(_reads.TakeConfirmed());
-        Assert.Single(_rounds);
+        await Task.WhenAll(second.SendAsync(), second.RespondAsync(term: 1));
+        Assert.Equal([3], reads.TakeConfirmed());
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_read_that_arrives_during_a_round_needs_the_next_one(bool isCheckedMeanwhile)
+    public async Task A_failed_request_or_a_higher_term_confirms_no_read(bool fails)
     {
-        _reads.Add(1);
-        Assert.Empty(_reads.TakeConfirmed());
-        _reads.Add(2);
-        Assert.Empty(isCheckedMeanwhile ? _reads.TakeConfirmed() : []);
+        await using EngineHost host = EngineHost.WithNode();
+        (MemberReplicators all, StubMember second, StubMember third) = StubMember.Follow(host, term: 1);
+        PendingReads reads = new(all);
+        reads.Add(1);
 
-        _rounds[0].SetResult(true);
-        Assert.Equal([1], _reads.TakeConfirmed());
-        Assert.Empty(_reads.TakeConfirmed());
+        await Task.WhenAll(second.SendAsync(), fails ? second.TimeOutAsync() : second.RespondAsync(term: 2));
+        Assert.Empty(reads.TakeConfirmed());
 
-        _rounds[1].SetResult(true);
-        Assert.Equal([2], _reads.TakeConfirmed());
-    }
-
-    [Fact]
-    public void The_reads_of_a_failed_round_are_retried()
-    {
-        _reads.Add(1);
-        Assert.Empty(_reads.TakeConfirmed());
-        _reads.Add(2);
-
-        _rounds[0].SetResult(false);
-        Assert.Empty(_reads.TakeConfirmed());
-
-        _rounds[1].SetResult(true);
-        Assert.Equal([1, 2], _reads.TakeConfirmed());
+        await Task.WhenAll(third.SendAsync(), third.RespondAsync(term: 1));
+        Assert.Equal([1], reads.TakeConfirmed());
     }
 }

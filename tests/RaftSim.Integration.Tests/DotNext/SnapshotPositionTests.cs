@@ -1,5 +1,3 @@
-using DotNext.IO.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
@@ -13,17 +11,15 @@ public sealed class SnapshotPositionTests
     [Fact]
     public async Task A_snapshot_has_the_configuration_of_its_last_entry()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
+        await using EngineHost host = WithNode();
         CommittedConfiguration committed = new(DiskOf(1));
-        committed.Adopt(CommittedConfiguration.FirstIndex, default, ConfigurationOf(voters: 2).Payload);
+        committed.Adopt(CommittedConfiguration.FirstIndex, ConfigurationOf(voters: 2).Payload);
         BufferedEntry change = new(1, ConfigurationOf(voters: 3).Payload) { CommandId = (int)EntryKind.Configuration };
-        await using LogEntryProducer<BufferedEntry> message = new(Command(1), Command(1), change, Command(1), Command(1));
-        await ((IAuditTrail<IRaftLogEntry>)node.Log).AppendAsync(message, 1, skipCommitted: true, CancellationToken.None);
-        await CommitAsync(node, 5);
-        LogCursor cursor = new(committed);
+        await host.ReceiveAsync(1, Command(1), Command(1), change, Command(1), Command(1));
+        host.Log.CommitAsFollower(5);
+        LogCursor cursor = new(committed, host.Options);
 
-        cursor.Advance(node);
+        cursor.Advance(host.Log);
 
         Assert.Equal(
             [(1UL, 2), (3UL, 3), (3UL, 3), (3UL, 3)],
@@ -35,88 +31,96 @@ public sealed class SnapshotPositionTests
     [Fact]
     public async Task A_requested_snapshot_is_acknowledged_only_when_one_that_includes_it_is_installed()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
-        Task request = await RequestAsync(host, node, At(20), CancellationToken.None);
+        await using EngineHost host = WithNode();
+        Task request = RequestAsync(host, At(20));
 
-        node.Entries.SnapshotInstalled(At(10));
-        Assert.Equal(At(20), node.Entries.RequestedSnapshot);
+        host.Log.SnapshotStored(At(10));
+        Assert.Equal((At(20), false), (host.Log.RequestedSnapshot, RequestAsync(host, At(20)).IsCompleted));
 
-        node.Entries.SnapshotInstalled(At(20));
-        await request.WaitAsync(TestBed.Timeout);
-        Assert.Null(node.Entries.RequestedSnapshot);
-        Assert.Equal((20, 20, 3), (node.Entries.Snapshot?.Index, node.Log.LastEntryIndex, node.Log.LastTerm));
+        host.Log.SnapshotStored(At(20));
+        await request;
+        Assert.Null(host.Log.RequestedSnapshot);
+        Assert.Equal((At(20), 20, 3), (host.Log.Start, host.Log.LastEntryIndex, host.Log.LastTerm));
     }
 
-    // The snapshot ends at index 2 in term 3.
+    // The snapshot ends at index 2 in term 3. The first crash comes before the log has recorded it.
     [Theory]
+    [InlineData(new long[] { 1 }, 2, 3)]
     [InlineData(new long[] { 1, 1, 1, 1 }, 2, 3)]
     [InlineData(new long[] { 1, 4, 4, 4 }, 2, 3)]
     [InlineData(new long[] { 1, 3, 3, 4 }, 4, 4)]
     public async Task The_entries_after_a_snapshot_stay_only_if_the_log_has_its_last_entry(long[] terms, long last, long lastTerm)
     {
-        await using EngineHost host = new(1);
-        await using (DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial))
-        {
-            await ReceiveAsync(node.Log, 1, terms);
-            Task request = await RequestAsync(host, node, At(2), CancellationToken.None);
+        await using EngineHost host = WithNode();
+        await host.ReceiveAsync(1, terms);
+        Task request = RequestAsync(host, At(2));
+        Assert.Equal(last > 2, request.IsCompleted);
 
-            node.Entries.SnapshotInstalled(At(2));
-            await request.WaitAsync(TestBed.Timeout);
+        host.Log.SnapshotStored(At(2));
+        await request;
+        Assert.Equal((2, last, lastTerm), State());
 
-            Assert.Equal((last, lastTerm), (node.Log.LastEntryIndex, node.Log.LastTerm));
-        }
+        await host.CrashAsync(At(2));
+        Assert.Equal((2, last, lastTerm), State());
 
-        await using DotNextNode restarted = new(host.Services, host.Options, DiskOf(1), At(2), initial: null);
-        Assert.Equal((last, lastTerm), (restarted.Log.LastEntryIndex, restarted.Log.LastTerm));
-    }
+        await host.ReceiveAsync(last + 1, 5);
+        await host.CrashAsync(At(2));
+        Assert.Equal((2, last + 1, 5), State());
 
-    // A cancelled request can leave a snapshot published that is ahead of the commit index.
-    [Fact]
-    public async Task An_older_snapshot_does_not_conflict_with_a_published_one()
-    {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
-        await ReceiveAsync(node.Log, 1, 1, 2, 3, 3);
-        node.Entries.SnapshotInstalled(At(3));
-        node.Entries.PublishIfReady(commit: new(3), trailing: 0);
-
-        await ((IAuditTrail<IRaftLogEntry>)node.Log)
-            .AppendAsync<IRaftLogEntry>(new PlaceholderSnapshot(new(new(2), new(2))), 2, CancellationToken.None)
-            .AsTask().WaitAsync(TestBed.Timeout);
-
-        Assert.Equal((3, 4), (node.Log.LastCommittedEntryIndex, node.Log.LastEntryIndex));
+        (long, long, long) State() => (host.Log.LastCommittedEntryIndex, host.Log.LastEntryIndex, host.Log.LastTerm);
     }
 
     [Fact]
-    public async Task A_snapshot_is_offered_until_the_server_has_its_entries()
+    public async Task An_older_snapshot_does_not_conflict_with_a_stored_one()
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
+        await using EngineHost host = WithNode(static options => options with { TrailingEntries = 0 });
+        await host.ReceiveAsync(1, 1, 2, 3, 3);
+        host.Log.SnapshotStored(At(3));
+
+        await RequestAsync(host, new(new(2), new(2)));
+
+        Assert.Equal((3, 4, null), (host.Log.LastCommittedEntryIndex, host.Log.LastEntryIndex, host.Log.RequestedSnapshot));
+    }
+
+    [Fact]
+    public async Task A_new_term_ends_the_request_for_a_snapshot()
+    {
+        await using EngineHost host = WithNode();
+        _ = host.Log.InstallAsync(At(2), CancellationToken.None).AsTask();
+
+        host.Log.SetHardState(4, default);
+        host.Sync();
+
+        Assert.Null(host.Log.RequestedSnapshot);
+    }
+
+    [Fact]
+    public async Task The_snapshot_of_a_cancelled_request_is_offered_until_the_server_has_its_entries()
+    {
+        await using EngineHost host = WithNode();
         using CancellationTokenSource connection = new();
-        Task request = await RequestAsync(host, node, At(2), connection.Token);
+        Task request = RequestAsync(host, At(2), connection.Token);
         await connection.CancelAsync();
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request.WaitAsync(TestBed.Timeout));
-        LogCursor cursor = new(new(DiskOf(1)));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
+        LogCursor cursor = new(new(DiskOf(1)), host.Options);
 
-        Assert.Null(cursor.TakeOffer(node, source: default));
-        Assert.Equal(new SnapshotOffer(IdOf(2), At(2)), cursor.TakeOffer(node, IdOf(2)));
-        Assert.Null(cursor.TakeOffer(node, IdOf(2)));
+        Assert.Null(cursor.TakeOffer(host.Log, source: default));
+        Assert.Equal(new SnapshotOffer(IdOf(2), At(2)), cursor.TakeOffer(host.Log, IdOf(2)));
+        Assert.Null(cursor.TakeOffer(host.Log, IdOf(2)));
         cursor.ShouldReoffer = true;
-        Assert.NotNull(cursor.TakeOffer(node, IdOf(2)));
+        Assert.NotNull(cursor.TakeOffer(host.Log, IdOf(2)));
 
-        await ReceiveAsync(node.Log, 1, 3, 3);
-        await CommitAsync(node, 2);
-        cursor.Advance(node);
+        await host.ReceiveAsync(1, 3, 3);
+        host.Log.CommitAsFollower(2);
+        cursor.Advance(host.Log);
         cursor.ShouldReoffer = true;
-        Assert.Null(cursor.TakeOffer(node, IdOf(2)));
+        Assert.Null(cursor.TakeOffer(host.Log, IdOf(2)));
     }
 
     [Fact]
     public async Task A_snapshot_that_arrives_after_later_entries_is_not_installed()
     {
-        await using SteppedCluster cluster = new();
-        await cluster.StartAsync(2);
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SnapshotHandle snapshot = cluster.Leader.Engine.DescribeSnapshot(cluster.Leader.Engine.Commit);
         LogIndex last = cluster.Propose().First;
         await cluster.UntilAsync(() => cluster[2].Engine.Commit == last);
@@ -128,29 +132,24 @@ public sealed class SnapshotPositionTests
 
     // The server keeps only its latest snapshot.
     [Theory]
-    [InlineData(10, 20)]
-    [InlineData(11, 10)]
-    public async Task A_follower_that_needs_compacted_entries_is_sent_the_latest_snapshot(long next, long expected)
+    [InlineData(15, 20L, 0)]
+    [InlineData(16, null, 5)]
+    public async Task A_follower_that_needs_compacted_entries_is_sent_the_latest_snapshot(long next, long? snapshot, int entries)
     {
-        await using EngineHost host = new(1);
-        await using DotNextNode node = await host.OpenAsync(MembersOf(1, 2), MemberFile.Initial);
-        CommittedEntries entries = new(node.Members, static () => { });
-        entries.StartFrom(At(10));
-        entries.SnapshotStored(At(20), commit: new(20), trailing: 5);
+        await using EngineHost host = WithNode(static options => options with { TrailingEntries = 5 });
+        await host.ReceiveAsync(1, [.. Enumerable.Repeat(3L, 20)]);
+        host.Lead(4);
+        host.Log.SnapshotStored(At(10));
+        host.Log.SnapshotStored(At(20));
 
-        entries.PrepareToSend(next);
+        LogRead read = host.Log.ReadAsLeader(4, next, 20);
 
-        Assert.Equal(expected, entries.Snapshot?.Index);
+        Assert.Equal((snapshot, entries), (read.Snapshot?.Index, read.Entries.Count));
     }
 
     private static LogPosition At(ulong index) => new(new(index), new(3));
 
-    // Returns the leader's request once it waits for the server.
-    private static async Task<Task> RequestAsync(EngineHost host, DotNextNode node, LogPosition last, CancellationToken token)
-    {
-        Task request = ((IAuditTrail<IRaftLogEntry>)node.Log)
-            .AppendAsync<IRaftLogEntry>(new PlaceholderSnapshot(last), (long)last.Index.Value, token).AsTask();
-        await host.WokenUntilAsync(() => node.Entries.RequestedSnapshot == last);
-        return request;
-    }
+    private static Task RequestAsync(EngineHost host, LogPosition last, CancellationToken token = default) => host.Node.Trail
+        .AppendAsync(new PlaceholderSnapshot(last), (long)last.Index.Value, token).AsTask()
+        .WaitAsync(TestBed.Timeout, CancellationToken.None);
 }
