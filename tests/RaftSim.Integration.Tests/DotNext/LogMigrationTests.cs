@@ -153,23 +153,6 @@ public sealed class LogMigrationTests : IDisposable
         }
     }
 
-    [Fact]
-    public async Task A_server_with_another_id_migrates_nothing()
-    {
-        await ExtractAsync("release-0.5.0");
-        RaftServerOptions options = new() { DataFolder = Data, Engine = new DotNextEngine(), Id = new(Guid.Empty.ToString()) };
-        options.Transport = received => new LoopbackHub().Connect(options.Address, received);
-        options.Address = new("s1:1");
-        options.Name = "s1";
-        await using ServerHost server = new(options);
-
-        Exception? refusal = await Record.ExceptionAsync(() => server.StartAsync(CancellationToken.None));
-
-        Assert.Contains(options.Id.Value, refusal?.Message, StringComparison.Ordinal);
-        using DataFolder files = DataFolder.OpenToRead(Path.Combine(Data, "server"));
-        Assert.Null(files.Read().State.EngineState);
-    }
-
     internal static string Describe(LogEntry entry) =>
         $"{entry.Index} {entry.Term} {entry.Kind} {Convert.ToHexString(entry.Payload.Span)}";
 

@@ -23,6 +23,23 @@ public sealed class StoredFilesTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    [Fact]
+    public async Task A_server_with_another_id_migrates_nothing()
+    {
+        await Archives.ExtractStoredAsync("release-0.5.0-dotnext.tar.gz", _directory.Path);
+        RaftServerOptions options = new() { DataFolder = Data, Engine = new DotNextEngine(), Id = new(Guid.Empty.ToString()) };
+        options.Transport = received => new LoopbackHub().Connect(options.Address, received);
+        options.Address = new("s1:1");
+        options.Name = "s1";
+        await using ServerHost server = new(options);
+
+        Exception? refusal = await Record.ExceptionAsync(() => server.StartAsync(CancellationToken.None));
+
+        Assert.Contains(options.Id.Value, refusal?.Message, StringComparison.Ordinal);
+        using DataFolder files = DataFolder.OpenToRead(Path.Combine(Data, "server"));
+        Assert.Null(files.Read().State.EngineState);
+    }
+
     // The stored log has the entries up to 146, and a snapshot up to 120.
     [Theory]
     [InlineData(Checkpoint, "length 0")]
