@@ -44,7 +44,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         _committed = new(start.Disk);
         _bootstrap = new(start, services, engine, _committed);
         _cursor = new(_committed, _options);
-        _peers = new(services.Name, EngineLog.LoggerOf(services), _options.ElectionTimeout);
+        _peers = new(services.Name, EngineLog.LoggerOf(services), _options.ElectionTimeout) { Stalls = services.Stalls };
         _standby = new(_options.ElectionTimeout);
         if (start.Recovered.Snapshot is { } snapshot)
         {

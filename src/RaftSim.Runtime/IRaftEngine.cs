@@ -74,4 +74,7 @@ public sealed record EngineServices
     /// data directory. The server disposes their disk.
     /// </summary>
     internal DataFolder? ServerFiles { get; init; }
+
+    /// <summary>Measures the timeouts that judge a peer or the disk.</summary>
+    internal StallMonitor Stalls { get; init; } = new();
 }

@@ -16,7 +16,6 @@ public sealed partial class AutopilotDriver
     private bool _roundOpen;
     private int _pendingReplies;
     private MonoTime _roundStart;
-    private MonoTime _roundDeadline = MonoTime.Never;
     private MonoTime _nextRound = MonoTime.Never;
     private MonoTime _retryAt;
 
@@ -53,7 +52,7 @@ public sealed partial class AutopilotDriver
         _outstanding.Remove(server);
         if (_roundOpen && round == _round)
         {
-            _fetchedStats[server] = stats;
+            _fetchedStats[server] = WithoutOwnStalls(stats, now);
             _pendingReplies--;
             if (_pendingReplies == 0)
             {
@@ -76,12 +75,16 @@ public sealed partial class AutopilotDriver
         }
     }
 
+    // A stalled leader sends no heartbeats. A negative last contact means never.
+    private ServerStats WithoutOwnStalls(in ServerStats stats, MonoTime now) => stats.LastContact > Duration.Zero
+        ? stats with { LastContact = Listening.Elapsed(now + (Duration.Zero - stats.LastContact), now) }
+        : stats;
+
     private void BeginRound(AutopilotInputs view, MonoTime now)
     {
         _round++;
         _roundOpen = true;
         _roundStart = now;
-        _roundDeadline = now + (_stateInterval / 2);
 
         // Recorded before any request is sent. Compared with the log end at the time of the replies, every server would seem to
         // lag by the entries written while the leader waited for a dead server.
@@ -114,13 +117,15 @@ public sealed partial class AutopilotDriver
         }
     }
 
+    private MonoTime RoundDeadline => Listening.Deadline(_roundStart, _stateInterval / 2);
+
     private Duration RetryInterval => _stateInterval / 40;
 
     // Queries again the servers that have not yet received the first entry or a heartbeat of a new leader. They would otherwise
     // appear unhealthy until the next round, even in a fault-free cluster. The first round waits for them until its deadline.
     private bool RetryLagging(MonoTime now)
     {
-        if (State is not null || now >= _roundDeadline)
+        if (State is not null || now >= RoundDeadline)
         {
             return false;
         }
@@ -182,7 +187,8 @@ public sealed partial class AutopilotDriver
         List<KeyValuePair<ServerId, ServerStats>> reports = new(_fetchedStats.Count);
         foreach ((ServerId server, ServerStats stats) in _fetchedStats)
         {
-            reports.Add(new(server, stats with { StalledFor = _stalls.Observe(server, stats.LastIndex, round, timeout) }));
+            Duration stalledFor = _stalls.Observe(server, stats.LastIndex, round, timeout, Listening);
+            reports.Add(new(server, stats with { StalledFor = stalledFor }));
         }
 
         return reports;

@@ -43,9 +43,12 @@ public sealed partial class AutopilotDriver
     /// <summary>The latest state; <see langword="null"/> before the first one of this run.</summary>
     public AutopilotState? State { get; private set; }
 
+    /// <summary>The clock that keeps the leader's own stalls from counting against other servers.</summary>
+    internal ListeningClock Listening { get; init; } = new();
+
     /// <summary>The latest time for the next call of <see cref="Tick"/>; never while stopped.</summary>
     public MonoTime NextDeadline => IsRunning
-        ? MonoTime.Min(_wakeAt, MonoTime.Min(_nextReconcile, _roundOpen ? _roundDeadline : _nextRound))
+        ? MonoTime.Min(_wakeAt, MonoTime.Min(_nextReconcile, _roundOpen ? RoundDeadline : _nextRound))
         : MonoTime.Never;
 
     /// <summary>
@@ -120,7 +123,7 @@ public sealed partial class AutopilotDriver
         }
 
         _wakeAt = MonoTime.Never;
-        if (_roundOpen && (_pendingReplies == 0 || now >= _roundDeadline) && !RetryLagging(now))
+        if (_roundOpen && (_pendingReplies == 0 || now >= RoundDeadline) && !RetryLagging(now))
         {
             EndRound(view, now);
         }

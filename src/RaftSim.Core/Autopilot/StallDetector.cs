@@ -16,7 +16,8 @@ internal sealed class StallDetector(Duration stateInterval)
     /// <param name="index">Its last log index.</param>
     /// <param name="round">The round of the report.</param>
     /// <param name="timeout">The minimum time without progress that counts as a stall.</param>
-    public Duration Observe(ServerId server, LogIndex index, Round round, Duration timeout)
+    /// <param name="listening">The leader's clock.</param>
+    public Duration Observe(ServerId server, LogIndex index, Round round, Duration timeout, ListeningClock listening)
     {
         if (index >= round.Commit)
         {
@@ -32,8 +33,8 @@ internal sealed class StallDetector(Duration stateInterval)
             return Duration.Zero;
         }
 
-        // A longer gap means that the leader was paused or the server was unreachable. Neither could replicate in that time.
-        Duration gap = round.Began - stall.CountedUntil;
+        // A longer gap means that the server was unreachable, which the failure detector judges.
+        Duration gap = listening.Elapsed(stall.CountedUntil, round.Began);
         Duration length = stall.Length + (gap < stateInterval ? gap : stateInterval);
         _stalls[server] = new(index, round.Began, length);
         return length >= timeout ? length : Duration.Zero;

@@ -88,10 +88,10 @@ public sealed class ServerNode
         _engine = engine;
         _prng = prng;
 
-        disk = _disk = new WatchedDisk(disk);
+        disk = _disk = new WatchedDisk(disk, Listening);
         _self = new ThisServer(options, engine, now)
         {
-            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall,
+            Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall, Listening = Listening,
         };
         _events = new Reporter(_self, events);
         IdGenerator ids = new(prng.Derive(IdentityStream));
@@ -189,6 +189,13 @@ public sealed class ServerNode
     /// <param name="now">The time; never earlier than in the previous call.</param>
     public void Handle(ReadOnlySpan<ServerInput> inputs, MonoTime now)
     {
+        // A deadline may be in the past when it is set, which does not make the server late.
+        if (now - _self.HandledAt > ListeningClock.Tolerance)
+        {
+            Listening.RecordDelay(MonoTime.Max(NextDeadline, _self.HandledAt), now);
+        }
+
+        _self.HandledAt = now;
         for (int i = 0; i < inputs.Length && !_self.IsFailed; i++)
         {
             Dispatch(inputs[i], now);
@@ -230,6 +237,9 @@ public sealed class ServerNode
     {
         _leadership.Autopilot.CorrectWallClock(_self.SetWallClock(origin));
     }
+
+    /// <summary>Records late calls of <see cref="Handle"/>. The host adds the delays of a thread pool that it needs.</summary>
+    internal ListeningClock Listening { get; } = new();
 
     /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;

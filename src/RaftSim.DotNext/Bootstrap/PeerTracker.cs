@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftSim.Raft;
+using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
@@ -19,6 +20,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     private readonly Dictionary<DiskId, Duration> _roundTrips = [];
     private MonoTime? _leaderlessSince;
     private bool _hasWarned;
+
+    /// <summary>The server's own stalls, which do not count against the network.</summary>
+    public StallMonitor Stalls { get; init; } = new();
 
     /// <summary>The latest heartbeat of the leader with the highest term.</summary>
     public (ServerId From, Term Term, MonoTime At)? LeaderHeartbeat { get; private set; }
@@ -48,10 +52,13 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     public void RecordResponse(in RaftMessage message, MonoTime now)
     {
         (_levels[message.Disk], MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
-        if (sentAt >= _leaderlessSince && sentAt <= now
-            && !(_roundTrips.TryGetValue(message.Disk, out Duration shortest) && shortest < now - sentAt.Value))
+        if (sentAt >= _leaderlessSince && sentAt <= now)
         {
-            _roundTrips[message.Disk] = now - sentAt.Value;
+            Duration roundTrip = Stalls.Elapsed(sentAt.Value, now);
+            if (!_roundTrips.TryGetValue(message.Disk, out Duration shortest) || roundTrip < shortest)
+            {
+                _roundTrips[message.Disk] = roundTrip;
+            }
         }
     }
 
@@ -90,7 +97,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
 
         _leaderlessSince ??= now;
         Duration slowest = _roundTrips.Values.DefaultIfEmpty().Max();
-        if (!_hasWarned && now - _leaderlessSince.Value >= electionTimeout * LeaderlessTimeouts
+        if (!_hasWarned && Stalls.Elapsed(_leaderlessSince.Value, now) >= electionTimeout * LeaderlessTimeouts
             && slowest * RoundTripsPerTimeout > electionTimeout)
         {
             _hasWarned = true;

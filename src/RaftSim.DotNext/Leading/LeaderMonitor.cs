@@ -15,8 +15,6 @@ internal sealed class LeaderMonitor(
     private const int SilenceTimeouts = 2;
 
     private readonly Dictionary<DiskId, (MonoTime At, bool IsDiskStalled)> _responses = [];
-    private MonoTime _listeningSince = electedAt;
-    private MonoTime _checkedAt = electedAt;
 
     /// <summary>Records that a server has responded to a <see cref="PeerHeartbeat"/>.</summary>
     public void RecordResponse(DiskId from, bool isDiskStalled, MonoTime now) => _responses[from] = (now, isDiskStalled);
@@ -30,13 +28,6 @@ internal sealed class LeaderMonitor(
     /// <summary>Whether a majority still responds, be it to heartbeats or to DotNext's requests (dissertation §6.2).</summary>
     public bool HasQuorum(MonoTime now)
     {
-        // This server sends no heartbeats while it is paused, or while its clock jumps.
-        if (now - _checkedAt > electionTimeout)
-        {
-            _listeningSince = now;
-        }
-
-        _checkedAt = now;
         MemberList members = node.Members.List;
         return members.Names.Count(IsResponsive) > members.Members.Count / 2;
 
@@ -44,7 +35,7 @@ internal sealed class LeaderMonitor(
         {
             MonoTime heartbeat = _responses.GetValueOrDefault(committed.Current.Find(name).Disk).At;
             MonoTime request = node.ProgressOf(name)?.RespondedAt ?? default;
-            MonoTime latest = MonoTime.Max(_listeningSince, MonoTime.Max(heartbeat, request));
+            MonoTime latest = MonoTime.Max(electedAt, MonoTime.Max(heartbeat, request));
             return string.Equals(name, node.Name, StringComparison.Ordinal) || now - latest < electionTimeout * SilenceTimeouts;
         }
     }

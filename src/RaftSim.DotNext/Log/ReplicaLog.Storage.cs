@@ -31,14 +31,9 @@ internal sealed partial class ReplicaLog
     public LogPosition? RequestedSnapshot => Read<LogPosition?>(
         static log => log._requested.Index > log._commit && log._durability.HardStateIsDurable ? log._requested : null);
 
-    /// <summary>Whether a write has been in progress for an election timeout, because the disk hangs or is full.</summary>
-    public bool IsStalled(MonoTime now)
-    {
-        lock (_gate)
-        {
-            return _durability.Durable < _durability.Issued && now - _progressAt >= _options.ElectionTimeout;
-        }
-    }
+    /// <summary>Since when writes are in progress with none completing; <see langword="null"/> if all are durable.</summary>
+    public MonoTime? WritingSince =>
+        Read<MonoTime?>(static log => log._durability.Durable < log._durability.Issued ? log._progressAt : null);
 
     /// <summary>Waits until term, vote, member list and the entries through an index are durable.</summary>
     public ValueTask WhenDurableAsync(long index, CancellationToken token)

@@ -111,8 +111,9 @@ internal sealed class DotNextNode : IAsyncDisposable
             ? cluster.ConsensusToken
             : new(canceled: true);
 
-    /// <inheritdoc cref="ReplicaLog.IsStalled"/>
-    public bool IsDiskStalled => Log.IsStalled(_services.Clock());
+    /// <summary>Whether a write has been in progress for an election timeout, because the disk hangs or is full.</summary>
+    public bool IsDiskStalled =>
+        Log.WritingSince is { } since && _services.Stalls.Elapsed(since, _services.Clock()) >= _options.ElectionTimeout;
 
     /// <summary>Whether the running node uses the stored member list, and may campaign with it.</summary>
     public bool UsesStoredMembers => Name is { } name && MayCampaignAs(name) && Members.List.HasExactly(MemberNames);

@@ -53,6 +53,9 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     /// <summary>Returns the queries by which states are compared.</summary>
     public Func<byte[][]> SampleQueries { get; set; } = static () => [];
 
+    /// <summary>Receives the events of all servers, on any thread.</summary>
+    public Action<ServerEvent>? EventObserver { get; set; }
+
     /// <summary>The number of servers that have ever started.</summary>
     public abstract int Count { get; }
 

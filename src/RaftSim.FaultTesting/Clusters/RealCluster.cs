@@ -82,6 +82,7 @@ internal class RealCluster : ClusterDriver
             LeaderJob = Setup.LeaderJob is null ? null : RunJobAsync,
             Configure = options => Configure(options, _created++),
         });
+        _ = _cluster.Subscribe((_, raised) => EventObserver?.Invoke(raised));
         await _cluster.StartAsync();
     }
 

@@ -38,6 +38,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
             SampleQueries = SampleQueries,
             Newcomers = Setup.Capacity - Setup.Schedule.Servers,
             NewcomersJoin = true,
+            CheckersOf = _ => [new EventForwarder(this)],
             Configure = (server, simulated) => Setup.ApplyTo(new(), server)
                 .ToServerOptions(simulated.Address, simulated.WallClockOrigin) with
             {
@@ -170,5 +171,12 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     {
         _faultyDisks.Add(server);
         return server;
+    }
+
+    private sealed class EventForwarder(ClusterDriver cluster) : IChecker
+    {
+        public string Name => "events";
+
+        public void Raised(int server, in ServerEvent raised) => cluster.EventObserver?.Invoke(raised);
     }
 }

@@ -36,7 +36,8 @@ public sealed class FaultScheduleGenerator
     /// <summary>
     /// The relative frequency of each kind of step. A kind with the weight 0 does not occur. Nor do the kinds that include it,
     /// unless their weights are changed or <see cref="Only"/> names them: power and disk faults include a crash,
-    /// <see cref="FaultStep.Replace"/> also a leave and a join, and <see cref="FaultStep.HealMajority"/> a partition.
+    /// <see cref="FaultStep.Replace"/> also a leave and a join, <see cref="FaultStep.HealMajority"/> a partition, and
+    /// <see cref="FaultStep.PauseCluster"/> a pause and healing.
     /// </summary>
     public IDictionary<FaultStepKind, int> Weights { get; } =
         Enum.GetValues<FaultStepKind>().ToDictionary(static kind => kind, DefaultWeightOf);
@@ -129,6 +130,7 @@ public sealed class FaultScheduleGenerator
             [FaultStepKind.Crash],
         FaultStepKind.Replace => [FaultStepKind.Crash, FaultStepKind.Leave, FaultStepKind.Join],
         FaultStepKind.HealMajority => [FaultStepKind.Partition],
+        FaultStepKind.PauseCluster => [FaultStepKind.Pause, FaultStepKind.Heal],
         _ => [],
     };
 
@@ -205,6 +207,7 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.Crash => any.Select(FaultStep.Crash),
             FaultStepKind.Restart => any.Select(FaultStep.Restart),
             FaultStepKind.Pause => any.Zip(_milliseconds, FaultStep.Pause),
+            FaultStepKind.PauseCluster => Gen.Elements(700, 1_500).Select(FaultStep.PauseCluster),
             FaultStepKind.Partition =>
                 from size in Gen.Choose(1, Math.Max(1, servers / 2))
                 from members in any.ArrayOf(size)

@@ -140,6 +140,13 @@ public sealed class FaultStep
     public static FaultStep Pause(int server, int milliseconds) => new(
         FaultStepKind.Pause, run => run.PauseAsync(run.Resolve(server), milliseconds), PrintServer(server), Print(milliseconds));
 
+    /// <summary>
+    /// Heals the network and the disks, and pauses all servers at once, as a debugger does. After a pause of at least the failure
+    /// timeout, the run fails if a server that was healthy is marked as failed or pruned.
+    /// </summary>
+    public static FaultStep PauseCluster(int milliseconds) =>
+        new(FaultStepKind.PauseCluster, run => new ClusterPauseCheck(run).RunAsync(milliseconds), Print(milliseconds));
+
     /// <summary>Partitions a group of servers from all others. Partitions are cumulative.</summary>
     public static FaultStep Partition(params int[] group) =>
         new(FaultStepKind.Partition, Do(run => run.Partition([.. group.Select(run.Resolve)])), [.. group.Select(PrintServer)]);

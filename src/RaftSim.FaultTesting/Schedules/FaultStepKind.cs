@@ -86,4 +86,7 @@ public enum FaultStepKind
 
     /// <inheritdoc cref="FaultStep.Replace"/>
     Replace,
+
+    /// <inheritdoc cref="FaultStep.PauseCluster"/>
+    PauseCluster,
 }

@@ -115,7 +115,7 @@ internal sealed class PrometheusText : IDisposable
     private bool Accept(Instrument instrument)
     {
         bool isOurs = string.Equals(instrument.Meter.Name, ServerMetrics.MeterName, StringComparison.Ordinal);
-        if (isOurs && instrument is Counter<long>)
+        if (isOurs && instrument is Counter<long> or Counter<double>)
         {
             DeclareCounter(NameOf($"{ServerMetrics.MeterName}.{instrument.Name}".ToLowerInvariant()));
         }

@@ -57,7 +57,7 @@ public sealed partial class ServerHost
         try
         {
             using HighResolutionTimers timers = new();
-            while (_inbox.TryTake(_node!.NextDeadline, out ReadOnlySpan<ServerInput> inputs))
+            while (_inbox.TryTake(ScheduleIteration(), out ReadOnlySpan<ServerInput> inputs))
             {
                 _pause.WaitIfPaused();
                 Handle(inputs);
@@ -107,7 +107,7 @@ public sealed partial class ServerHost
         try
         {
             Handle(inputs);
-            deadline = _node!.NextDeadline;
+            deadline = ScheduleIteration();
         }
         catch (Exception e)
         {
@@ -140,6 +140,7 @@ public sealed partial class ServerHost
             _node!.SetWallClock(_clock.WallClockOrigin);
         }
 
+        RecordStalls(now);
         _node!.Handle(inputs, now);
         (_transport as TcpTransport)?.Flush();
         PublishStatus();
@@ -162,6 +163,20 @@ public sealed partial class ServerHost
         {
             _inbox.Close();
         }
+    }
+
+    private MonoTime ScheduleIteration()
+    {
+        MonoTime deadline = MonoTime.Min(_node!.NextDeadline, _starvation?.NextDeadline ?? MonoTime.Never);
+        _stalls.ExpectIteration(deadline);
+        return deadline;
+    }
+
+    private void RecordStalls(MonoTime now)
+    {
+        MonoTime poolWaitsSince = _starvation?.Poll(now) ?? now;
+        _node!.Listening.RecordDelay(poolWaitsSince, now);
+        _stalls.BeginIteration(poolWaitsSince, now);
     }
 
     // Handles an invariant violation or unexpected exception. The state cannot be trusted, so the server stops sending.

@@ -44,6 +44,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _lifecycle = new();
     private readonly PauseGate _pause = new();
+    private readonly StallMonitor _stalls = new();
 
     // Receives the disk's completions until the engine is open, because the loop does not exist yet.
     private volatile BlockingCollection<DiskCompletion>? _engineCompletions = [];
@@ -52,6 +53,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private ApplyStage? _apply;
     private IOpenEngine? _engine;
     private ServerNode? _node;
+    private StarvationDetector? _starvation;
     private bool _hasStarted;
     private volatile bool _isKilled;
 
@@ -257,7 +259,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
         (_transport, Address) = _resources.OpenTransport(HandleReceived);
         _disk = _resources.OpenDisk(HandleDiskCompletion);
-        SyncMonitor syncs = new(_time, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
+        SyncMonitor syncs = new(_clock, _stalls, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
         (_disk as FileDisk)?.Syncs = syncs;
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         _engineCompletions = null;
@@ -297,6 +299,14 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             new Prng(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))),
             _clock.Now,
             _engine);
+        if (NeedsThreadPool && _clock.IsSystem)
+        {
+            _starvation = new(new(), _options.ElectionTimeout, _metrics.RecordStarvation, WarnAboutStarvation);
+
+            // An alert on the increase needs a sample from before it.
+            _metrics.RecordStarvation(Duration.Zero);
+        }
+
         if (MayRunInline)
         {
             (_disk as FileDisk)?.OnCompletionsReported = HandleInline;
@@ -305,6 +315,12 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             _allowsInline = true;
         }
     }
+
+    // A custom engine or transport is assumed to need it.
+    private bool NeedsThreadPool =>
+        _engine is not null || _transport is not (TcpTransport { UsesWebSockets: false } or LoopbackTransport);
+
+    private void WarnAboutStarvation(Duration waited) => ServerLog.ThreadPoolStarved(_logger, Name, waited.Rounded());
 
     private void WarnAboutSlowDisk(TimeSpan sync) =>
         ServerLog.SlowDisk(_logger, Name, Duration.Milliseconds((long)sync.TotalMilliseconds), _options.ElectionTimeout);
@@ -320,6 +336,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         Transport = StreamsOf(_transport)
             ?? throw new ServerFailedException($"Transport: the engine {engine.Name} needs an {nameof(IStreamTransport)}"),
         Clock = () => _clock.Now,
+        Stalls = _stalls,
         Wake = WakeForEngine,
         Fail = Fail,
         Loggers = _loggers,

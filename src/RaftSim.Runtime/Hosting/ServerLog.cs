@@ -49,6 +49,11 @@ internal static partial class ServerLog
     [LoggerMessage(15, LogLevel.Warning, "{Server} may lose data in JSON: {Problem}")]
     public static partial void TypeProblem(ILogger logger, string server, string problem);
 
+    [LoggerMessage(20, LogLevel.Warning,
+        "Thread-pool starvation delays the Raft messages of {Server}, and can cause elections: a work item has waited {Waited}. "
+        + "Do not block pool threads, raise ThreadPool.SetMinThreads, or use the engine builtin over TCP")]
+    public static partial void ThreadPoolStarved(ILogger logger, string server, Duration waited);
+
     /// <summary>Warns if other machines can reach a port without protection.</summary>
     /// <param name="logger">The logger.</param>
     /// <param name="server">The name of the server.</param>

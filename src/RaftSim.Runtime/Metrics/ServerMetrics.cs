@@ -34,6 +34,7 @@ public sealed partial class ServerMetrics : IDisposable
     private readonly Counter<long> _received;
     private readonly Counter<long> _dropped;
     private readonly Counter<long> _requests;
+    private readonly Counter<double> _starvedSeconds;
     private readonly Histogram<double> _requestSeconds;
     private readonly Histogram<double> _roundSeconds;
     private readonly Histogram<double> _commitSeconds;
@@ -61,6 +62,8 @@ public sealed partial class ServerMetrics : IDisposable
             "raftsim.messages.dropped", "{message}", "Messages dropped by the transport or a full inbox, by direction and kind.");
         _requests = _meter.CreateCounter<long>(
             "raftsim.requests", "{request}", "Requests completed, by kind and outcome.");
+        _starvedSeconds = _meter.CreateCounter<double>(
+            "raftsim.threadpool.starvation", "s", "Time with a starved thread pool, if the engine or transport needs it.");
         _requestSeconds = NewHistogram("raftsim.request.duration", "Request latency, by kind.");
         _roundSeconds = NewHistogram("raftsim.round.duration", "Duration of one iteration of the server's loop.");
         _commitSeconds = NewHistogram("raftsim.commit.duration",
@@ -94,6 +97,8 @@ public sealed partial class ServerMetrics : IDisposable
             _events.Add(1, _server, new("kind", Enum.GetName(kind)));
         }
     }
+
+    internal void RecordStarvation(Duration time) => _starvedSeconds.Add(time.ToTimeSpan().TotalSeconds, _server);
 
     internal void RecordSent(ServerMessage message, bool isQueued)
     {

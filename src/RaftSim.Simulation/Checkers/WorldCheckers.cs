@@ -219,6 +219,7 @@ internal sealed class WorldCheckers(SimWorld world)
         {
             RequestTimeout = server.Options.RequestTimeout,
             StateInterval = server.Options.AutopilotStateInterval,
+            Listening = server.Node?.Listening,
         };
     }
 

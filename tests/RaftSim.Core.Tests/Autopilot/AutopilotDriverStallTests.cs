@@ -87,6 +87,49 @@ public sealed class AutopilotDriverStallTests
     }
 
     [Fact]
+    public void Rounds_of_a_starved_leader_do_not_count()
+    {
+        MonoTime due = _bench.Now;
+        for (int second = 0; second < 60; second++)
+        {
+            _bench.Driver.Listening.RecordDelay(due, _bench.Now + Duration.Seconds(1));
+            _bench.Run(Duration.Seconds(1));
+        }
+
+        AssertStalledAfter(16);
+    }
+
+    [Fact]
+    public void A_round_stays_open_while_the_leader_stalls()
+    {
+        _bench["s3"].Answers = false;
+        _bench.Run(DriverRig.StateInterval);
+        _bench.Driver.Listening.RecordDelay(_bench.Now, _bench.Now + Duration.Seconds(15));
+        _bench.Sleep(Duration.Seconds(15));
+        ulong round = _bench.Asked[^1].Round;
+        _bench.TickAndTake();
+
+        Report(1_000);
+        _bench.Reply(new("s3"), round);
+        _bench.TickAndTake();
+
+        Assert.Equal(new(1_000), _bench.Driver.State!.Find(new("s3"))!.Stats.LastIndex);
+    }
+
+    [Theory]
+    [InlineData(1_900, true)]
+    [InlineData(2_200, false)]
+    public void The_last_contact_counts_without_the_stalls_of_the_leader(int milliseconds, bool isHealthy)
+    {
+        _bench["s3"].Stats = new(Duration.Milliseconds(milliseconds), new(3), new(1_000));
+        _bench.Driver.Listening.RecordDelay(_bench.Now, _bench.Now + DriverRig.StateInterval);
+
+        _bench.Run(DriverRig.StateInterval);
+
+        Assert.Equal(isHealthy, _bench.Driver.State!.Find(new("s3"))!.Health.Healthy);
+    }
+
+    [Fact]
     public void An_absence_of_the_server_counts_as_one_interval()
     {
         _bench["s3"].Answers = false;

@@ -31,6 +31,19 @@ public sealed class MemberAddressesTests
         Assert.Equal(!counts, places.IsAt(Server(2), new("a2")));
     }
 
+    // Before the stall, s2 itself at a2 forbids its move, and s3 at a2 permits it. Only the permission expires.
+    [Theory]
+    [InlineData("a1 b2 a3", 2)]
+    [InlineData("a1 a2 b2", 3)]
+    public void A_stall_never_permits_a_move(string listed, int occupant)
+    {
+        MemberAddresses places = Places(listed);
+        Hear(occupant, "a2", default, 1);
+        _members.Listening.RecordDelay(default, _now);
+
+        Assert.False(places.TryAcceptMove(Server(2), Hear(2, "b2", _now, 1), _now, isLeaderless: true));
+    }
+
     // For a server that joined by request, the list counts only if it has at least as many addresses as there are
     // servers. An older list lacks that server even if it has not moved, and then a copy of its directory at a listed
     // address must not vote.

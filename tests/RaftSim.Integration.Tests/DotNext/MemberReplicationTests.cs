@@ -198,11 +198,11 @@ public sealed class MemberReplicationTests
         Assert.Equal(RaftRole.Leader, cluster.Leader.Engine.Role);
     }
 
-    // No request fails, and only the leader's loop runs. In the last case, its own clock jumps.
+    // No request fails, and only the leader's loop runs. In the last case it is paused, which counts, too.
     [Theory]
     [InlineData(19, 1, false)]
     [InlineData(20, 1, true)]
-    [InlineData(1, 30, false)]
+    [InlineData(1, 30, true)]
     public async Task A_leader_resigns_when_its_majority_is_silent_for_two_election_timeouts(int steps, int tenths, bool resigns)
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);

@@ -86,6 +86,24 @@ public sealed class SlowNetworkTests
         Assert.Equal(expected, string.Concat(logger.Lines));
     }
 
+    [Fact]
+    public void A_starved_thread_pool_is_not_reported_as_a_slow_network()
+    {
+        ListeningLogger logger = new();
+        PeerTracker peers = new("s1", logger, Duration.Seconds(1));
+        MonoTime sentAt = new(1);
+        MonoTime now = sentAt + Duration.Seconds(15);
+        peers.WarnIfTooSlow(hasLeader: false, sentAt);
+        RaftMessage heartbeat = new PeerHeartbeat { SentAt = sentAt }.ToMessage(new("s1"), new("s2"));
+
+        peers.Stalls.BeginIteration(poolWaitsSince: sentAt, now);
+        peers.Stalls.ExpectIteration(MonoTime.Never);
+        peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now);
+        peers.WarnIfTooSlow(hasLeader: false, now + Duration.Seconds(10));
+
+        Assert.Empty(logger.Lines);
+    }
+
     private Task<LocalCluster> StartAsync(Action<RaftServerOptions> configure) => TestBed.StartAsync(
         stateMachine: static _ => new SumMachine(),
         configure: options =>

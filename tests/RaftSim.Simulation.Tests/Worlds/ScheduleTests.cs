@@ -32,7 +32,7 @@ public sealed class ScheduleTests
                 CustomSteps =
                 {
                     (2, Gen.Choose(0, 4).Select(Wipe)),
-                    (1, Gen.Choose(0, 4).Select(Remove)),
+                    (2, Gen.Choose(0, 4).Select(Remove)),
                     (1, Gen.Choose(0, 11).Select(Disorder)),
                 },
             },

@@ -32,7 +32,7 @@ internal sealed class ClusterBootstrap(
     /// </summary>
     public bool TryBegin(bool canBootstrap, MonoTime now)
     {
-        _hasDelayElapsed = now - self.StartedAt >= self.Options.FormationDelay;
+        _hasDelayElapsed = self.Listening.Elapsed(self.StartedAt, now) >= self.Options.FormationDelay;
         if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
             || First.TryForm(out _) is not { } configuration || !CheckDistinctNames(configuration)
             || !(self.Options.BootstrapsWithoutVoter || CheckHasVoter(configuration)))

@@ -69,7 +69,8 @@ internal sealed class JoinCoordinator(
         }
 
         _startupJoin = self.HasEmptyLog ? _startupJoin : null;
-        if (now - self.StartedAt >= self.Options.FailureTimeout && _startupJoin?.ToReply() is { Joined: 0 } outcome)
+        if (self.Listening.Elapsed(self.StartedAt, now) >= self.Options.FailureTimeout
+            && _startupJoin?.ToReply() is { Joined: 0 } outcome)
         {
             events.ReportRefusal(EventAction.JoinCluster, ReasonCode.Unavailable,
                 $"{self.Options.Name} has not joined a cluster yet: {outcome.Error}", default);

@@ -10,7 +10,6 @@ internal sealed class JoinState(ThisServer self)
     // Set while a server with an empty log is joining only because a cluster has sent messages to its predecessor at this
     // address.
     private MonoTime? _formerClusterHeardAt;
-    private MonoTime _checkedAt;
 
     /// <summary>Whether this server has decided to join. This lasts until its admission is committed.</summary>
     public bool IsJoining { get; private set; }
@@ -41,15 +40,10 @@ internal sealed class JoinState(ThisServer self)
     /// </summary>
     public bool TryAbortRejoin(MonoTime now)
     {
-        // A paused server sent no requests, so it got no responses. Timing out for that reason would bootstrap a second cluster.
-        if (now - _checkedAt > self.Options.AnnounceInterval + self.Options.FailureTimeout)
-        {
-            RecordFormerClusterContact(now);
-        }
-
-        _checkedAt = now;
         _formerClusterHeardAt = self.Cluster.IsNone ? _formerClusterHeardAt : null;
-        bool isSilent = now - _formerClusterHeardAt > self.Options.FailureTimeout * 2;
+
+        // A paused server sent no requests, so it got no responses. Timing out for that reason would bootstrap a second cluster.
+        bool isSilent = self.Listening.Elapsed(_formerClusterHeardAt, now) > self.Options.FailureTimeout * 2;
         if (isSilent)
         {
             _formerClusterHeardAt = null;

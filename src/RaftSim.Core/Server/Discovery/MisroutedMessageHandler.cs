@@ -97,7 +97,7 @@ internal sealed class MisroutedMessageHandler(
 
     /// <summary>Returns a refusal while a foreign cluster is sending messages to this server's predecessor.</summary>
     public ErrorReply? CheckClusterConflict(MonoTime now) =>
-        _clusterConflict is { } conflict && now - conflict.At <= self.Options.FailureTimeout
+        _clusterConflict is { } conflict && self.Listening.Elapsed(conflict.At, now) <= self.Options.FailureTimeout
             ? new ErrorReply(ServerErrorKind.Refused, conflict.Text) { Reason = ReasonCode.OtherCluster }
             : null;
 

@@ -121,7 +121,8 @@ internal sealed class Admission(
             return false;
         }
 
-        return member is null || now - member.StableSince >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
+        return member is null
+            || self.Listening.Elapsed(member.StableSince, now) >= (state.Autopilot?.ServerStabilizationTime ?? Duration.Zero);
     }
 
     // Refuses a server outside the initial peer list while any member runs an older release. That member would drop the

@@ -17,7 +17,10 @@ internal sealed class LeaderAutopilot(
 
     public AutopilotDriver Driver { get; } = new(
         self.Options.AutopilotStateInterval, self.Options.AutopilotReconcileInterval, new AutopilotPromoter(),
-        identities.CounterSeed);
+        identities.CounterSeed)
+    {
+        Listening = self.Listening,
+    };
 
     /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
     public AutopilotState? State => Driver.State;

@@ -163,7 +163,8 @@ internal sealed class Leadership
         }
 
         IReadOnlyList<ServerMove> moves =
-            _members.Addresses.AddressUpdates(now, now - _members.LeaderSince >= _self.Options.FailureTimeout);
+            _members.Addresses.AddressUpdates(
+                now, _self.Listening.Elapsed(_members.LeaderSince, now) >= _self.Options.FailureTimeout);
         return moves.Count > 0 && (Removals.TryEvictAddressOwner(moves, now) || _configuration.TryPropose(
             new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
             default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),

@@ -212,7 +212,7 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         }
 
         pending.BlockedReason = $"{name} has not been silent for long enough to count as failed: try again";
-        return now - MonoTime.Max(requestedAt, members.LeaderSince) >= self.Options.ElectionTimeout
+        return self.Listening.Elapsed(MonoTime.Max(requestedAt, members.LeaderSince), now) >= self.Options.ElectionTimeout
             || !members.IsAlive(server, now);
     }
 }

@@ -91,7 +91,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
             MonoTime progressAt = _progress.GetValueOrDefault(server.Id).At;
             Duration timeout = StatusOf(server) is { IsApplying: true } ? _applyTimeout : self.Options.FailureTimeout;
             if (!HasAccepted(server, parts) && members.IsAlive(server, now)
-                && now - MonoTime.Max(progressAt, _commitRequestedAt ?? now) < timeout)
+                && self.Listening.Elapsed(MonoTime.Max(progressAt, _commitRequestedAt ?? now), now) < timeout)
             {
                 return true;
             }

@@ -176,7 +176,7 @@ internal sealed class RestoreSteps(
         return error is null;
     }
 
-    private bool AwaitsStats(MonoTime now) => now - members.LeaderSince < _statsTimeout
+    private bool AwaitsStats(MonoTime now) => self.Listening.Elapsed(members.LeaderSince, now) < _statsTimeout
         && self.Raft.Configuration.Servers.ToArray().Any(
             server => server.Id != self.Id && members.Find(server)?.StatsTerm != self.Raft.Term);
 

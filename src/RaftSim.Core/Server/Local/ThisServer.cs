@@ -27,6 +27,12 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <inheritdoc cref="WatchedDisk.PollStall"/>
     public Func<MonoTime, Duration> PollDiskStall { get; init; } = static _ => Duration.Zero;
 
+    /// <summary>The clock for timeouts that judge a peer or the disk.</summary>
+    public ListeningClock Listening { get; init; } = new();
+
+    /// <summary>When the latest iteration began.</summary>
+    public MonoTime HandledAt { get; set; } = createdAt;
+
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 

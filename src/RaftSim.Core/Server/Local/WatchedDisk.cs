@@ -3,7 +3,7 @@ using RaftSim.Storage;
 namespace RaftSim.Server;
 
 /// <summary>Tracks in-flight disk operations to detect a stalled disk.</summary>
-internal sealed class WatchedDisk(IDisk disk) : IDisk
+internal sealed class WatchedDisk(IDisk disk, ListeningClock listening) : IDisk
 {
     private int _inFlight;
     private MonoTime? _stalledSince;
@@ -25,5 +25,14 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
     /// <summary>
     /// Returns how long operations have been in flight with none completing, measured from the first call that observed this.
     /// </summary>
-    public Duration PollStall(MonoTime now) => _inFlight > 0 ? now - (_stalledSince ??= now) : Duration.Zero;
+    public Duration PollStall(MonoTime now)
+    {
+        if (_inFlight <= 0)
+        {
+            return Duration.Zero;
+        }
+
+        _stalledSince ??= now;
+        return listening.Elapsed(_stalledSince.Value, now);
+    }
 }

@@ -38,9 +38,9 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     /// Whether a server in the Raft configuration is considered alive. A newly admitted one gets one timeout to respond.
     /// </summary>
     public bool IsAlive(in ConfiguredServer server, MonoTime now) =>
-        server.Id == _self || now - _leadingSince <= timeout
+        server.Id == _self || IsRecent(_leadingSince, now)
         || (members.Find(server.Id, server.Disk, Addresses?.AddressOf(server) ?? server.Address) is { } member
-            && (now - member.AnsweredAt <= timeout || now - member.AdmittedAt <= timeout));
+            && (IsRecent(member.AnsweredAt, now) || IsRecent(member.AdmittedAt, now)));
 
     /// <summary>
     /// Whether a server outside the Raft configuration may join. A server that has responded before must have responded recently,
@@ -61,7 +61,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     public bool IsHeard(Member member, MonoTime now)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return now - member.HeardAt <= timeout;
+        return IsRecent(member.HeardAt, now);
     }
 
     /// <summary>
@@ -75,4 +75,6 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
         bool hasChanged = isAlive ? _failed.Remove(server.Id) : _failed.Add(server.Id);
         return hasChanged ? isAlive : null;
     }
+
+    private bool IsRecent(MonoTime? time, MonoTime now) => members.Listening.Elapsed(time, now) <= timeout;
 }

@@ -184,7 +184,9 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
             return server.Id != self;
         }
 
-        return members.FindLatest(server.Address) is { } occupant && occupant.Id != server.Id && IsRecent(occupant, now);
+        // This contact permits a move, so it ages in real time.
+        return members.FindLatest(server.Address) is { } occupant && occupant.Id != server.Id
+            && now - occupant.HeardAt <= options.FailureTimeout;
     }
 
     // Whether the peer list lacks the configured address of a server that joined by request, and has that server's name at the
@@ -207,7 +209,8 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
     /// <summary>Whether the address is in this server's initial peer list.</summary>
     public bool IsInitialPeer(ServerAddress address) => _initialPeers.Contains(address);
 
-    private bool IsRecent(Member member, MonoTime now) => now - member.HeardAt <= options.FailureTimeout;
+    private bool IsRecent(Member member, MonoTime now) =>
+        members.Listening.Elapsed(member.HeardAt, now) <= options.FailureTimeout;
 
     // A server at its new address, and the configuration entry for which the move is valid.
     private sealed record Move(Member Member, LogIndex AddedAt);

@@ -18,7 +18,7 @@ internal sealed class MemberDirectory
     {
         _self = self;
         _events = events;
-        Table = new MemberTable { SilenceMax = self.Options.FailureTimeout };
+        Table = new MemberTable { SilenceMax = self.Options.FailureTimeout, Listening = self.Listening };
         Roster = new Roster(firstRosterVersion);
         Names = new NodeNames(self.Options, Table) { Roster = Roster };
         View = new MemberView(self.Options, Table, Roster, Names);
@@ -118,7 +118,8 @@ internal sealed class MemberDirectory
     public bool IsLeaderOverdue(MonoTime now)
     {
         RaftStatus status = _self.Raft.Status;
-        return status.Leader.IsNone && now - (status.LeaderContact ?? _self.StartedAt) > _self.Options.FailureTimeout;
+        return status.Leader.IsNone
+            && _self.Listening.Elapsed(status.LeaderContact ?? _self.StartedAt, now) > _self.Options.FailureTimeout;
     }
 
     /// <summary>Adopts the latest configuration.</summary>

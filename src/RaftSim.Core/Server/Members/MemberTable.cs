@@ -86,6 +86,9 @@ public sealed class MemberTable
     /// <summary>The longest gap in contact after which a server is still considered stable. Default: 5 s.</summary>
     public Duration SilenceMax { get; init; } = Duration.Seconds(5);
 
+    /// <summary>The clock that measures the silence of members.</summary>
+    internal ListeningClock Listening { get; init; } = new();
+
     /// <summary>All members, ordered by id, disk and address.</summary>
     public IEnumerable<Member> All => _members;
 
@@ -103,7 +106,11 @@ public sealed class MemberTable
             AddToIndex(_byAddress, address, member);
         }
 
-        member.StableSince = now - member.HeardAt > SilenceMax ? now : member.StableSince;
+        if (Listening.Elapsed(member.HeardAt, now) > SilenceMax)
+        {
+            member.StableSince = now;
+        }
+
         member.HeardAt = now;
         _lastHeard = member;
         return member;

@@ -106,7 +106,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         Meta = options.Meta,
     };
 
-    private bool IsRecent(MonoTime time, MonoTime now) => now - time <= options.FailureTimeout;
+    private bool IsRecent(MonoTime time, MonoTime now) => members.Listening.Elapsed(time, now) <= options.FailureTimeout;
 
     /// <summary>What is known about a server, and when that was last updated.</summary>
     internal sealed record Observation(AgentMember Member, bool IsAlive, MonoTime At);

@@ -101,7 +101,7 @@ internal sealed class StatusReports(
         List<string> unresponsive = [];
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            bool isHeard = members.Find(server) is { } member && now - member.HeardAt <= timeout;
+            bool isHeard = members.Find(server) is { } member && self.Listening.Elapsed(member.HeardAt, now) <= timeout;
             if (server.Suffrage == Suffrage.Voter && server.Id != self.Id && !isHeard)
             {
                 unresponsive.Add($"{members.DisplayName(server.Id)} ({server.Address})");

@@ -29,7 +29,7 @@ internal sealed class LogCompactor(
 
     // Whether the snapshot in progress is for a peer, and the deadline for that peer to request it.
     private bool _isForPeer;
-    private MonoTime _awaitedUntil;
+    private MonoTime? _storedForPeerAt;
 
     // The bytes committed before the stored snapshot, and the size of the latest full snapshot.
     private long _bytesAtSnapshot;
@@ -80,7 +80,7 @@ internal sealed class LogCompactor(
         {
             _bytesAtSnapshot = applier.BytesCommitted;
             _fullSnapshotBytes = checked((long)store.CurrentChunks * current.ChunkBytes);
-            _awaitedUntil = _isForPeer ? now + schedule.PeerTimeout : now;
+            _storedForPeerAt = _isForPeer ? now : null;
             sender.MarkFullSnapshotStored();
         }
 
@@ -145,7 +145,7 @@ internal sealed class LogCompactor(
         if (self.Raft.Role != RaftRole.Leader)
         {
             // With a custom engine, the winner of an election may have to send a snapshot before it counts as the leader.
-            return now < _awaitedUntil || schedule.IsServing(now);
+            return schedule.IsRecent(_storedForPeerAt, now) || schedule.IsServing(now);
         }
 
         IReadOnlyList<ProgressStatus> progress = self.Raft.GetProgress();

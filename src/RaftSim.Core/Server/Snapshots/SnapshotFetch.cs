@@ -25,7 +25,10 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     private ulong _nextToWrite;
     private ulong _end = ulong.MaxValue;
     private MonoTime _arrivedAt = now;
+    private MonoTime _progressAt = now;
     private Duration _chunkInterval;
+
+    public ListeningClock Listening { get; init; } = new();
 
     public ServerId From { get; set; } = from;
 
@@ -38,7 +41,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     public MonoTime RetryAt { get; private set; }
 
     /// <summary>When to abort unless another chunk arrives.</summary>
-    public MonoTime AbortAt { get; private set; } = now + (timeout * 10);
+    public MonoTime AbortAt => Listening.Deadline(_progressAt, (timeout * 10) + (_chunkInterval * 8));
 
     /// <summary>The number of chunks accepted so far.</summary>
     public ulong AcceptedChunks { get; private set; }
@@ -74,7 +77,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
             _arrivedAt = at;
         }
 
-        AbortAt = at + (timeout * 10) + (_chunkInterval * 8);
+        _progressAt = at;
     }
 
     /// <summary>Records that all chunks of the window have been requested.</summary>

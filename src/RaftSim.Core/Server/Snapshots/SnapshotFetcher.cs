@@ -33,7 +33,7 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         else
         {
             Abort();
-            _fetch = new SnapshotFetch(offer.From, offer.Last, self.Options.ElectionTimeout, now);
+            _fetch = new SnapshotFetch(offer.From, offer.Last, self.Options.ElectionTimeout, now) { Listening = self.Listening };
         }
 
         RequestChunks(now);

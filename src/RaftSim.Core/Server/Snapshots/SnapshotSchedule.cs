@@ -17,7 +17,7 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
 
     // The servers that have requested the stored snapshot, and are not known to have caught up since.
     private readonly List<ServerId> _fetchers = [];
-    private MonoTime _servedUntil;
+    private MonoTime? _servedAt;
     private MonoTime _checkAt;
     private LogIndex? _commitAtCheck;
     private (long Bytes, MonoTime Until) _freeSpace;
@@ -57,12 +57,15 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     }
 
     /// <summary>Whether another server is expected to request more of the stored snapshot.</summary>
-    public bool IsServing(MonoTime now) => now < _servedUntil;
+    public bool IsServing(MonoTime now) => IsRecent(_servedAt, now);
+
+    /// <summary>Whether <see cref="PeerTimeout"/> has yet to pass since a time.</summary>
+    public bool IsRecent(MonoTime? time, MonoTime now) => self.Listening.Elapsed(time, now) < PeerTimeout;
 
     /// <summary>Records that a server has requested a chunk of the stored snapshot.</summary>
     public void RecordRequest(ServerId from, MonoTime now)
     {
-        _servedUntil = now + PeerTimeout;
+        _servedAt = now;
         _commitAtCheck = null;
         if (!_fetchers.Contains(from))
         {
@@ -92,6 +95,6 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     private void DropCaughtUp(LogIndex target, MonoTime now)
     {
         IReadOnlyList<ProgressStatus> all = self.Raft.GetProgress();
-        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < target && p.LastContact + PeerTimeout > now));
+        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < target && IsRecent(p.LastContact, now)));
     }
 }

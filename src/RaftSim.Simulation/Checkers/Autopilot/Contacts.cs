@@ -18,6 +18,12 @@ internal readonly record struct LiveServerState(
 
     /// <summary>The interval between autopilot state updates on this server.</summary>
     public Duration StateInterval { get; init; }
+
+    /// <summary>The server's stalls; <see langword="null"/> for none.</summary>
+    public ListeningClock? Listening { get; init; }
+
+    /// <summary>Returns the time since an event, without the server's stalls.</summary>
+    public Duration ListenedSince(MonoTime time) => Listening?.Elapsed(time, Now) ?? Now - time;
 }
 
 /// <summary>
@@ -113,7 +119,7 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
         LiveServerState view = viewOf(leader);
         return IsPresumedAlive(leader, self, server)
             || (_responses[leader].Find(view.Incarnation, (server.Disk, server.Address)) is { } last
-                && last.From == server.Id && view.Now - last.At <= view.FailureTimeout);
+                && last.From == server.Id && view.ListenedSince(last.At) <= view.FailureTimeout);
     }
 
     /// <summary>
@@ -123,7 +129,8 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     public bool IsPresumedAlive(int leader, ServerId self, in ConfiguredServer server)
     {
         LiveServerState view = viewOf(leader);
-        return server.Id == self || (_leading[leader] is { } leading && view.Now - leading.Since <= view.FailureTimeout);
+        return server.Id == self
+            || (_leading[leader] is { } leading && view.ListenedSince(leading.Since) <= view.FailureTimeout);
     }
 
     /// <summary>
@@ -134,7 +141,7 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     {
         LiveServerState view = viewOf(leader);
         return _responses[leader].FindOriginal(view.Incarnation, server.Disk) is { } last
-            && view.Now - last <= view.FailureTimeout;
+            && view.ListenedSince(last) <= view.FailureTimeout;
     }
 
     // The responses that a server has received in its current incarnation, by the sender's disk and address. A disk

@@ -17,6 +17,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     // The last simulation step in which each stats report was accurate. A clone's report is keyed by the clone's address,
     // because a leader may accept it only for a server that is configured at that address.
     private readonly Lookup<(ServerId Server, ServerAddress Copy, ServerStats Stats), long> _reports = new();
+    private readonly PerServer<List<(Envelope Reply, MonoTime At)>> _received = new(_ => []);
     private readonly PerServer<LeaderTerm?> _leading = new(_ => null);
     private readonly Lookup<ulong, Validity> _states = new();
     private readonly Lookup<ServerRequest, long> _calls = new(ReferenceEqualityComparer.Instance);
@@ -46,6 +47,15 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     /// </summary>
     public void RecordStats(ServerId server, in ServerStats stats, ServerAddress clone = default) =>
         _reports[(server, clone, stats)] = _steps;
+
+    /// <inheritdoc/>
+    public void Received(int server, in Envelope envelope)
+    {
+        if (envelope.Message.Kind == ServerMessageKind.StatsReply && _leading[server] is not null)
+        {
+            _received[server].Add((envelope, contacts.ViewOf(server).Now));
+        }
+    }
 
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
@@ -252,6 +262,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
             throw NewViolation(server, "lists servers or roles that differ from the configuration");
         }
 
+        RecordReportsWithoutStalls(server);
         foreach (AutopilotServerState one in state.Servers)
         {
             ServerStats stats = one.Stats with { Divergence = default, StalledFor = default };
@@ -269,6 +280,25 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         {
             throw NewViolation(server, "does not follow from the reports and the settings that this leader knew");
         }
+    }
+
+    // A leader subtracts its own stalls from a reported last contact. The result is as recent as that report.
+    private void RecordReportsWithoutStalls(int leader)
+    {
+        foreach ((Envelope reply, MonoTime at) in _received[leader])
+        {
+            ServerStats stats = ((StatsReply)reply.Message.Body!).Stats with { Divergence = default, StalledFor = default };
+            Duration listened = (contacts.ViewOf(leader) with { Now = at }).ListenedSince(at + (stats.LastContact * -1));
+            foreach (ServerAddress clone in (ReadOnlySpan<ServerAddress>)[default, reply.FromAddress])
+            {
+                if (_reports.TryFind((reply.From, clone, stats), out long step))
+                {
+                    _reports[(reply.From, clone, stats with { LastContact = listened })] = step;
+                }
+            }
+        }
+
+        _received[leader].Clear();
     }
 
     private bool HasReported(AutopilotServer server, in ServerStats stats, long since) =>

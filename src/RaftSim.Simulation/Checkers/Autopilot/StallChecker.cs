@@ -41,15 +41,16 @@ internal sealed class StallChecker
                 lags[id] = lag;
             }
 
-            if (stats.StalledFor != Duration.Zero
-                && (stats.StalledFor.Nanos < timeout || stats.StalledFor > leader.Now - lag.Since))
+            Duration listened = leader.ListenedSince(lag.Since);
+            if (stats.StalledFor != Duration.Zero && (stats.StalledFor.Nanos < timeout || stats.StalledFor > listened))
             {
-                return $"shows {id} as stalled for {stats.StalledFor}, which has lacked entries for {leader.Now - lag.Since}";
+                return $"shows {id} as stalled for {stats.StalledFor}, which has lacked entries for {listened}";
             }
 
             // Stats polls may begin late, but of any three, the first and the last are more than an interval apart.
+            Duration leaderStalls = leader.Now - lag.Since - listened;
             if (stats.StalledFor == Duration.Zero
-                && (Int128)((lag.Reports - UncountedReports) / 2) * leader.StateInterval.Nanos >= timeout)
+                && (Int128)((lag.Reports - UncountedReports) / 2) * leader.StateInterval.Nanos >= timeout + leaderStalls.Nanos)
             {
                 return $"does not show {id} as stalled, which has reported index {lag.Index} {lag.Reports} times";
             }

@@ -43,6 +43,12 @@ internal static class HostingProgram
             return;
         }
 
+        if (args is [StarvationReportTests.Argument])
+        {
+            await StarvationReportTests.RunClustersAsync();
+            return;
+        }
+
         if (args is [SqliteProcess.Argument, ..])
         {
             await SqliteProcess.RunAsync(args[1..]);

@@ -20,11 +20,27 @@ public sealed class SyncMonitorTests
     [Fact]
     public void Slow_syncs_between_fast_ones_cause_no_warning() => Assert.Equal(0, WarningsAfter([1_500, 1, 1_500, 1, 1_500]));
 
-    private static int WarningsAfter(IEnumerable<int> syncs)
+    // The disk's thread may resume before or after the loop.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_pause_of_the_process_during_a_sync_causes_no_warning(bool hasLoopResumed)
+    {
+        StallMonitor stalls = new();
+        stalls.ExpectIteration(default);
+        if (hasLoopResumed)
+        {
+            stalls.BeginIteration(MonoTime.Never, new(Duration.Seconds(15).Nanos));
+        }
+
+        Assert.Equal(0, WarningsAfter([15_000], stalls));
+    }
+
+    private static int WarningsAfter(IEnumerable<int> syncs, StallMonitor? stalls = null)
     {
         FakeTimeProvider time = new();
         int warnings = 0;
-        SyncMonitor monitor = new(time, TimeSpan.FromSeconds(1), static (_, _) => { }, _ => warnings++);
+        SyncMonitor monitor = new(new(time), stalls ?? new(), TimeSpan.FromSeconds(1), static (_, _) => { }, _ => warnings++);
         foreach (int milliseconds in syncs)
         {
             using SyncMonitor.Measurement sync = monitor.Measure();
