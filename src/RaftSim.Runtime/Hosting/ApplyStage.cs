@@ -12,6 +12,7 @@ internal sealed class ApplyStage : IApplyStage
     private readonly SessionMachine _machine;
     private readonly StateMachineRunner _runner;
     private readonly QueryThreads _queries;
+    private readonly QueryThreads _snapshotReads;
     private readonly Inbox _inbox;
     private readonly Action<Exception> _onFailure;
     private readonly WorkQueue<Job> _queue = new();
@@ -37,6 +38,7 @@ internal sealed class ApplyStage : IApplyStage
         _machine = new SessionMachine(machine ?? new NoStateMachine());
         _runner = new StateMachineRunner(_machine);
         _queries = new QueryThreads(name);
+        _snapshotReads = new QueryThreads(name);
         _inbox = inbox;
         _onFailure = onFailure;
         _thread = new Thread(Run) { Name = $"apply {name}", IsBackground = true };
@@ -139,8 +141,9 @@ internal sealed class ApplyStage : IApplyStage
 
         if (op.Kind == SnapshotOpKind.Read)
         {
-            // Snapshot reads run concurrently with commands.
-            ThreadPool.UnsafeQueueUserWorkItem(Read, op, preferLocal: false);
+            // Snapshot reads run concurrently with commands, and wait neither for slow queries nor for the thread pool.
+            SnapshotOp read = op;
+            _snapshotReads.Add(() => Read(read));
         }
         else
         {
@@ -175,6 +178,7 @@ internal sealed class ApplyStage : IApplyStage
         {
             StopServerOnFailure(ExecuteJobs);
             _queries.DrainAndStop();
+            _snapshotReads.DrainAndStop();
             StopServerOnFailure(Close);
         }
         finally

@@ -6,7 +6,7 @@ namespace RaftSim.Runtime;
 /// The listening side of a lane's keepalives. It acknowledges that bytes arrive, whether or not they complete a frame, so that
 /// the sender can tell a slow link from a dead one. Used by the connection's reader.
 /// </summary>
-internal sealed class KeepAliveResponder(TransportChannel channel, TcpTransportOptions options)
+internal sealed class KeepAliveResponder(TransportChannel channel, TcpTransportOptions options, ListeningTime listening)
 {
     /// <summary>The acknowledgement: ACK in ASCII.</summary>
     public const byte Ack = 6;
@@ -17,7 +17,7 @@ internal sealed class KeepAliveResponder(TransportChannel channel, TcpTransportO
     private Task _sending = Task.CompletedTask;
 
     /// <summary>Detects that the sender is dead.</summary>
-    public KeepAliveTimeout Timeout { get; } = new(options.WriteTimeout);
+    public KeepAliveTimeout Timeout { get; } = new(options.WriteTimeout, listening);
 
     /// <summary>Restarts the timeout, and sends an acknowledgement at most twice in each keepalive interval.</summary>
     public void OnBytesReceived()

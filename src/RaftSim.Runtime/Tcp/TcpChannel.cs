@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -6,40 +7,36 @@ using System.Security.Cryptography;
 namespace RaftSim.Runtime;
 
 /// <summary>A TCP connection, with or without TLS.</summary>
-/// <param name="socket">The connected socket.</param>
+/// <param name="socket">The socket.</param>
 internal sealed class TcpChannel(Socket socket) : TransportChannel
 {
     /// <summary>The first byte of every TLS connection: the handshake record type. Source: RFC 8446, section 5.1.</summary>
     public const byte TlsHandshake = 22;
 
+    private readonly PolledSocket _polled = new(socket);
     private TlsInnerStream? _inner;
     private SslStream? _tls;
 
-    /// <summary>The connected socket.</summary>
-    public Socket Socket => socket;
+    /// <summary>The socket.</summary>
+    public Socket Socket => _polled.Socket;
 
     public override bool IsSecure => _tls is not null;
 
-    /// <summary>
-    /// While set, reads wait for readability through the acceptor instead of .NET's async socket engine. Continuations may then
-    /// run on the acceptor's thread.
-    /// </summary>
-    public TcpAcceptor? Acceptor
+    /// <inheritdoc cref="PolledSocket.Loop"/>
+    public EventLoop? Loop
     {
-        get;
-        set
-        {
-            field = value;
-            _inner?.Acceptor = value;
-        }
+        get => _polled.Loop;
+        set => _polled.Loop = value;
     }
+
+    public Task ConnectAsync(IPEndPoint remote, CancellationToken cancellation) => _polled.ConnectAsync(remote, cancellation);
 
     /// <summary>Whether the peer starts a TLS handshake. Waits for the first byte and peeks at it.</summary>
     public async Task<bool> BeginsWithTlsAsync(CancellationToken cancellation)
     {
-        await Acceptor!.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
         byte[] first = new byte[1];
-        return socket.Receive(first, SocketFlags.Peek) == 1 && first[0] == TlsHandshake;
+        int count = await _polled.ReceiveAsync(first, SocketFlags.Peek, cancellation).ConfigureAwait(false);
+        return count == 1 && first[0] == TlsHandshake;
     }
 
     /// <summary>
@@ -70,12 +67,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             }
         }
 
-        if (Acceptor is not null)
-        {
-            await Acceptor.WhenReadableAsync(socket, cancellation).ConfigureAwait(false);
-        }
-
-        return await socket.ReceiveAsync(buffer, cancellation).ConfigureAwait(false);
+        return await _polled.ReceiveAsync(buffer, SocketFlags.None, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Blocking receive for a dedicated thread; returns 0 at the end of the connection.</summary>
@@ -83,11 +75,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     {
         if (_tls is null)
         {
-            // The handshake may have left the socket in non-blocking mode. A plain read would then register it with the async
-            // socket engine, and depend on the engine's shared event thread.
-            _ = socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
-            int count = socket.Receive(buffer.Span, SocketFlags.None, out SocketError error);
-            return error == SocketError.Success ? count : 0;
+            return _polled.Receive(buffer.Span);
         }
 
         try
@@ -104,7 +92,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     {
         if (_tls is null)
         {
-            _ = await socket.SendAsync(bytes, cancellation).ConfigureAwait(false);
+            await _polled.SendAsync(bytes, cancellation).ConfigureAwait(false);
             return;
         }
 
@@ -121,21 +109,18 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
     {
         ReadOnlyMemory<byte> rest = Encode(frames);
-        SocketError error = SocketError.Success;
-        while (!rest.IsEmpty && error == SocketError.Success)
+        rest = rest[_polled.Send(rest.Span)..];
+        if (rest.IsEmpty)
         {
-            rest = rest[socket.Send(rest.Span, SocketFlags.None, out error)..];
+            return;
         }
 
-        if (error is not (SocketError.Success or SocketError.WouldBlock))
-        {
-            throw new SocketException((int)error);
-        }
-
-        while (!rest.IsEmpty)
+        await Loop!.SwitchTo();
+        for (int sent = 0; sent < rest.Length; sent += ChunkBytes)
         {
             using CancellationTokenSource timer = new(timeout, time);
-            rest = rest[await socket.SendAsync(rest[..Math.Min(rest.Length, ChunkBytes)], timer.Token).ConfigureAwait(false)..];
+            ReadOnlyMemory<byte> chunk = rest.Slice(sent, Math.Min(ChunkBytes, rest.Length - sent));
+            await _polled.SendAsync(chunk, timer.Token).ConfigureAwait(false);
         }
     }
 
@@ -143,16 +128,16 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     {
         if (_tls is null)
         {
-            return disposed is null ? new NetworkStream(socket, ownsSocket: true) : new BorrowedStream(socket, disposed);
+            return disposed is null ? new NetworkStream(Socket, ownsSocket: true) : new BorrowedStream(Socket, disposed);
         }
 
-        _inner!.Disposed = disposed ?? (() => TcpSockets.Close(socket));
+        _inner!.Disposed = disposed ?? _polled.Close;
         return _tls;
     }
 
     public override void Close()
     {
-        TcpSockets.Close(socket);
+        _polled.Close();
         _tls?.Dispose();
     }
 
@@ -181,7 +166,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
 
     private async Task AuthenticateAsync(Func<SslStream, Action<string>, Task> authenticate)
     {
-        TlsInnerStream inner = new(socket) { Acceptor = Acceptor };
+        TlsInnerStream inner = new(_polled);
         SslStream tls = new(inner);
         string? reason = null;
         try
@@ -203,6 +188,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
             {
                 Cause = TcpRejection.Certificate,
                 IsPlaintextPeer = !inner.HasReceived,
+                MayBeHarmless = reason is null && (inner.HasEnded || e is SocketException),
             };
         }
     }

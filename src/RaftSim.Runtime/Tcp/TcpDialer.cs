@@ -4,7 +4,7 @@ using System.Net.Sockets;
 namespace RaftSim.Runtime;
 
 /// <summary>Opens connections to one server, which may have several addresses.</summary>
-/// <param name="owner">The transport, for its options and its clock.</param>
+/// <param name="owner">The transport, for its options.</param>
 /// <param name="name">The server's address, as it appears in envelopes.</param>
 /// <param name="routes">The IP addresses of that name.</param>
 internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoutes routes)
@@ -24,12 +24,13 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     /// inner exception is a connection-refused error if no process listens at any of them.
     /// </summary>
     /// <param name="purpose">The purpose of the connection, as defined by <see cref="TcpHandshake"/>.</param>
+    /// <param name="context">Where the caller and the connection run.</param>
     /// <param name="closing">Cancels the attempt.</param>
-    public async Task<TransportChannel> ConnectAsync(string purpose, CancellationToken closing)
+    public async Task<TransportChannel> ConnectAsync(string purpose, IoContext context, CancellationToken closing)
     {
         try
         {
-            Request request = new(purpose, IsVersion1: Interlocked.Exchange(ref _startsAtVersion1, false));
+            Request request = new(purpose, context, IsVersion1: Interlocked.Exchange(ref _startsAtVersion1, false));
             return await AttemptAsync(request, closing).ConfigureAwait(false);
         }
         catch (RedialException redial)
@@ -37,7 +38,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             TcpDialer dialer = redial.Address.IsNone ? this : owner.GetOrAddDialer(redial.Address);
             try
             {
-                return await dialer.AttemptAsync(new(purpose, redial.IsVersion1), closing).ConfigureAwait(false);
+                return await dialer.AttemptAsync(new(purpose, context, redial.IsVersion1), closing).ConfigureAwait(false);
             }
             catch (RedialException again)
             {
@@ -52,7 +53,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private async Task<TransportChannel> AttemptAsync(Request request, CancellationToken closing)
     {
-        using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, owner.Time);
+        using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, request.Context.Time);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closing);
         try
         {
@@ -66,16 +67,17 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private async Task<TransportChannel> TryAllAsync(Request request, CancellationToken cancellation)
     {
-        long start = owner.Time.GetTimestamp();
+        long start = request.Context.Time.GetTimestamp();
         TimeSpan minBudget = owner.Options.ConnectTimeout / AddressesPerAttempt;
-        using CancellationTokenSource slowLookup = new(minBudget, owner.Time);
-        (IPEndPoint[] candidates, bool isCached) = await routes.FindAsync(slowLookup.Token, cancellation).ConfigureAwait(false);
+        using CancellationTokenSource slowLookup = new(minBudget, request.Context.Time);
+        (IPEndPoint[] candidates, bool isCached) =
+            await routes.FindAsync(request.Context.Loop, slowLookup.Token, cancellation).ConfigureAwait(false);
         List<string> reasons = [];
         SocketException? refusal = null;
         int refusals = 0;
         foreach (IPEndPoint candidate in candidates)
         {
-            TimeSpan remaining = owner.Options.ConnectTimeout - owner.Time.GetElapsedTime(start);
+            TimeSpan remaining = owner.Options.ConnectTimeout - request.Context.Time.GetElapsedTime(start);
             if (cancellation.IsCancellationRequested || remaining <= TimeSpan.Zero)
             {
                 routes.Prefer(candidate);
@@ -119,7 +121,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     private async Task<TransportChannel> ConnectAsync(
         IPEndPoint candidate, Request request, TimeSpan budget, CancellationToken cancellation)
     {
-        using CancellationTokenSource timeout = new(budget, owner.Time);
+        using CancellationTokenSource timeout = new(budget, request.Context.Time);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellation);
         try
         {
@@ -143,11 +145,13 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         Socket socket = new(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         TcpChannel tcp = new(socket) { DialedAddress = candidate.Address };
         TransportChannel channel = tcp;
+        TimeSpan stalledBefore = request.Context.Listening.GetStalledTime();
         try
         {
             TcpSockets.Configure(socket, owner.Options.WriteTimeout);
             TcpSockets.DisableSynRetries(socket);
-            await socket.ConnectAsync(candidate, cancellation).ConfigureAwait(false);
+            tcp.Loop = request.Context.Loop;
+            await tcp.ConnectAsync(candidate, cancellation).ConfigureAwait(false);
             if (owner.Options.UpgradeToWebSocket is { } upgrade)
             {
                 NetworkStream stream = new(socket, ownsSocket: true);
@@ -168,12 +172,26 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
             return channel;
         }
-        catch
+        catch (Exception e)
         {
             channel.Close();
+            TimeSpan stalled = request.Context.Listening.GetStalledTime() - stalledBefore;
+            if (stalled >= owner.Options.ConnectTimeout / 2 && MayResultFromStall(e))
+            {
+                throw new IOException("this server stalled while connecting: it was paused, or its thread pool is starved", e);
+            }
+
             throw;
         }
     }
+
+    // During a stall, the peer's own handshake timeout closes the connection, which looks like a rejection.
+    private static bool MayResultFromStall(Exception failure) => failure switch
+    {
+        TcpHandshakeException handshake => handshake.MayBeHarmless,
+        SocketException socket => socket.SocketErrorCode != SocketError.ConnectionRefused,
+        _ => failure is not RedialException,
+    };
 
     // Upgrade mode must stay on while any server lacks TLS, so the operator needs to know which ones do. Logged only on change.
     private void RecordTlsUse(IPEndPoint candidate, bool isPlaintext)
@@ -186,5 +204,5 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private static Duration Rounded(TimeSpan time) => Duration.Microseconds((long)time.TotalMicroseconds).Rounded();
 
-    private readonly record struct Request(string Purpose, bool IsVersion1);
+    private readonly record struct Request(string Purpose, IoContext Context, bool IsVersion1);
 }

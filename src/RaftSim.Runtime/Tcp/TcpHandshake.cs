@@ -55,7 +55,10 @@ internal static class TcpHandshake
                 // With TLS 1.3, the peer validates our certificate only after our side of the TLS handshake has completed.
                 throw new TcpHandshakeException(channel.IsSecure
                     ? "it does not accept the certificate of this server; its log says why"
-                    : "it closed the connection without a response");
+                    : "it closed the connection without a response")
+                {
+                    MayBeHarmless = true,
+                };
             }
 
             throw new TcpHandshakeException("the program at that address is not a RaftSim server");
@@ -91,6 +94,11 @@ internal static class TcpHandshake
         TransportChannel channel, bool acceptsStreams, bool needsTls, CancellationToken cancellation)
     {
         string[]? tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
+        if (tokens is null)
+        {
+            throw new TcpHandshakeException("the other side closed it before the handshake") { MayBeHarmless = true };
+        }
+
         if (tokens is not [Magic, string version, string laneName])
         {
             throw new TcpHandshakeException("the other side is not a RaftSim server");
@@ -117,7 +125,7 @@ internal static class TcpHandshake
                 : $"the other side uses transport version {version}, but this server uses {Version2}")
             {
                 Cause = TcpRejection.Version,
-                IsPrematureStream = IsSupported(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
+                MayBeHarmless = IsSupported(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
             };
         }
 
@@ -170,9 +178,10 @@ internal sealed class TcpHandshakeException : Exception
     public TcpHandshakeException() { }
 
     /// <summary>
-    /// Whether another server opened a stream before this one accepts any, as happens while it starts.
+    /// Whether a correct server can cause this: it gave up while either side was stalled, or it opened a stream while this one
+    /// was starting.
     /// </summary>
-    public bool IsPrematureStream { get; init; }
+    public bool MayBeHarmless { get; init; }
 
     /// <summary>Whether TLS was offered, and the peer closed the connection without sending anything.</summary>
     public bool IsPlaintextPeer { get; init; }

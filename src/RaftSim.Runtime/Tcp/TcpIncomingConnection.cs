@@ -6,8 +6,8 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// A connection from another server: first the handshake, then messages until it ends. After the first message, control and
-/// bulk connections get a dedicated thread for blocking reads. That halves the latency to the callback and does not depend on
-/// the thread pool. The pool reads all other connections.
+/// bulk connections get a dedicated thread for blocking reads. The event loop of their lane reads the other TCP connections,
+/// and the thread pool reads WebSockets.
 /// </summary>
 internal sealed class TcpIncomingConnection
 {
@@ -32,7 +32,7 @@ internal sealed class TcpIncomingConnection
             () => Reject(TcpRejection.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
         AcceptedAt = owner.Time.GetTimestamp();
-        _progress = new(AcceptedAt);
+        _progress = new(owner.LaneContext.Time.GetTimestamp());
         Number = number;
         Remote = remote;
     }
@@ -70,23 +70,23 @@ internal sealed class TcpIncomingConnection
         {
             if (await EstablishAsync().ConfigureAwait(false) is not { } lane)
             {
+                await ServeStreamAsync().ConfigureAwait(false);
                 return;
             }
 
-            if (lane != Lane.Datagram && _channel is TcpChannel tcp && _owner.TryRentReaderThread())
+            if (_channel is TcpChannel tcp)
             {
-                await ReadOnThreadAsync(tcp, lane).ConfigureAwait(false);
+                tcp.Loop = _owner.ReaderOf(lane);
+                await tcp.Loop.SwitchTo();
             }
-            else
-            {
-                await ReadAsync().ConfigureAwait(false);
-            }
+
+            await ReadAsync().ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
             Reject(TcpRejection.Timeout, "it sent no data");
         }
-        catch (TcpHandshakeException failure) when (failure.IsPrematureStream)
+        catch (TcpHandshakeException failure) when (failure.MayBeHarmless)
         {
             TcpTransport.Log.Gone(_owner.Logger, Remote, failure.Message);
         }
@@ -133,7 +133,7 @@ internal sealed class TcpIncomingConnection
     public void CheckTimeout()
     {
         TimeSpan limit = _owner.Options.FrameTimeout;
-        if (!_isStream && _progress.PollTimeout(_owner.Time, limit))
+        if (!_isStream && _progress.PollTimeout(_owner.LaneContext.Time, limit))
         {
             Reject(TcpRejection.Timeout, IsEstablished
                 ? $"the rest of a frame did not arrive within {limit.TotalSeconds:0.###} s"
@@ -155,20 +155,22 @@ internal sealed class TcpIncomingConnection
     private async Task ServeStreamAsync()
     {
         _isStream = true;
+        (_channel as TcpChannel)?.Loop = null;
         TaskCompletionSource disposed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_owner.TryDeliverStream(_owner.ToStream(_channel, () => disposed.TrySetResult())))
+        Stream stream = _owner.ToStream(_channel, () => disposed.TrySetResult());
+
+        // The new owner's code must not run on the acceptor's thread.
+        if (await Task.Run(() => _owner.TryDeliverStream(stream), CancellationToken.None).ConfigureAwait(false))
         {
             await disposed.Task.WaitAsync(_owner.Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    // Reads the handshake and the first message. Reader threads are scarce, so unknown clients must not get one. Returns null
-    // when the connection has ended.
+    // Returns null for a stream.
     private async Task<Lane?> EstablishAsync()
     {
         if (_channel is TcpChannel tcp)
         {
-            tcp.Acceptor = _owner.Acceptor;
             TcpSockets.Configure(tcp.Socket, _owner.Options.WriteTimeout);
         }
 
@@ -179,32 +181,13 @@ internal sealed class TcpIncomingConnection
             EnableKeepAlives(isStream: lane is null);
         }
 
-        while (lane is not null && !IsEstablished)
-        {
-            _progress.OnWaiting(_reader.IsInFrame);
-            int count = await _channel.ReceiveAsync(_reader.ReceiveBuffer, _owner.Closing).ConfigureAwait(false);
-
-            // Leaves the acceptor's thread, because the message callback may be slow.
-            await Task.Yield();
-            if (count == 0 || !TryConsume(count))
-            {
-                return null;
-            }
-        }
-
-        (_channel as TcpChannel)?.Acceptor = null;
-        if (lane is null)
-        {
-            await ServeStreamAsync().ConfigureAwait(false);
-        }
-
         return lane;
     }
 
     private void EnableKeepAlives(bool isStream)
     {
         _reader.AcceptsKeepAlives = true;
-        _keepAlives = isStream ? null : new(_channel, _owner.Options);
+        _keepAlives = isStream ? null : new(_channel, _owner.Options, _owner.LaneContext.Listening);
         if (_channel is TcpChannel tcp)
         {
             TcpSockets.DisableUserTimeout(tcp.Socket);
@@ -213,7 +196,7 @@ internal sealed class TcpIncomingConnection
 
     private async Task<Lane?> HandshakeAsync()
     {
-        using CancellationTokenSource timeout = new(_owner.Options.ConnectTimeout, _owner.Time);
+        using CancellationTokenSource timeout = new(_owner.Options.ConnectTimeout, _owner.LaneContext.Time);
         using CancellationTokenSource linked =
             CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, _owner.Closing);
         TlsCertificates? certificates = _owner.Certificates;
@@ -234,16 +217,16 @@ internal sealed class TcpIncomingConnection
         return await TcpHandshake.AcceptAsync(_channel, _owner.AcceptsStreams, needsTls, linked.Token).ConfigureAwait(false);
     }
 
-    private async Task ReadOnThreadAsync(TcpChannel tcp, Lane lane)
+    private async Task ReadOnThreadAsync(TcpChannel tcp)
     {
-        TaskCompletionSource ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource ended = new();
         Thread thread = new(() => Read(tcp, ended))
         {
             IsBackground = true,
-            Name = $"raft:{_owner.BoundEndPoint.Port} {(lane == Lane.Bulk ? "rb" : "rc")}",
+            Name = $"raft:{_owner.BoundEndPoint.Port} {(_lane == Lane.Bulk ? "rb" : "rc")}",
         };
         thread.Start();
-        await ended.Task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await tcp.Loop!.WhenEndedAsync(ended.Task).ConfigureAwait(false);
         thread.Join();
         _owner.ReturnReaderThread();
         await ended.Task.ConfigureAwait(false);
@@ -279,6 +262,13 @@ internal sealed class TcpIncomingConnection
             int count = await _channel.ReceiveAsync(_reader.ReceiveBuffer).ConfigureAwait(false);
             if (count == 0 || !TryConsume(count))
             {
+                return;
+            }
+
+            // Reader threads are scarce, so unknown clients must not get one.
+            if (IsEstablished && _lane != Lane.Datagram && _channel is TcpChannel tcp && _owner.TryRentReaderThread())
+            {
+                await ReadOnThreadAsync(tcp).ConfigureAwait(false);
                 return;
             }
         }

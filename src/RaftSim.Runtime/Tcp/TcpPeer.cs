@@ -155,13 +155,13 @@ internal sealed class TcpPeer
     {
         if (_routes.IsHostName && Interlocked.Exchange(ref _isResolving, 1) == 0)
         {
-            _ = Task.Run(DropStaleConnectionsAsync);
+            _ = _owner.LaneContext.RunAsync(DropStaleConnectionsAsync);
         }
     }
 
     private async Task DropStaleConnectionsAsync()
     {
-        Task<IPAddress[]> lookup = _routes.ResolveAsync(_owner.Closing);
+        Task<IPAddress[]> lookup = _routes.ResolveAsync(_owner.LaneContext.Loop, _owner.Closing);
         await ((Task)lookup).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         IPAddress[]? current = lookup.IsCompletedSuccessfully ? await lookup.ConfigureAwait(false) : null;
         foreach (TcpPeerLane lane in _lanes.Where(lane => lane.ConnectedTo is { } old && current?.Contains(old) == false))

@@ -12,8 +12,7 @@ internal sealed partial class TcpPeerLane
         try
         {
             TransportChannel channel = await _peer.Dialer
-                .ConnectAsync(TcpHandshake.NameOf(_lane), _closing.Token).ConfigureAwait(false);
-            (channel as TcpChannel)?.Socket.Blocking = false;
+                .ConnectAsync(TcpHandshake.NameOf(_lane), _owner.LaneContext, _closing.Token).ConfigureAwait(false);
             OnConnected(channel);
         }
         catch (Exception fault)
@@ -118,7 +117,8 @@ internal sealed partial class TcpPeerLane
 
         if (backoff > TimeSpan.Zero)
         {
-            await Task.Delay(backoff, _owner.Time, _closing.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(backoff, _owner.LaneContext.Time, _closing.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         lock (_gate)
@@ -126,7 +126,7 @@ internal sealed partial class TcpPeerLane
             if (!_isClosed && _channel is null && !_isConnecting)
             {
                 _isConnecting = true;
-                _connecting = Task.Run(ConnectAsync);
+                _connecting = _owner.LaneContext.RunAsync(ConnectAsync);
             }
         }
     }

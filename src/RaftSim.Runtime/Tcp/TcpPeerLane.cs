@@ -44,7 +44,7 @@ internal sealed partial class TcpPeerLane
         _owner = owner;
         _peer = peer;
         _lane = lane;
-        _keepAliveTimeout = new(owner.Options.WriteTimeout);
+        _keepAliveTimeout = new(owner.Options.WriteTimeout, owner.LaneContext.Listening);
         _prng = owner.NewPrng();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(owner.Closing);
         _usedAt = owner.Time.GetTimestamp();
@@ -93,7 +93,7 @@ internal sealed partial class TcpPeerLane
                 if (!_isConnecting)
                 {
                     _isConnecting = true;
-                    _connecting = Task.Run(ConnectAsync);
+                    _connecting = _owner.LaneContext.RunAsync(ConnectAsync);
                 }
 
                 return true;
@@ -142,7 +142,7 @@ internal sealed partial class TcpPeerLane
 
         // Behind a proxy, a slow link can block a write for longer than the timeout, although it makes progress.
         TimeSpan timeout = channel.HasKeepAlives ? Timeout.InfiniteTimeSpan : _owner.Options.WriteTimeout;
-        ValueTask write = channel.WriteFramesAsync(_sending.Written, timeout, _owner.Time);
+        ValueTask write = channel.WriteFramesAsync(_sending.Written, timeout, _owner.LaneContext.Time);
         if (write.IsCompletedSuccessfully)
         {
             OnSent();
@@ -229,6 +229,11 @@ internal sealed partial class TcpPeerLane
 
     private async Task CompleteWriteAsync(TransportChannel channel, ValueTask write)
     {
+        if (_owner.LaneContext.Loop is { } loop)
+        {
+            await loop.SwitchTo();
+        }
+
         try
         {
             await write.ConfigureAwait(false);

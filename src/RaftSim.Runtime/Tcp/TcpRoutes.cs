@@ -21,10 +21,11 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     /// Resolves the name. If DNS fails or is slow, it returns the cached result, if there is one. A lookup that takes longer
     /// than the caller waits continues, and the next caller gets its result.
     /// </summary>
+    /// <param name="loop">The caller's event loop, if it runs on one.</param>
     /// <param name="useCache">Cancelled when the cached result should be used instead of waiting.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     public async Task<(IPEndPoint[] Addresses, bool IsCached)> FindAsync(
-        CancellationToken useCache, CancellationToken cancellation)
+        EventLoop? loop, CancellationToken useCache, CancellationToken cancellation)
     {
         if (IPAddress.TryParse(address.Host, out IPAddress? ip))
         {
@@ -36,7 +37,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         bool isCached = false;
         try
         {
-            found = await ResolveAsync(linked.Token).ConfigureAwait(false);
+            found = await ResolveAsync(loop, linked.Token).ConfigureAwait(false);
         }
         catch (Exception) when (found.Length > 0 && !cancellation.IsCancellationRequested)
         {
@@ -48,7 +49,7 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     }
 
     /// <summary>Resolves the name, and returns at least one address.</summary>
-    public async Task<IPAddress[]> ResolveAsync(CancellationToken cancellation)
+    public async Task<IPAddress[]> ResolveAsync(EventLoop? loop, CancellationToken cancellation)
     {
         Task<IPAddress[]> lookup;
         lock (_gate)
@@ -58,7 +59,9 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
 
         try
         {
-            IPAddress[] found = [.. (await lookup.WaitAsync(cancellation).ConfigureAwait(false)).Distinct()];
+            Task ended = loop?.WhenEndedAsync(lookup) ?? lookup;
+            await ended.WaitAsync(cancellation).ConfigureAwait(false);
+            IPAddress[] found = [.. (await lookup.ConfigureAwait(false)).Distinct()];
             Volatile.Write(ref _resolved, found.Length > 0 ? found : throw new SocketException((int)SocketError.HostNotFound));
             return found;
         }

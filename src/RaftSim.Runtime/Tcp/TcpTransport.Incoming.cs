@@ -48,21 +48,57 @@ public sealed partial class TcpTransport
         _received(envelope);
     }
 
-    // Returns the backoff before the next attempt to accept a connection.
-    private TimeSpan OnAcceptFailed(SocketException fault)
+    private async Task AcceptAsync(PolledSocket listener, EventLoop loop)
     {
-        Rejections.Add(TcpRejection.System, Address.Value, fault.Message);
+        while (!Closing.IsCancellationRequested)
+        {
+            await loop.SwitchTo();
+            TimeSpan backoff;
+            try
+            {
+                await loop.WaitAsync(listener, SelectMode.SelectRead, Closing).ConfigureAwait(false);
+                backoff = Accept(listener);
+            }
+            catch (Exception)
+            {
+                // The transport is closing, or a logger has thrown.
+                backoff = AcceptBackoff;
+            }
 
-        // Unless a socket was freed, an immediate retry would only spin.
-        return fault.SocketErrorCode == SocketError.TooManyOpenSockets && TryEvict(onlyPending: true)
-            ? TimeSpan.Zero
-            : AcceptBackoff;
+            await Task.Delay(backoff, LaneContext.Listening, Closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
     }
 
-    private void Serve(Socket socket)
+    // Returns the backoff before the next attempt.
+    private TimeSpan Accept(PolledSocket listener)
     {
-        TcpIncomingConnection connection = new(this, new TcpChannel(socket), TcpSockets.RemoteOf(socket), ++_accepted);
-        _ = Admit(connection, connection.ServeAsync);
+        Socket? socket = null;
+        try
+        {
+            socket = listener.Socket.Accept();
+            TcpChannel channel = new(socket) { Loop = listener.Loop };
+            TcpIncomingConnection connection = new(this, channel, TcpSockets.RemoteOf(socket), ++_accepted);
+            _ = Admit(connection, connection.ServeAsync);
+            socket = null;
+            return TimeSpan.Zero;
+        }
+        catch (SocketException fault) when (fault.SocketErrorCode == SocketError.WouldBlock)
+        {
+            return TimeSpan.Zero;
+        }
+        catch (SocketException fault)
+        {
+            Rejections.Add(TcpRejection.System, Address.Value, fault.Message);
+
+            // Unless a socket was freed, an immediate retry would only spin.
+            return fault.SocketErrorCode == SocketError.TooManyOpenSockets && TryEvict(onlyPending: true)
+                ? TimeSpan.Zero
+                : AcceptBackoff;
+        }
+        finally
+        {
+            socket?.Dispose();
+        }
     }
 
     private Task Admit(TcpIncomingConnection connection, Func<Task> serve)

@@ -6,7 +6,6 @@ namespace RaftSim.Runtime;
 public sealed partial class TcpTransport
 {
     private readonly ConcurrentDictionary<KeepAliveStream, bool> _streams = new();
-    private ITimer? _keepAliveTimer;
 
     /// <summary>Returns a connection as a stream, with keepalives if the peer supports them.</summary>
     /// <param name="channel">The connection.</param>
@@ -18,8 +17,8 @@ public sealed partial class TcpTransport
             return channel.ToStream(disposed);
         }
 
-        KeepAliveStream stream =
-            new(channel.ToStream(disposed), new(Options.WriteTimeout), closed => _streams.TryRemove(closed, out _));
+        KeepAliveTimeout timeout = new(Options.WriteTimeout, PoolContext.Listening);
+        KeepAliveStream stream = new(channel.ToStream(disposed), timeout, closed => _streams.TryRemove(closed, out _));
         _streams[stream] = true;
         if (Closing.IsCancellationRequested)
         {
@@ -27,13 +26,6 @@ public sealed partial class TcpTransport
         }
 
         return stream;
-    }
-
-    // The timer fires once at a time. A periodic one would fire several times in a row after the thread pool has stalled.
-    private void StartKeepAlives()
-    {
-        _keepAliveTimer = Options.SystemTime.CreateTimer(
-            _ => SendKeepAlives(), null, KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
     }
 
     private void SendKeepAlives()
@@ -55,14 +47,6 @@ public sealed partial class TcpTransport
         foreach ((KeepAliveStream stream, _) in _streams)
         {
             stream.Tick();
-        }
-
-        lock (_gate)
-        {
-            if (!_isClosed)
-            {
-                _keepAliveTimer!.Change(KeepAliveTimeout.Interval, Timeout.InfiniteTimeSpan);
-            }
         }
     }
 

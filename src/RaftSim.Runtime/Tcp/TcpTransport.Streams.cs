@@ -16,7 +16,8 @@ public sealed partial class TcpTransport
     {
         TcpDialer dialer = GetOrAddDialer(address);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Closing);
-        TransportChannel channel = await dialer.ConnectAsync(TcpHandshake.Stream, linked.Token).ConfigureAwait(false);
+        TransportChannel channel =
+            await dialer.ConnectAsync(TcpHandshake.Stream, PoolContext, linked.Token).ConfigureAwait(false);
         return ToStream(channel);
     }
 

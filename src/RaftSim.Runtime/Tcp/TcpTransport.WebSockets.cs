@@ -13,7 +13,7 @@ public sealed partial class TcpTransport
     {
         lock (_gate)
         {
-            StartSendersAndTimers("raft:ws");
+            StartThreads("raft:ws");
         }
     }
 
@@ -22,8 +22,8 @@ public sealed partial class TcpTransport
     {
         try
         {
-            TransportChannel channel =
-                await GetOrAddDialer(address).ConnectAsync(TcpHandshake.NameOf(Lane.Datagram), Closing).ConfigureAwait(false);
+            TransportChannel channel = await GetOrAddDialer(address)
+                .ConnectAsync(TcpHandshake.NameOf(Lane.Datagram), PoolContext, Closing).ConfigureAwait(false);
             channel.Close();
             return channel.HasKeepAlives;
         }

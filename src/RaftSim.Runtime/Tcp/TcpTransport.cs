@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Net.Sockets;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -25,13 +24,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Prng _prng;
     private readonly Lazy<Task> _disposal;
-    private Socket? _listener;
+    private PolledSocket? _listener;
     private IPEndPoint? _bound;
-    private TcpTransportSender? _urgentSender;
-    private TcpTransportSender? _bulkSender;
-    private ITimer? _sweepTimer;
-    private ITimer? _checkTimer;
-    private TcpAcceptor? _acceptor;
     private bool _isClosed;
 
     // Lanes with messages that wait for Flush; null if messages are sent immediately.
@@ -43,9 +37,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// <param name="options">The settings.</param>
     /// <param name="received">
     /// Receives the messages. It is called concurrently, but the messages of each connection come in order. Until it returns,
-    /// nothing more is read from that connection.
+    /// nothing more is read from that connection, and perhaps from others of its lane.
     /// </param>
-    /// <param name="unreachable">Called by any thread when a connection to an address could not be made.</param>
+    /// <param name="unreachable">Called by any thread when a connection to an address could not be made. Must not block.</param>
     /// <param name="logger">Logs failed connections and rejected clients. Default: no logging.</param>
     /// <param name="time">The clock for backoffs and timeouts. Default: the system's.</param>
     public TcpTransport(
@@ -61,6 +55,8 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         Options = options;
         Logger = logger ?? NullLogger.Instance;
         Time = time ?? options.SystemTime;
+        _customTime = time == TimeProvider.System ? null : time;
+        _poolContext = new(() => NewContext(loop: null, new(options.SystemTime, new ThreadPoolProbe())));
         Closing = _closing.Token;
         _incomingMax = OpenFileLimit.ConnectionsMax(options.IncomingMax);
         FrameMemory = new(options.IncomingFrameBytesMax);
@@ -89,6 +85,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
     internal ILogger Logger { get; }
 
+    /// <summary>The clock for timestamps. Timeouts use that of their <see cref="IoContext"/>.</summary>
     internal TimeProvider Time { get; }
 
     internal CancellationToken Closing { get; }
@@ -107,11 +104,11 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
                 throw new InvalidOperationException("the transport was already started");
             }
 
-            _listener = TcpSockets.Listen(Options.Listen);
-            _bound = (IPEndPoint)_listener.LocalEndPoint!;
-            StartSendersAndTimers($"raft:{_bound.Port}");
-            _acceptor = new($"raft:{_bound.Port} new", _listener, Serve, OnAcceptFailed);
-            _acceptor.Start();
+            _listener = new(TcpSockets.Listen(Options.Listen));
+            _bound = (IPEndPoint)_listener.Socket.LocalEndPoint!;
+            StartThreads($"raft:{_bound.Port}");
+            _listener.Loop = _acceptor;
+            _ = AcceptAsync(_listener, _acceptor!);
         }
     }
 
@@ -149,12 +146,10 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
         await _closing.CancelAsync().ConfigureAwait(false);
         _acceptor?.Dispose();
-        foreach (ITimer? timer in (ITimer?[])[_sweepTimer, _checkTimer, _keepAliveTimer])
+        _listener?.Close();
+        foreach (ITimer timer in _timers)
         {
-            if (timer is not null)
-            {
-                await timer.DisposeAsync().ConfigureAwait(false);
-            }
+            await timer.DisposeAsync().ConfigureAwait(false);
         }
 
         // The threads that could still start a send end first, and the connections after them.
@@ -163,6 +158,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         await Task.WhenAll(_peers.Values.Select(peer => peer.CloseAsync())).ConfigureAwait(false);
         CloseStreams();
         await CloseIncomingAsync().ConfigureAwait(false);
+
+        // This may be the thread of a loop, which cannot join itself.
+        await Task.Run(StopLoops, CancellationToken.None).ConfigureAwait(false);
         OwnedCertificates?.Dispose();
         _closing.Dispose();
     }
@@ -232,8 +230,6 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     internal TcpDialer GetOrAddDialer(ServerAddress address) =>
         GetOrAddPeer(address)?.Dialer ?? throw new IOException($"{address} cannot be reached by this transport");
 
-    internal TcpTransportSender SenderOf(Lane lane) => lane == Lane.Bulk ? _bulkSender! : _urgentSender!;
-
     /// <summary>Certificates that are disposed with the transport.</summary>
     internal IDisposable? OwnedCertificates { get; init; }
 
@@ -242,8 +238,6 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
 
     /// <summary>Called after the messages that have arrived together were delivered, on the same thread.</summary>
     internal Action? Delivered { get; set; }
-
-    internal TcpAcceptor Acceptor => _acceptor!;
 
     internal Prng NewPrng()
     {
@@ -263,17 +257,6 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
         {
             Log.ReceiverFailed(Logger, address.ToString(), fault);
         }
-    }
-
-    // The OS truncates thread names to 15 characters.
-    private void StartSendersAndTimers(string threadName)
-    {
-        _urgentSender = new($"{threadName} urg");
-        _bulkSender = new($"{threadName} blk");
-        _sweepTimer = Time.CreateTimer(_ => Sweep(), null, Options.IdleTimeout, Options.IdleTimeout);
-        TimeSpan interval = Options.FrameTimeout / 4;
-        _checkTimer = Time.CreateTimer(_ => CheckIncoming(), null, interval, interval);
-        StartKeepAlives();
     }
 
     private TcpPeer? GetOrAddPeer(ServerAddress name)

@@ -68,8 +68,8 @@ public sealed record TcpTransportOptions
     public TimeSpan FrameTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The maximum number of threads that read incoming connections. The thread pool reads the others, which takes
-    /// longer. Not negative; default 16, enough for nine servers.
+    /// The maximum number of incoming connections with a reader thread of their own. The others share one thread for each
+    /// lane. Not negative; default 16, enough for nine servers.
     /// </summary>
     public int ReaderThreadsMax { get; init; } = 16;
 
@@ -92,7 +92,7 @@ public sealed record TcpTransportOptions
     internal TimeProvider SystemTime { get; init; } = TimeProvider.System;
 
     /// <summary>Resolves a host name.</summary>
-    internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+    internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = DnsResolver.ResolveAsync;
 
     /// <summary>
     /// Performs the HTTP upgrade on a new connection to an address; <see langword="null"/> for a transport without WebSockets.

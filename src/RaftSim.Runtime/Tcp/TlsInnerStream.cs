@@ -7,25 +7,22 @@ namespace RaftSim.Runtime;
 /// The stream under an SslStream. Ciphertext goes to the socket, or to a buffer that the caller then sends as one non-blocking
 /// batch.
 /// </summary>
-internal sealed class TlsInnerStream(Socket socket) : Stream
+internal sealed class TlsInnerStream(PolledSocket socket) : Stream
 {
     // A buffer that has grown beyond this in a burst is released afterwards.
     private const int RetainedBytesMax = 1 << 20;
 
     private readonly Lock _gate = new();
     private ArrayBufferWriter<byte>? _buffered;
-    private bool _isReadable;
-
-    /// <summary>
-    /// Waits for readability instead of .NET's async socket engine; <see langword="null"/> once the connection is established.
-    /// </summary>
-    public TcpAcceptor? Acceptor { get; set; }
 
     /// <summary>Called when the connection is no longer used.</summary>
     public Action? Disposed { get; set; }
 
     /// <summary>Whether the peer has sent anything.</summary>
     public bool HasReceived { get; private set; }
+
+    /// <summary>Whether the peer has closed the connection.</summary>
+    public bool HasEnded { get; private set; }
 
     /// <summary>The bytes since the last <see cref="StartBuffering"/>.</summary>
     public ReadOnlyMemory<byte> Buffered
@@ -75,22 +72,9 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
     /// <inheritdoc/>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (Acceptor is not null && !_isReadable)
-        {
-            // Yields, because the cryptography that follows must not run on the acceptor's thread.
-            await Acceptor.WhenReadableAsync(socket, cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        }
-
-        // A zero-byte read only waits for readability.
-        _isReadable = buffer.IsEmpty && Acceptor is not null;
-        if (_isReadable)
-        {
-            return 0;
-        }
-
-        int count = await socket.ReceiveAsync(buffer, cancellationToken).ConfigureAwait(false);
+        int count = await socket.ReceiveAsync(buffer, SocketFlags.None, cancellationToken).ConfigureAwait(false);
         HasReceived |= count > 0;
+        HasEnded |= count == 0 && !buffer.IsEmpty;
         return count;
     }
 
@@ -99,16 +83,7 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <inheritdoc/>
-    public override int Read(Span<byte> buffer)
-    {
-        if (!_isReadable)
-        {
-            _ = socket.Poll(Timeout.InfiniteTimeSpan, SelectMode.SelectRead);
-        }
-
-        _isReadable = buffer.IsEmpty;
-        return _isReadable ? 0 : socket.Receive(buffer);
-    }
+    public override int Read(Span<byte> buffer) => socket.Receive(buffer);
 
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
@@ -127,7 +102,7 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
 
         while (!buffer.IsEmpty)
         {
-            buffer = buffer[socket.Send(buffer)..];
+            buffer = buffer[socket.Socket.Send(buffer)..];
         }
     }
 
@@ -143,10 +118,7 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
             return;
         }
 
-        while (!buffer.IsEmpty)
-        {
-            buffer = buffer[await socket.SendAsync(buffer, cancellationToken).ConfigureAwait(false)..];
-        }
+        await socket.SendAsync(buffer, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -157,6 +129,9 @@ internal sealed class TlsInnerStream(Socket socket) : Stream
     public override void Flush()
     {
     }
+
+    /// <summary>Does nothing. The base class would call <see cref="Flush"/> on the thread pool.</summary>
+    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <inheritdoc/>
     public override long Seek(long offset, SeekOrigin origin) => throw NotSeekable();

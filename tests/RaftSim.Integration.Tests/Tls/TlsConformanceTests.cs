@@ -15,7 +15,7 @@ public sealed class TlsConformanceTests : StreamTransportConformance, IDisposabl
         TcpHarness.Open(TcpHarness.Defaults with { Certificates = _authority.Open() }, address, received);
 }
 
-/// <summary>Runs the tests of all transports with the thread pool reading every connection.</summary>
+/// <summary>Runs the tests of all transports with the event loops reading every connection.</summary>
 public sealed class TlsWithoutThreadsConformanceTests : TransportConformance, IDisposable
 {
     private readonly TestAuthority _authority = new();

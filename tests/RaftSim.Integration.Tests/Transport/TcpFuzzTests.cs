@@ -38,7 +38,8 @@ public sealed class TcpFuzzTests
         [[0, 0, 0, 0, 3, 0, 0, 0, 1, 2, 3, 0, 0, 0, 0, 1, 0, 0, 0, 4, 255, 255, 255, 255]],
         static bytes =>
         {
-            using KeepAliveStream stream = new(new MemoryStream([.. bytes]), new(TimeSpan.Zero), static _ => { });
+            KeepAliveTimeout timeout = new(TimeSpan.Zero, new(TimeProvider.System));
+            using KeepAliveStream stream = new(new MemoryStream([.. bytes]), timeout, static _ => { });
             byte[] data = new byte[bytes.Length + 1];
             return stream.ReadAtLeast(data, data.Length, throwOnEndOfStream: false) > 0 ? null : "it ends without data";
         });

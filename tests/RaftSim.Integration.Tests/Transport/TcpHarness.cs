@@ -55,7 +55,7 @@ public sealed class TcpConformanceTests : StreamTransportConformance
         TcpHarness.Open(TcpHarness.Defaults, address, received);
 }
 
-/// <summary>Runs the same tests with the thread pool reading every connection.</summary>
+/// <summary>Runs the same tests with the event loops reading every connection.</summary>
 public sealed class TcpWithoutThreadsConformanceTests : TransportConformance
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>

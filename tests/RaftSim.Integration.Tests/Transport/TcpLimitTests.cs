@@ -129,7 +129,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         TaskCompletionSource onThread = new(TaskCreationOptions.RunContinuationsAsynchronously);
         await using TcpTransport server = Start(TcpHarness.Defaults with { ReaderThreadsMax = 1 }, _ =>
         {
-            if (Thread.CurrentThread.Name?.StartsWith("raft:", StringComparison.Ordinal) == true)
+            if (Thread.CurrentThread.Name?.EndsWith(" rc", StringComparison.Ordinal) == true)
             {
                 onThread.TrySetResult();
             }

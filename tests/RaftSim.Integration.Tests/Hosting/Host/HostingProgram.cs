@@ -55,6 +55,12 @@ internal static class HostingProgram
             return;
         }
 
+        if (args is [Transport.StarvedPoolTests.Argument, string scenario])
+        {
+            Transport.StarvedPoolTests.Run(scenario);
+            return;
+        }
+
         if (args is [Client.BlockedPoolTests.Argument])
         {
             await Client.BlockedPoolTests.BlockAsync();
