@@ -139,6 +139,11 @@ public sealed partial class LocalCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _isDisposed = true;
+        foreach (LocalServer server in _servers)
+        {
+            server.ExpectPeersToStop();
+        }
+
         await Task.WhenAll(_servers.Select(server => server.StopImmediatelyAsync())).ConfigureAwait(false);
         foreach (LocalServer server in _servers)
         {

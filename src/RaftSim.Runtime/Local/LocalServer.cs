@@ -16,6 +16,7 @@ public sealed partial class LocalServer : IOperator
     private readonly MemoryDisk _memoryDisk = new();
     private readonly ScratchDirectory _scratch = new();
     private ListeningTransport? _listener;
+    private TcpTransport? _tcp;
     private ServerHost? _host;
     private Task _job = Task.CompletedTask;
 
@@ -128,6 +129,9 @@ public sealed partial class LocalServer : IOperator
     public Task KillAsync(CancellationToken cancellationToken = default) =>
         _host?.KillAsync(cancellationToken) ?? Task.CompletedTask;
 
+    /// <summary>Keeps the server from warning about those that stop a moment before it.</summary>
+    internal void ExpectPeersToStop() => _tcp?.ExpectsPeersToStop = true;
+
     /// <summary>Stops the server without a leadership transfer, because the whole cluster is stopping.</summary>
     internal Task StopImmediatelyAsync() => _host?.StopImmediatelyAsync() ?? Task.CompletedTask;
 
@@ -147,6 +151,7 @@ public sealed partial class LocalServer : IOperator
             {
                 // Pin the port, so that a restart binds to the same endpoint.
                 Options.Bind = tcp.BoundEndPoint;
+                _tcp = tcp;
             }
         }
     }

@@ -142,7 +142,7 @@ internal sealed class TcpPeer
             isNew = _failureReasons.Add(reason);
         }
 
-        if (isNew)
+        if (isNew && !_owner.ExpectsPeersToStop)
         {
             TcpTransport.Log.Unreached(_owner.Logger, Name, reason);
         }

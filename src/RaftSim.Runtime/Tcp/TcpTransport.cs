@@ -236,6 +236,9 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
     /// <summary>Called by any thread when a connection is refused, that is, no process listens at the address.</summary>
     internal Action<ServerAddress>? Refused { get; set; }
 
+    /// <summary>Whether the whole cluster is stopping, so that an unreachable peer is not logged.</summary>
+    internal bool ExpectsPeersToStop { get; set; }
+
     /// <summary>Called after the messages that have arrived together were delivered, on the same thread.</summary>
     internal Action? Delivered { get; set; }
 
