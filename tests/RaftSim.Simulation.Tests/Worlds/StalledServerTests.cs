@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Server;
 using RaftSim.Testing;
 
@@ -13,15 +14,19 @@ public sealed class StalledServerTests
         new(servers, 1, [FaultStep.PauseCluster(15_000), FaultStep.Crash(1), FaultStep.PauseCluster(1_500)]));
 
     [Fact]
-    public void A_leader_that_outlasts_a_pause_does_not_prune_the_server_that_resumes_last()
+    public void A_leader_that_outlasts_a_pause_does_not_fail_the_server_that_resumes_last()
     {
         (SimWorld world, int leader) = Start();
         Term term = world.Status(leader).Term;
         LogIndex configuration = world.Status(leader).ConfigurationIndex;
 
         PauseWithOneResponseInFlight(world, leader);
-        world.RunFor(Duration.Seconds(20));
+        world.RunFor(Duration.Seconds(15));
+        bool wasFailed = world.RunUntil(
+            () => world.Node(leader).Autopilot.GatherInputs(world.At(leader).TimeAt(world.Timeline.Now)).KnownServers
+                .Any(static server => server.NodeStatus == NodeStatus.Failed), Duration.Seconds(5));
 
+        Assert.False(wasFailed);
         Assert.Equal((term, configuration), (world.Status(leader).Term, world.Status(leader).ConfigurationIndex));
     }
 
