@@ -317,8 +317,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     }
 
     // A custom engine or transport is assumed to need it.
-    private bool NeedsThreadPool =>
-        _engine is not null || _transport is not (TcpTransport { UsesWebSockets: false } or LoopbackTransport);
+    private bool NeedsThreadPool => _engine is not null || _transport is not TcpTransport { UsesWebSockets: false };
 
     private void WarnAboutStarvation(Duration waited) => ServerLog.ThreadPoolStarved(_logger, Name, waited.Rounded());
 
