@@ -33,6 +33,8 @@ metadata:
 spec:
   # This counts ready pods, with or without a vote. It only lets them stop one at a time; the preStop hook checks the quorum.
   maxUnavailable: 1
+  # Otherwise two broken pods would block each other's eviction.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app.kubernetes.io/name: raftsim }
 ---
@@ -53,7 +55,7 @@ spec:
     spec:
       # The variables for a service of this name would look like settings.
       enableServiceLinks: false
-      # How long the preStop hook can hold a pod.
+      # How long the preStop hook can hold a pod that is deleted. Each probe has its own limit.
       terminationGracePeriodSeconds: 600
       automountServiceAccountToken: false
       securityContext:
@@ -93,17 +95,20 @@ spec:
           lifecycle:
             preStop:
               exec:
-                # The kubelet stops a pod whose hook has failed, so errors are retried, too.
-                command: [sh, -c, 'until raftsim operator safe-to-stop -wait 1m $POD; do sleep 5; done']
-          # A restart cannot bring back a majority, so only readiness depends on the other servers.
+                # The kubelet stops the pod when this ends. If that is not safe, it records the event FailedPreStopHook.
+                command: [sh, -c, 'raftsim operator safe-to-stop -pre-stop -wait 570s $POD']
+          # A restart cannot bring back a majority, so only readiness depends on the other servers. The hook also runs before
+          # the restart for a failed probe, and must not delay that repair.
           startupProbe:
             httpGet: { path: /v1/regions, port: http }
             periodSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 10
           livenessProbe:
             httpGet: { path: /v1/regions, port: http }
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             httpGet: { path: /ready, port: http }
             periodSeconds: 2

@@ -30,6 +30,11 @@ public static partial class AutopilotEngine
             return HealthVerdict.StateDiffers;
         }
 
+        if (stats.IsDiskStalled)
+        {
+            return HealthVerdict.DiskStalled;
+        }
+
         if (leaderTerm == Term.Zero || leaderIndex == LogIndex.Zero)
         {
             return HealthVerdict.NoReference;
@@ -95,6 +100,7 @@ public static partial class AutopilotEngine
             HealthVerdict.Healthy => "alive, in contact and up to date",
             HealthVerdict.NotAlive => $"it is marked as {StatusText(server.Server.NodeStatus)}",
             HealthVerdict.StateDiffers => stats.Divergence.Text,
+            HealthVerdict.DiskStalled => "its disk completes no writes",
             HealthVerdict.NoReference => $"the leader's last log {(index == LogIndex.Zero ? "index" : "term")} is unknown",
             HealthVerdict.NoReport => "it has not reported yet",
             HealthVerdict.NeverContacted => "never contacted by the leader",

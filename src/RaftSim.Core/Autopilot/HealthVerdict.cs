@@ -33,4 +33,7 @@ public enum HealthVerdict : byte
 
     /// <summary>Its last log index has stayed the same for too long, although the leader has committed later entries.</summary>
     Stalled,
+
+    /// <summary>Its disk hangs, or is too full for its log. Checked right after <see cref="StateDiffers"/>.</summary>
+    DiskStalled,
 }

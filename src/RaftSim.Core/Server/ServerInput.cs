@@ -36,6 +36,9 @@ public enum ServerInputKind : byte
 
     /// <summary>A job waits for a leadership session, in which it may act as the leader.</summary>
     TenureWanted,
+
+    /// <summary>The process is shutting down. The server keeps working until it is asked to stop.</summary>
+    StopAnnounced,
 }
 
 /// <summary>The outcome of an entry for the state machine or its client sessions.</summary>
@@ -169,6 +172,9 @@ public readonly struct ServerInput
     /// </summary>
     public static ServerInput Requested(ulong requestId, ServerRequest request) =>
         new(ServerInputKind.Requested, requestId, request);
+
+    /// <inheritdoc cref="ServerInputKind.StopAnnounced"/>
+    internal static ServerInput StopAnnounced() => new(ServerInputKind.StopAnnounced, 0, null);
 
     /// <summary>A job waits for a leadership session.</summary>
     internal static ServerInput TenureWanted(ILeadershipSessionHolder holder) => new(ServerInputKind.TenureWanted, 0, holder);

@@ -30,7 +30,7 @@ public sealed class ServerNode
     private readonly Shutdown _shutdown;
     private readonly DurableLog _log;
     private readonly StatusReports _reports;
-    private readonly StatsProbe _probe;
+    private readonly AvailabilityProbe _probe;
     private readonly Applier _applier;
     private readonly Snapshots _snapshots;
     private readonly Discovery _discovery;
@@ -105,7 +105,7 @@ public sealed class ServerNode
         InDoubtWrites inDoubt = new(_self, clients.Pending);
         _applier = new Applier(_self, _events, clients, inDoubt, apply);
         _reports = new StatusReports(_self, _members, _outbox, _log, new LocalChecksums(_self, _events, apply), _applier);
-        _probe = new StatsProbe(_self, _members, _outbox, _reports);
+        _probe = new AvailabilityProbe(_self, _members, _outbox, _log, _shutdown, _reports);
         _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
@@ -124,7 +124,7 @@ public sealed class ServerNode
         _followerReads = new FollowerReads(_self, ids, _members, _outbox, clients.Pending, _applier, _queries);
         RequestTable table = new(
             _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries,
-            _probe);
+            new StopChecks(_self, _reports, _probe));
         _requests = new RequestRouter(
             _self, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
             _followerReads);
@@ -272,7 +272,7 @@ public sealed class ServerNode
                 break;
             case ServerInputKind.DiskCompleted:
                 _disk.RecordCompletion();
-                _log.Complete(input.Completion);
+                _log.Complete(input.Completion, now);
                 HandleLogEvents(now);
                 break;
             case ServerInputKind.Applied:
@@ -290,6 +290,9 @@ public sealed class ServerNode
             case ServerInputKind.SnapshotStep:
                 _snapshots.HandleStep(input.Id, (SnapshotOpResult)input.Body!, now);
                 StartIfRecovered(now);
+                break;
+            case ServerInputKind.StopAnnounced:
+                _shutdown.Announce();
                 break;
             case ServerInputKind.StopRequested:
                 _shutdown.Begin(now);
@@ -341,6 +344,9 @@ public sealed class ServerNode
                 break;
             case ServerMessageKind.Announcement:
                 HandleAnnouncement(envelope, (Announcement)body!, now);
+                break;
+            case ServerMessageKind.StatsRequest when body is StatsRequest { Round: 0 } probe:
+                _probe.Respond(envelope, probe, now);
                 break;
             case ServerMessageKind.StatsRequest:
                 _reports.RespondWithStats(envelope, (StatsRequest)body!, now);

@@ -15,6 +15,9 @@ public sealed partial class WriteAheadLog
     private bool _waitsForSpace;
     private bool _isFull;
 
+    /// <summary>Whether a batch cannot be written, because the disk is full and the preallocated space does not help.</summary>
+    internal bool IsWaitingForSpace => _deferred.Count > 0 || (_isFull && !_flushing && !_writing.IsEmpty);
+
     /// <summary>Retries the allocation after <see cref="WriteAheadLogEventKind.Full"/>.</summary>
     public void RetrySpace()
     {
@@ -40,7 +43,7 @@ public sealed partial class WriteAheadLog
     {
         Purpose.ReserveSpace => status == DiskStatus.Full || (_lacksSpace && status == DiskStatus.NotFound),
         Purpose.Prepare => _lacksSpace && status == DiskStatus.NotFound,
-        Purpose.Continued => status == DiskStatus.Full,
+        Purpose.Continued or Purpose.ProbeWrite => status == DiskStatus.Full,
         _ => false,
     };
 

@@ -71,8 +71,8 @@ public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ul
 /// fatal. Not thread-safe. Format and rules: docs/STORAGE.md.
 /// </summary>
 /// <remarks>
-/// This file handles batches and events, .Writing.cs writes to the disk, .Recovery.cs reads the log back, and .Space.cs
-/// handles a full disk.
+/// This file handles batches and events, .Writing.cs writes to the disk, .Recovery.cs reads the log back, .Space.cs
+/// handles a full disk, and .Probe.cs tests the disk.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class WriteAheadLog
@@ -152,6 +152,8 @@ public sealed partial class WriteAheadLog
         Mark,
         Delete,
         Page,
+        ProbeWrite,
+        ProbeSync,
     }
 
     /// <summary>The server's id, known after opening; none before.</summary>
@@ -335,6 +337,12 @@ public sealed partial class WriteAheadLog
             case Purpose.Delete:
                 _isDeleting = false;
                 DeleteReleased();
+                break;
+            case Purpose.ProbeWrite when completion.Status == DiskStatus.Full:
+                _probe = ProbeState.Rejected;
+                break;
+            case Purpose.ProbeSync:
+                _probe = _probe == ProbeState.Rejected ? ProbeState.None : ProbeState.Succeeded;
                 break;
             case Purpose.Page when _pages.End(Disk, (int)completion.Length) is { } corruption:
                 Fail($"{corruption}");

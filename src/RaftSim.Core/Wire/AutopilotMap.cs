@@ -47,6 +47,7 @@ internal static class AutopilotMap
     {
         Round = request.Round,
         Restore = request.Restore.Value,
+        Availability = request.Availability is { } query ? AvailabilityMap.To(query) : null,
         Roster = request.Roster is { } delta ? RosterMap.To(delta) : null,
         Judged = request.Verdict is { } verdict ? ChecksumMap.To(verdict.Sample) : null,
         Divergence = ChecksumMap.To(request.Verdict?.Divergence ?? default),
@@ -55,6 +56,7 @@ internal static class AutopilotMap
     public static StatsRequest From(Proto.StatsRequest request) => new(request.Round)
     {
         Restore = new(request.Restore),
+        Availability = request.Availability is { } query ? AvailabilityMap.From(query) : null,
         Roster = request.Roster is { } delta ? RosterMap.From(delta) : null,
         Verdict = request.Judged is { } sample ? new(ChecksumMap.From(sample), ChecksumMap.From(request.Divergence)) : null,
     };
@@ -67,6 +69,7 @@ internal static class AutopilotMap
         IsDiskFull = reply.IsDiskFull,
         FreeBytesPlusOne = reply.FreeBytes + 1 ?? 0,
         Restore = reply.Restore is { } status ? SnapshotMap.To(status) : null,
+        Availability = reply.Availability is { } report ? AvailabilityMap.To(report) : null,
         RosterVersion = reply.RosterVersion,
     };
 
@@ -76,6 +79,7 @@ internal static class AutopilotMap
         IsDiskFull = reply.IsDiskFull,
         FreeBytes = reply.FreeBytesPlusOne > 0 ? reply.FreeBytesPlusOne - 1 : null,
         Restore = reply.Restore is { } status ? SnapshotMap.From(status) : null,
+        Availability = reply.Availability is { } report ? AvailabilityMap.From(report) : null,
         RosterVersion = reply.RosterVersion,
     };
 
@@ -131,6 +135,7 @@ internal static class AutopilotMap
         LastTerm = stats.LastTerm.Value,
         LastIndex = stats.LastIndex.Value,
         Divergence = ChecksumMap.To(stats.Divergence),
+        IsDiskStalled = stats.IsDiskStalled,
     };
 
     private static ServerStats From(Proto.ServerStats? stats) => stats is null
@@ -138,6 +143,7 @@ internal static class AutopilotMap
         : new(new(stats.LastContact), new(stats.LastTerm), new(stats.LastIndex))
         {
             Divergence = ChecksumMap.From(stats.Divergence),
+            IsDiskStalled = stats.IsDiskStalled,
         };
 
     private static Proto.AutopilotServerState To(AutopilotServerState server) => new()

@@ -36,6 +36,7 @@ internal sealed class RaftServerService(
         }
 
         _hasStarted = true;
+        lifetime.ApplicationStopping.Register(server.AnnounceStop);
         await base.StartAsync(cancellationToken).ConfigureAwait(false);
     }
 
@@ -44,6 +45,8 @@ internal sealed class RaftServerService(
     // Other services stop before this one and may be slow. Transfer leadership now, and keep serving them as a follower.
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
+        // IHost.StopAsync calls this before it signals ApplicationStopping.
+        server.AnnounceStop();
         if (server.Status is { Role: RaftRole.Leader, Configuration.VoterCount: > 1 })
         {
             Task transfer = server.RequestAsync(new TransferLeadershipRequest(null, null), cancellationToken);

@@ -182,6 +182,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default) => StopAsync(StopMode.Graceful, cancellationToken);
 
+    /// <inheritdoc cref="ServerInputKind.StopAnnounced"/>
+    internal void AnnounceStop() => _inbox.TryPost(ServerInput.StopAnnounced());
+
     /// <summary>Stops the server without a transfer of leadership, as when the whole cluster stops.</summary>
     internal Task StopImmediatelyAsync() => StopAsync(StopMode.Immediate, CancellationToken.None);
 

@@ -10,6 +10,9 @@ public sealed class StopRuleTests
     [Theory]
     [InlineData("crash", "does not respond")]
     [InlineData("full disk", "has a full disk")]
+    [InlineData("hung disk", "has a disk that does not complete a sync")]
+    [InlineData("hung state machine", "has not applied the committed entries")]
+    [InlineData("stopping", "is stopping")]
     [InlineData("no entries", "has not caught up")]
     [InlineData("no leader", "does not hear from the leader")]
     public void A_voter_that_cannot_help_to_commit_does_not_count(string fault, string reason)
@@ -18,7 +21,8 @@ public sealed class StopRuleTests
         int leader = world.AwaitLeader();
         int asked = world.Next(leader);
         int faulty = world.Next(asked);
-        Assert.Equal(new(true, "2 of 3 voters would be available, and the quorum is 2"), Check(world, asked, leader));
+        Assert.Equal(
+            new(StopVerdictKind.Safe, "2 of 3 voters would be available, and the quorum is 2"), Check(world, asked, leader));
         switch (fault)
         {
             case "crash":
@@ -28,6 +32,16 @@ public sealed class StopRuleTests
                 world.Network.Rewrite = (from, sent) => from == faulty && sent.Message.Body is StatsReply reply
                     ? sent with { Message = ServerMessage.Of(reply with { IsDiskFull = true }) }
                     : sent;
+                break;
+            case "hung disk":
+                world.RunFor(Duration.Seconds(1));
+                HangDisk(world, faulty);
+                break;
+            case "hung state machine":
+                HangStateMachine(world, faulty);
+                break;
+            case "stopping":
+                world.Clients.Hosts[faulty].Post(ServerInput.StopAnnounced());
                 break;
             case "no entries":
                 world.StallBulk(leader, faulty, isStalled: true);
@@ -40,9 +54,135 @@ public sealed class StopRuleTests
         }
 
         Assert.Equal(
-            new(false, $"1 of 3 voters would be available, and the quorum is 2; s{faulty}.global {reason}"),
+            StopVerdict.NotYet($"1 of 3 voters would be available, and the quorum is 2; s{faulty}.global {reason}"),
             Check(world, asked, leader));
         Assert.True(Check(world, asked, faulty).IsSafe);
+    }
+
+    [Fact]
+    public void Followers_need_each_other_only_if_the_leader_stops()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int follower = world.Next(leader);
+        Assert.True(Check(world, leader, leader).IsSafe);
+
+        world.Block(follower, world.Next(follower));
+
+        Assert.Matches(@"^1 of 3 voters .*; s\d.global cannot reach s\d.global$", Check(world, leader, leader).Reason);
+        Assert.True(Check(world, leader, follower).IsSafe);
+    }
+
+    [Fact]
+    public void The_leader_may_not_stop_while_a_voter_that_cannot_apply_could_succeed_it()
+    {
+        SimWorld world = World(1, voters: 5, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int hung = world.Next(leader);
+        HangStateMachine(world, hung);
+
+        Assert.Equal(
+            StopVerdict.NotYet($"s{hung}.global may become the leader, but has not applied the committed entries"),
+            Check(world, leader, leader));
+        Assert.True(Check(world, leader, leader, hung).IsSafe);
+    }
+
+    [Fact]
+    public void Every_first_check_of_a_fault_free_cluster_under_load_is_safe()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        for (int client = 0; client < 16; client++)
+        {
+            Write(client % 3);
+        }
+
+        AssertEach(Enumerable.Range(0, 9), pair => Assert.Equal(StopVerdictKind.Safe, Check(world, pair / 3, pair % 3).Kind));
+
+        void Write(int server) => world.Calls.CallAsClient(
+            server, new ProposeRequest("x"u8.ToArray()), _ => world.Clients.After(Duration.Milliseconds(1), () => Write(server)));
+    }
+
+    [Fact]
+    public void Servers_that_report_no_availability_do_not_block_a_stop()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int upgraded = world.Next(world.AwaitLeader());
+        world.Network.Rewrite = (from, sent) => from != upgraded && sent.Message.Body is StatsReply reply
+            ? sent with { Message = ServerMessage.Of(new StatsReply(reply.Round, reply.Stats)) }
+            : sent;
+
+        AssertEach(Enumerable.Range(0, 3), server => Assert.Equal(StopVerdictKind.Safe, Check(world, upgraded, server).Kind));
+    }
+
+    [Fact]
+    public void The_repair_of_one_of_two_hung_disks_makes_nothing_worse()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int hung = world.Next(leader);
+        HangDisk(world, hung);
+        HangDisk(world, world.Next(hung));
+
+        // No client writes, so only a probe can find these disks.
+        world.RunFor(Duration.Seconds(16));
+
+        Assert.Equal(2, world.Node(leader).AutopilotState!.Servers.Count(static server => !server.Health.Healthy));
+        Assert.Equal(StopVerdictKind.NoWorse, Check(world, hung, hung).Kind);
+        Assert.Equal(StopVerdictKind.NotYet, Check(world, hung, leader).Kind);
+    }
+
+    [Fact]
+    public void A_pruned_server_is_safe_to_stop_while_a_follower_replays_and_the_others_wait_for_its_return()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int pruned = world.Next(leader);
+        world.Kill(pruned);
+        world.Await(() => world.Status(leader).Configuration.VoterCount == 2, "the pruning");
+        HangStateMachine(world, world.Next(pruned));
+
+        Assert.Equal(StopVerdictKind.Safe, Check(world, leader, pruned).Kind);
+        Assert.Equal(StopVerdictKind.NotYet, Check(world, leader, leader).Kind);
+    }
+
+    [Theory]
+    [InlineData(1, 0, true)]
+    [InlineData(2, 0, true)]
+    [InlineData(2, 1, false)]
+    public void Waiting_cannot_help_one_or_two_voters_without_a_newcomer(int voters, int newcomers, bool areTooFew)
+    {
+        SimWorld world = World(1, voters, newcomers);
+        world.RunFor(Duration.Seconds(2));
+
+        Assert.Equal(areTooFew ? StopVerdictKind.TooFewServers : StopVerdictKind.NotYet, Check(world, 0, 0).Kind);
+    }
+
+    [Fact]
+    public void Of_two_concurrent_reservations_one_succeeds_and_then_expires()
+    {
+        for (ulong seed = 1; seed <= 8; seed++)
+        {
+            SimWorld world = World(seed, voters: 3, newcomers: 0);
+            StopCheck[] checks = [Prepare(world, 0, 0), Prepare(world, 1, 1)];
+            int[] asked = seed % 2 == 0 ? [0, 1] : [2, 2];
+            List<int> allowed = [];
+            for (int attempt = 0; attempt < 10 && allowed.Count == 0; attempt++)
+            {
+                SimRequest first = Reserve(0);
+                world.RunFor(Duration.Milliseconds(20 * attempt));
+                SimRequest[] requests = [first, Reserve(1)];
+                world.Await(() => requests.All(static request => request.Reply is not null), "both verdicts");
+                allowed.AddRange(Enumerable.Range(0, 2).Where(i => requests[i].Reply is AgentReply { StopVerdict.IsSafe: true }));
+            }
+
+            int other = 1 - Assert.Single(allowed);
+            Assert.EndsWith("is stopping", Check(world, other, other).Reason, StringComparison.Ordinal);
+            world.RunFor(StopReservations.Lifetime);
+            Assert.True(Check(world, other, other).IsSafe);
+
+            SimRequest Reserve(int i) =>
+                world.Request(asked[i], new GetAgentRequest { StopCheck = checks[i] with { Reserves = true } });
+        }
     }
 
     [Fact]
@@ -53,7 +193,7 @@ public sealed class StopRuleTests
 
         Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(1));
         Assert.Equal(
-            new(false, "autopilot is about to promote s1.global; then 1 of 2 voters would be available, and the quorum is 2"),
+            StopVerdict.NotYet("autopilot is about to promote s1.global; then 1 of 2 voters would be available, and the quorum is 2"),
             Check(world, 0, 1));
     }
 
@@ -157,16 +297,20 @@ public sealed class StopRuleTests
         return world;
     }
 
-    private static StopVerdict Check(SimWorld world, int asked, params int[] servers)
+    private static void HangDisk(SimWorld world, int server) => world.StallDisk(server, Duration.Seconds(3_600));
+
+    private static void HangStateMachine(SimWorld world, int server)
     {
-        ServerId[] stopping = Array.ConvertAll(servers, server => world.At(server).Status.Self);
-        RaftConfigurationReply before = world.Ask<RaftConfigurationReply>(asked, new GetRaftConfigurationRequest(false));
-        ProbeTargets others = new([.. before.Servers.Select(static server => server.Id).Except(stopping)], before.Commit);
-        AgentReply agent = world.Ask<AgentReply>(asked, new GetAgentRequest { Probe = others });
-        return new StopRule(
-            world.Ask<RaftConfigurationReply>(asked, new GetRaftConfigurationRequest(false)),
-            world.Ask<AutopilotHealthReply>(asked, new GetAutopilotHealthRequest()).State,
-            world.Ask<AutopilotConfigReply>(asked, new GetAutopilotConfigRequest(false)).Config,
-            agent).Decide(stopping);
+        world.At(server).ApplyMean = Duration.Seconds(3_600);
+        world.Commit(world.Next(server), "x");
     }
+
+    private static StopVerdict Check(SimWorld world, int asked, params int[] servers) =>
+        world.Ask<AgentReply>(asked, new GetAgentRequest { StopCheck = Prepare(world, asked, servers) }).StopVerdict!;
+
+    private static StopCheck Prepare(SimWorld world, int asked, params int[] servers) => new(
+        Array.ConvertAll(servers, server => world.At(server).Status.Self),
+        world.Ask<RaftConfigurationReply>(asked, new GetRaftConfigurationRequest(false)),
+        world.Ask<AutopilotHealthReply>(asked, new GetAutopilotHealthRequest()).State,
+        world.Ask<AutopilotConfigReply>(asked, new GetAutopilotConfigRequest(false)).Config);
 }

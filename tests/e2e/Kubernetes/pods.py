@@ -17,6 +17,7 @@ PROGRAM, DOCKERFILE, *ENGINES = sys.argv[1:]
 NETWORK = "127.46.0.1"
 SERVICE = "127.46.0.2"
 running = {}
+hooks = []
 
 
 def container_of(file):
@@ -83,12 +84,18 @@ def stop(*pods, loses_volume=False):
             shutil.rmtree(f"volume{pod}")
 
 
-def run_pre_stop_hook(pod):
+def start_hook(pod):
     *shell, line = POD["lifecycle"]["preStop"]["exec"]["command"]
     addresses = next(variable["value"] for variable in POD["env"] if variable["name"] == "NOMAD_ADDR")
     addresses = addresses.replace("127.0.0.1", f"{NETWORK}{pod}").replace("//raftsim:", f"//{NETWORK}{min(running)}:")
     variables = os.environ | {"POD": f"raftsim-{pod}", "NOMAD_ADDR": addresses, "PROGRAM": PROGRAM}
-    subprocess.run([*shell, line.replace("raftsim", 'dotnet "$PROGRAM"')], env=variables, timeout=180, check=True)
+    hooks.append(subprocess.Popen([*shell, line.replace("raftsim", 'exec dotnet "$PROGRAM"')], env=variables))
+    return hooks[-1]
+
+
+def run_pre_stop_hook(pod, exit_code=0):
+    """The timeout is much shorter than the hook's own, so it fails if the hook holds the pod."""
+    assert start_hook(pod).wait(timeout=120) == exit_code
 
 
 def voters():
@@ -100,13 +107,43 @@ def settle(what):
     wait_until(what, lambda: all(passes(pod, "readiness") for pod in running) and voters() == len(running))
 
 
+def play_concurrent_hooks(line):
+    """As in a drain during a rollout, two hooks wait for the third pod."""
+    stop(2)
+    waiting = {pod: start_hook(pod) for pod in (0, 1)}
+    start(line, 2)
+    while waiting:
+        wait_until("a hook releases its pod", lambda: any(hook.poll() is not None for hook in waiting.values()))
+        (pod,) = [pod for pod, hook in waiting.items() if hook.poll() is not None]
+        assert waiting.pop(pod).returncode == 0
+        stop(pod)
+        wait_until("writes continue", lambda: ask(2, "/v1/var/other", "PUT", '{"Items":{"k":"v"}}'))
+        assert all(hook.poll() is None for hook in waiting.values()), "two voters were released at once"
+        start(line, pod)
+    settle("both pods are replaced")
+
+
+def play_hung_majority():
+    """A failed probe cuts the hook short. After a deletion, the hook must end by itself."""
+    assert all(POD[probe]["terminationGracePeriodSeconds"] <= 30 for probe in ("startupProbe", "livenessProbe"))
+    for pod in (1, 2):
+        running[pod].send_signal(signal.SIGSTOP)
+    run_pre_stop_hook(1, exit_code=1)
+    for pod in (1, 2):
+        running[pod].send_signal(signal.SIGCONT)
+    settle("no hook holds a hung majority")
+
+
 def play_set(line):
     start(line, 0)
     wait_until("a lone pod is alive", lambda: passes(0, "startup") and passes(0, "liveness"))
     assert not passes(0, "readiness")
+    run_pre_stop_hook(0)
     start(line, 1, 2)
     settle("three pods form a cluster")
     wait_until("it stores a value", lambda: ask(0, "/v1/var/kept", "PUT", '{"Items":{"k":"v"}}'))
+    play_concurrent_hooks(line)
+    play_hung_majority()
     stop(0, loses_volume=True)
     start(line, 0)
     settle("a lost volume is replaced")
@@ -142,5 +179,5 @@ try:
     settle("the example of the Dockerfile forms a cluster")
     play_job()
 finally:
-    for left in running.values():
+    for left in [*running.values(), *hooks]:
         left.kill()

@@ -9,13 +9,17 @@ namespace RaftSim.Cli.Commands;
 /// <summary><c>raftsim operator safe-to-stop</c>.</summary>
 internal static class SafeToStopCommand
 {
-    private const string Description = "Checks that the cluster keeps its quorum if these servers stop now.\n\n"
-        + "Exits with 1 and gives the reason if it would not. Name all servers that you will stop together.\n\n"
+    private const string Description = "Checks that writes continue if these servers stop now.\n\n"
+        + "Exits with 1 and gives the reason if they would not, unless the stop makes nothing worse. Name all servers that you "
+        + "will stop together.\n\n"
         + "Examples:\n"
         + "  raftsim operator safe-to-stop s2\n"
         + "  raftsim operator safe-to-stop -wait 5m s1 s2";
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(500);
+
+    // When waiting seems futile, a new server may still be starting, or an election may be under way.
+    private static readonly TimeSpan _futileWaitMax = TimeSpan.FromSeconds(10);
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -27,7 +31,11 @@ internal static class SafeToStopCommand
                 Description = "The name, id or Raft address of a server, such as s3.",
                 Arity = ArgumentArity.OneOrMore,
             },
-            ApiOptions.Value("wait", "TIME", "Repeats the check until it passes, for at most this time."),
+            ApiOptions.Value(
+                "wait", "TIME", "Repeats the check until it passes, for at most this time, or 10 s if the cluster is too small."),
+            ApiOptions.Flag(
+                "pre-stop",
+                "For a hook that a stop always follows: lets only one of concurrent hooks pass, and waits 10 s for a leader."),
         });
         command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
         return command;
@@ -38,42 +46,61 @@ internal static class SafeToStopCommand
         TimeSpan wait = ParseWait(parsed.GetValue<string?>("--wait") ?? "0s");
         string[] servers = parsed.GetRequiredValue<string[]>("server");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        long startedAt = terminal.Time.GetTimestamp();
-        StopVerdict verdict = await CheckAsync(client, servers, cancellation);
-        while (!verdict.IsSafe && terminal.Time.GetElapsedTime(startedAt) < wait)
+        StopVerdict verdict =
+            await WaitAsync(client, servers, parsed.GetValue<bool>("--pre-stop"), wait, terminal.Time, cancellation);
+        string names = string.Join(", ", servers);
+        if (!verdict.AllowsStop)
         {
-            await Task.Delay(_pollInterval, terminal.Time, cancellation);
-            verdict = await CheckAsync(client, servers, cancellation);
+            throw UsageException.Verbatim(PlainText.EscapeCell($"Not safe to stop {names}: {verdict.Reason}"));
         }
 
-        string line = PlainText.EscapeCell($"to stop {string.Join(", ", servers)}: {verdict.Reason}");
-        if (!verdict.IsSafe)
-        {
-            throw UsageException.Verbatim($"Not safe {line}");
-        }
-
-        terminal.Out.WriteLine($"Safe {line}");
+        string summary = verdict.IsSafe ? $"Safe to stop {names}" : $"Stopping {names} makes nothing worse";
+        terminal.Out.WriteLine(PlainText.EscapeCell($"{summary}: {verdict.Reason}"));
         return 0;
     }
 
-    private static async Task<StopVerdict> CheckAsync(OperatorClient client, string[] servers, CancellationToken cancellation)
+    private static async Task<StopVerdict> WaitAsync(
+        OperatorClient client, string[] servers, bool isHook, TimeSpan wait, TimeProvider time, CancellationToken cancellation)
     {
+        string path = SafeToStopEndpoint.PathFor(servers) + (isHook ? "&reserve" : "");
+
         // During an upgrade, only some of the addresses have the endpoint.
         RetryPolicy policy = RetryPolicy.Once(TimeSpan.FromSeconds(15)) with
         {
             ShouldRetry = static response => response.IsTransient || response.Status is 404,
         };
-        ApiResponse response =
-            await client.Servers.SendAsync(HttpMethod.Get, StopCheck.PathFor(servers), null, policy, cancellation);
-        return StopCheck.Read(response) ?? response switch
+        long startedAt = time.GetTimestamp();
+        long futileSince = startedAt;
+        while (true)
         {
-            { Status: 500 } => new(false, response.Body),
-            { IsTransient: true } => new(false, response.ErrorMessage),
-            { Status: 200 or 404 } =>
-                throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server newer than 0.4.0"),
-            _ => throw new UsageException(response.Status is 400 ? response.Body : response.ErrorMessage),
-        };
+            ApiResponse response = await client.Servers.SendAsync(HttpMethod.Get, path, null, policy, cancellation);
+            StopVerdict? received = SafeToStopEndpoint.Read(response);
+            StopVerdict verdict = received ?? StopVerdict.NotYet(DescribeTransientFailure(client, response));
+
+            // A server that hangs or has no leader helps no write, and its restart may be the repair.
+            bool isFutile = verdict.Kind == StopVerdictKind.TooFewServers || (isHook && received is null);
+            if (!isFutile)
+            {
+                futileSince = time.GetTimestamp();
+            }
+
+            if (verdict.AllowsStop || time.GetElapsedTime(startedAt) >= wait || time.GetElapsedTime(futileSince) >= _futileWaitMax)
+            {
+                return verdict;
+            }
+
+            await Task.Delay(_pollInterval, time, cancellation);
+        }
     }
+
+    private static string DescribeTransientFailure(OperatorClient client, ApiResponse response) => response switch
+    {
+        { Status: 500 } => response.Body,
+        { IsTransient: true } => response.ErrorMessage,
+        { Status: 200 or 404 } =>
+            throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server newer than 0.4.0"),
+        _ => throw new UsageException(response.Status is 400 ? response.Body : response.ErrorMessage),
+    };
 
     private static TimeSpan ParseWait(string text) => Duration.TryParse(text, out Duration wait, out _) && wait >= Duration.Zero
         ? wait.ToTimeSpan()

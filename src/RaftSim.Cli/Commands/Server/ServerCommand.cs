@@ -109,6 +109,7 @@ internal static class ServerCommand
         reload.Register(server.Name, events, certificates, access);
         _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, server, terminal.Time, reload.Interrupted);
         await ShutdownWait.WaitAsync(server.Completion, reload.Interrupted);
+        server.AnnounceStop();
 
         // Closes the HTTP port first, so that clients fail over: this server would reject their requests while it stops. Requests
         // that are still pending after the drain timeout get their responses once it has stopped.

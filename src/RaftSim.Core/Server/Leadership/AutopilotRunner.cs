@@ -46,7 +46,7 @@ internal sealed class AutopilotRunner(
         if (now >= autopilot.Driver.NextDeadline)
         {
             ReportLivenessChanges(now);
-            autopilot.CompareLocalState(now);
+            autopilot.CheckLocalServer(now);
             autopilot.Driver.Tick(autopilot.GatherInputs(now), now);
             acted = _stepDown.TryBegin(autopilot.State, now);
             ReportIgnoredSettings();

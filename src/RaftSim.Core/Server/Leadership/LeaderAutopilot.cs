@@ -103,9 +103,10 @@ internal sealed class LeaderAutopilot(
     /// <summary>Returns the checksum verdict on a server's state; <see langword="null"/> if there is none.</summary>
     public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(server, self.Raft.Configuration);
 
-    /// <summary>Includes the leader's own checksums in divergence detection, as a stats request does for followers.</summary>
-    public void CompareLocalState(MonoTime now)
+    /// <summary>Compares the leader's own checksums and probes its disk, as a stats request does for followers.</summary>
+    public void CheckLocalServer(MonoTime now)
     {
+        reports.ProbeIdleDisk(now);
         reports.Checksums.Poll(VerdictOn(self.Id), now);
         _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
     }

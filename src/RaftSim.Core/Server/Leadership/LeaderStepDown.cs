@@ -7,8 +7,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDirectory members)
 {
-    // Both in election timeouts. A transfer blocks writes, so a failed one is retried only after a backoff.
-    private const int DiskStallTimeouts = 5;
+    // In election timeouts. A transfer blocks writes, so a failed one is retried only after a backoff.
     private const int BackoffTimeouts = 10;
 
     private MonoTime _notBefore;
@@ -18,7 +17,7 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
     {
         // The consensus engine detects only stalled writes. Followers may be waiting for an idle leader to read old entries or a
         // snapshot.
-        bool isStalled = self.PollDiskStall(now) >= self.Options.ElectionTimeout * DiskStallTimeouts;
+        bool isStalled = self.IsDiskHung(now);
         if (!(isStalled || self.HasDiverged) || now < _notBefore
             || state?.Servers.Where(IsEligible).MaxBy(static server => server.Stats.LastIndex) is not { Server.Id: var successor }
             || !self.Raft.TransferLeadership(successor, now).IsAccepted)

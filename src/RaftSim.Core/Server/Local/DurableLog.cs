@@ -23,6 +23,9 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
 
     private RecoveredState? _bootstrapState;
     private LogIndex _released;
+    private MonoTime _syncedAt;
+    private MonoTime _probeStartedAt;
+    private (MonoTime StartedAt, Duration Latency)? _latestProbe;
 
     /// <summary>The backoff before retrying a write to a full disk.</summary>
     public static Duration DiskFullBackoff => Duration.Seconds(1);
@@ -34,6 +37,9 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     public bool IsBootstrapping => _bootstrapState is not null;
 
     public bool IsDiskFull { get; private set; }
+
+    /// <inheritdoc cref="WriteAheadLog.IsWaitingForSpace"/>
+    public bool IsWaitingForSpace => _wal.IsWaitingForSpace;
 
     /// <summary>When to retry the write to a full disk.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
@@ -81,10 +87,36 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <inheritdoc cref="WriteAheadLog.MarkIfIdle"/>
     public void MarkIfIdle() => _wal.MarkIfIdle();
 
+    /// <summary>Starts to measure a write and a sync, unless that is in progress.</summary>
+    public void ProbeDisk(MonoTime now)
+    {
+        if (_wal.TryProbe())
+        {
+            _probeStartedAt = now;
+        }
+    }
+
+    /// <summary>Probes a disk that has been idle for a while, because only an operation shows that it hangs.</summary>
+    public void ProbeIdleDisk(MonoTime now)
+    {
+        if (now - MonoTime.Max(_syncedAt, _probeStartedAt) >= self.DiskHangTimeout && !_wal.HasOperations)
+        {
+            ProbeDisk(now);
+        }
+    }
+
+    /// <summary>Returns the latest successful probe; <see langword="null"/> if there is none.</summary>
+    public LatencySample? LatestProbe(MonoTime now) => _latestProbe is { } probe ? new(now - probe.StartedAt, probe.Latency) : null;
+
     /// <summary>Handles a disk completion. <see cref="TryAdvanceStartup"/> must be called next.</summary>
-    public void Complete(in DiskCompletion completion)
+    public void Complete(in DiskCompletion completion, MonoTime now)
     {
         _wal.Complete(completion);
+        if (_wal.TakeProbeSuccess())
+        {
+            _latestProbe = (_probeStartedAt, now - _probeStartedAt);
+        }
+
         self.SetIdentity(_wal.Id, _wal.Disk);
         if (_wal.TakePage() is { } page)
         {
@@ -111,6 +143,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                     _bootstrapState = null;
                     return true;
                 case WriteAheadLogEventKind.Durable when logEvent.Sequence > BootstrapSequence:
+                    _syncedAt = now;
                     self.Raft.WriteCompleted(logEvent.Sequence - BootstrapSequence, now);
                     break;
                 case WriteAheadLogEventKind.Durable:

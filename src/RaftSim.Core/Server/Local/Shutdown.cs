@@ -10,6 +10,7 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
 {
     private MonoTime _stopDeadline = MonoTime.Never;
     private bool _isFinished;
+    private bool _isAnnounced;
 
     // The last term in which this server attempted a leadership transfer while stopping, and whether it found a successor.
     private Term _transferTerm;
@@ -19,6 +20,9 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     public bool CanStop => _stopDeadline != MonoTime.Never && (_isFinished || self.IsFailed);
 
     public bool IsStopping => _stopDeadline != MonoTime.Never;
+
+    /// <summary>Whether the server is stopping or about to, so that no other stop may count on it.</summary>
+    public bool IsAnnounced => _isAnnounced || IsStopping || leave.IsInProgress;
 
     /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
     public bool IsPersisting { get; set; }
@@ -32,6 +36,9 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
         clients.FailAll();
         events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
     }
+
+    /// <inheritdoc cref="ServerInputKind.StopAnnounced"/>
+    public void Announce() => _isAnnounced = true;
 
     /// <summary>Begins a graceful stop, which takes at most one election timeout.</summary>
     public void Begin(MonoTime now)

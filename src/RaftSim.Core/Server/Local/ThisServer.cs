@@ -33,6 +33,8 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>When the latest iteration began.</summary>
     public MonoTime HandledAt { get; set; } = createdAt;
 
+    public Duration DiskHangTimeout => Options.ElectionTimeout * 5;
+
     /// <inheritdoc cref="IStateMachine.CodeVersion"/>
     public int CodeVersion => Math.Max(0, Machine?.CodeVersion ?? 0);
 
@@ -124,6 +126,9 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
 
         _raft = raft;
     }
+
+    /// <summary>Whether the disk has completed none of its operations for <see cref="DiskHangTimeout"/>.</summary>
+    public bool IsDiskHung(MonoTime now) => PollDiskStall(now) >= DiskHangTimeout;
 
     public void MarkFailed() => IsFailed = true;
 

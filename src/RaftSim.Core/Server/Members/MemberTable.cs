@@ -47,8 +47,8 @@ public sealed class Member
     /// </summary>
     public MonoTime? AnsweredAt { get; internal set; }
 
-    /// <summary>Its latest response to a stats request of this server, if any.</summary>
-    internal (StatsReply Reply, MonoTime ReceivedAt)? LatestStats { get; set; }
+    /// <summary>Its latest response to a stats request of round 0.</summary>
+    internal ProbeResponse? LatestProbe { get; set; }
 
     /// <summary>When this server, as leader, last admitted it; <see langword="null"/> if never.</summary>
     internal MonoTime? AdmittedAt { get; set; }

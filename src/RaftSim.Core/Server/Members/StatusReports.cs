@@ -55,34 +55,37 @@ internal sealed class StatusReports(
     }
 
     /// <summary>
-    /// Responds to the leader's stats request, and applies the roster delta and checksum verdict that come with it.
+    /// Responds to a stats request of autopilot, and applies the roster delta and checksum verdict that come with it.
     /// </summary>
     public void RespondWithStats(in Envelope envelope, StatsRequest request, MonoTime now)
     {
-        if (envelope.From == self.Raft.Leader && request.Round != 0)
+        if (envelope.From == self.Raft.Leader)
         {
             members.Roster.Apply(request.Roster, now);
             checksums.Poll(request.Verdict, now);
         }
 
-        StatsReply reply = DescribeStats(request.Round, now);
-        if (request.Round == 0)
-        {
-            reply = reply with { Restore = applier.Restores.Report(request.Restore, applier.Applied, applier.Submitted) };
-        }
-
-        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(reply));
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(DescribeStats(request, now)));
+        ProbeIdleDisk(now);
     }
 
+    /// <inheritdoc cref="DurableLog.ProbeIdleDisk"/>
+    public void ProbeIdleDisk(MonoTime now) => log.ProbeIdleDisk(now);
+
     /// <summary>Returns this server's stats.</summary>
-    public StatsReply DescribeStats(ulong round, MonoTime now)
+    public StatsReply DescribeStats(StatsRequest request, MonoTime now)
     {
         RaftStatus status = self.Raft.Status;
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
         contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
-        ServerStats stats = new(contact, status.LastTerm, status.LastIndex) { Divergence = checksums.Latest.Divergence };
-        return new(round, stats)
+        ServerStats stats = new(contact, status.LastTerm, status.LastIndex)
         {
+            Divergence = checksums.Latest.Divergence,
+            IsDiskStalled = self.IsDiskHung(now) || log.IsWaitingForSpace,
+        };
+        return new(request.Round, stats)
+        {
+            Restore = request.Round == 0 ? applier.Restores.Report(request.Restore, applier.Applied, applier.Submitted) : null,
             Checksums = checksums.Latest.Samples,
             IsDiskFull = log.IsDiskFull,
             FreeBytes = self.FreeBytes(),

@@ -222,6 +222,9 @@ public sealed record StatsRequest(ulong Round)
 
     /// <summary>In round 0: the restore that the leader asks about; zero for none.</summary>
     internal LogIndex Restore { get; init; }
+
+    /// <summary>In round 0: the query of a stop check, if any.</summary>
+    internal AvailabilityQuery? Availability { get; init; }
 }
 
 /// <summary>A server's stats.</summary>
@@ -241,6 +244,9 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
 
     /// <summary>Set in round 0, except by servers of 0.4.0 and earlier.</summary>
     internal RestoreStatus? Restore { get; init; }
+
+    /// <summary>Set in round 0, except by servers of 0.5.0 and earlier.</summary>
+    internal AvailabilityReport? Availability { get; init; }
 
     /// <inheritdoc cref="ChecksumReport.Samples"/>
     internal IReadOnlyList<ChecksumSample> Checksums { get; init; } = [];

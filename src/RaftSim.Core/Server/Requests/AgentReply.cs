@@ -16,8 +16,8 @@ public sealed record GetAgentRequest : ServerRequest
     /// <inheritdoc/>
     public override bool IsStale => true;
 
-    /// <summary>The servers to contact before the reply, if any.</summary>
-    internal ProbeTargets? Probe { get; init; }
+    /// <summary>The check to run before the reply, if any.</summary>
+    internal StopCheck? StopCheck { get; init; }
 }
 
 /// <summary>What a server knows about itself and the other servers.</summary>
@@ -37,8 +37,8 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
     /// <summary>The last index of the log that the server found on its disk when it started.</summary>
     public LogIndex RecoveredThrough { get; init; }
 
-    /// <summary>The results for <see cref="GetAgentRequest.Probe"/>.</summary>
-    internal IReadOnlyList<ProbeResult> ProbeResults { get; init; } = [];
+    /// <summary>The result of <see cref="GetAgentRequest.StopCheck"/>.</summary>
+    internal StopVerdict? StopVerdict { get; init; }
 
     /// <summary>The server's settings and the name of its engine, which its host adds.</summary>
     internal AgentSetup? Setup { get; init; }

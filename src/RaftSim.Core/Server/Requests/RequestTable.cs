@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 internal sealed class RequestTable(
     ThisServer self, ClientRequests clients, StatusReports reports, Applier applier, SnapshotExports exports,
         Compatibility compatibility,
-    Discovery discovery, Leadership leadership, Reads reads, Queries queries, StatsProbe probe)
+    Discovery discovery, Leadership leadership, Reads reads, Queries queries, StopChecks stopChecks)
 {
     /// <summary>Returns why a request is refused before anything is done; <see langword="null"/> if it is not.</summary>
     public ErrorReply? RejectionReason(ServerRequest request, MonoTime now) => request switch
@@ -27,10 +27,10 @@ internal sealed class RequestTable(
     {
         switch (pending.Request)
         {
-            case GetAgentRequest { Probe: { } targets }:
-                if (probe.Continue(targets, pending.ReceivedAt, now) is { } results)
+            case GetAgentRequest { StopCheck: { } check }:
+                if (stopChecks.Continue(pending, check, now) is { } decided)
                 {
-                    clients.Complete(pending, reports.DescribeAgent(now) with { ProbeResults = results });
+                    clients.Complete(pending, decided);
                 }
 
                 break;
@@ -147,9 +147,10 @@ internal sealed class RequestTable(
 
     /// <summary>
     /// Whether a request is exempt from its deadline. A state machine may take a long time to verify a large state for a restore.
-    /// The result eventually arrives, unless the restore ends or the leader is lost.
+    /// The result eventually arrives, unless the restore ends or the leader is lost. A stop check has its own timeout.
     /// </summary>
-    public bool HasNoTimeout(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending);
+    public bool HasNoTimeout(PendingRequest pending) => IsReadingStateOnDisk(pending) || IsEndingRestore(pending)
+        || (pending.Request is GetAgentRequest { StopCheck: not null } && self.IsStarted);
 
     // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
     // keeps retrying.

@@ -79,7 +79,10 @@ async function checkStop(server, region) {
     ? JSON.parse(reply.text)
     : { SafeToStop: false, Reason: reply.status === 0 ? "This server does not respond" : reply.text };
   if (!byId("question").open) {
-    inform(`${server.Name} is ${verdict.SafeToStop ? "safe" : "not safe"} to stop now`, `${plainText(verdict.Reason, region)}.`);
+    const title = verdict.Verdict === "NoWorse"
+      ? `Stopping ${server.Name} makes nothing worse`
+      : `${server.Name} is ${verdict.SafeToStop ? "safe" : "not safe"} to stop now`;
+    inform(title, `${plainText(verdict.Reason, region)}.`);
   }
 }
 

@@ -265,7 +265,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         RecordReportsWithoutStalls(server);
         foreach (AutopilotServerState one in state.Servers)
         {
-            ServerStats stats = one.Stats with { Divergence = default, StalledFor = default };
+            ServerStats stats = one.Stats with { Divergence = default, StalledFor = default, IsDiskStalled = false };
             bool isAccurate = one.Server.Id == status.Self
                 ? stats.LastContact == Duration.Zero && stats.LastIndex <= log.LastIndex
                     && log.TermAt(stats.LastIndex) == stats.LastTerm

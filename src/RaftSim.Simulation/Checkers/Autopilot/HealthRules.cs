@@ -50,6 +50,7 @@ internal static class HealthRules
             && leader.LastTerm > Term.Zero
             && one.Server.NodeStatus == NodeStatus.Alive
             && stats.Divergence.Index == LogIndex.Zero
+            && !stats.IsDiskStalled
             && stats.StalledFor == Duration.Zero
             && stats.LastContact >= Duration.Zero
             && stats.LastContact <= config.LastContactThreshold

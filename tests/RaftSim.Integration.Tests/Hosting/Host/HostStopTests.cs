@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftSim.Http;
 using RaftSim.Raft;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -32,6 +34,28 @@ public sealed class HostStopTests
         await stop.WaitAsync(TestBed.Timeout);
         await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(TestBed.Timeout);
         Array.ForEach(hosts, static host => host.Dispose());
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task No_other_stop_counts_on_a_host_that_has_received_its_signal(string engine)
+    {
+        LoopbackHub hub = new();
+        IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
+        ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
+        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(TestBed.Timeout);
+        StopCheckRequests requests = new(request => servers[0].RequestAsync(request), "global");
+        await TestBed.RetryAsync(CheckAsync, static verdict => verdict is not { IsSafe: true });
+
+        hosts[1].Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+
+        StopVerdict? verdict = await TestBed.RetryAsync(CheckAsync, static verdict =>
+            verdict is null || (!verdict.IsSafe && !verdict.Reason.Contains("s2.global is stopping", StringComparison.Ordinal)));
+        Assert.False(verdict!.IsSafe);
+        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(TestBed.Timeout);
+        Array.ForEach(hosts, static host => host.Dispose());
+
+        async Task<StopVerdict?> CheckAsync() => (await requests.SendAsync(["s1"], reserves: false) as AgentReply)?.StopVerdict;
     }
 
     private static IHost Create(LoopbackHub hub, string name, string engine)

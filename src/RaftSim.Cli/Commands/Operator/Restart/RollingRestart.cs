@@ -173,8 +173,9 @@ internal sealed class RollingRestart(
             return cluster;
         }
 
-        // Release 0.4.0 has no safe-to-stop endpoint, so only the checks above apply until one server is upgraded.
-        foreach (RestartServer server in servers)
+        // Release 0.4.0 has no safe-to-stop endpoint, so only the checks above apply until one server is upgraded. Restarted
+        // servers are asked first, because a newer release checks more.
+        foreach (RestartServer server in servers.OrderBy(Pending.Contains))
         {
             if (await server.Api.CheckStopAsync(cluster.ByName(next.Label.Node).Id, cancellation) is { } verdict)
             {

@@ -61,8 +61,8 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     /// <summary>Returns whether a server may stop; <see langword="null"/> if this release does not have the check.</summary>
     public async Task<StopVerdict?> CheckStopAsync(string id, CancellationToken cancellation)
     {
-        ApiResponse response = await SendAsync(HttpMethod.Get, StopCheck.PathFor(id), cancellation);
-        return StopCheck.Read(response) ?? (response.Status is 200 or 404 ? null : throw ToException(response));
+        ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
+        return SafeToStopEndpoint.Read(response) ?? (response.Status is 200 or 404 ? null : throw ToException(response));
     }
 
     /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>

@@ -49,6 +49,36 @@ public sealed class SafeToStopCommandTests
         Assert.Contains(message, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_futile_wait_ends_early()
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(1);
+        await using WebApplication single = await ServeAsync((await TestBed.SettledAsync(cluster)).Leader);
+        await using WebApplication leaderless = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
+
+        string[] errors = await Task.WhenAll(RunAsync(single, 1, "-wait 1h s1"), RunAsync(leaderless, 1, "-wait 1h -pre-stop s1"));
+
+        Assert.Contains("0 of 1 voters would be available", errors[0], StringComparison.Ordinal);
+        Assert.Contains("No cluster leader", errors[1], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_server_that_was_never_admitted_may_stop(string engine)
+    {
+        RaftServerOptions options = new() { Name = "s4", Address = new("s4:1"), Engine = Engines.Of(engine) };
+        TestBed.Configure(options);
+        options.RpcHoldTimeout = Duration.Milliseconds(100);
+        options.Join.Add(new("s1:1"));
+        options.Transport = received => new LoopbackHub().Connect(options.Address, received);
+        await using ServerHost server = new(options);
+        await server.StartAsync(CancellationToken.None);
+        await using WebApplication api = await ServeAsync(server);
+
+        Assert.Equal("Stopping s4 makes nothing worse: it has no vote, and knows no leader\n", await RunAsync(api, 0, "s4"));
+        await RunAsync(api, 1, "s1");
+    }
+
     private static async Task<WebApplication> ServeAsync(IOperator server)
     {
         WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0");

@@ -1,0 +1,108 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Sends and serves the stats requests of round 0, which find out what servers can do at this moment. Autopilot cannot tell: it
+/// reports a stopped server as healthy until the failure timeout. Servers of every release respond to such a request from any
+/// member, so this needs no support from the leader, which is the last to be upgraded.
+/// </summary>
+internal sealed class AvailabilityProbe(
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, Shutdown shutdown, StatusReports reports)
+{
+    public StopReservations Reservations { get; } = new();
+
+    /// <summary>Sends a query to a server, which may be this one.</summary>
+    public void Send(ServerId server, AvailabilityQuery query)
+    {
+        if (server == self.Id)
+        {
+            StartMeasurements(query, query.SentAt);
+        }
+        else
+        {
+            outbox.SendTo(server, Lane.Datagram, ServerMessage.Of(new StatsRequest(0) { Availability = query }));
+        }
+    }
+
+    /// <summary>Responds to a request of round 0.</summary>
+    public void Respond(in Envelope envelope, StatsRequest request, MonoTime now)
+    {
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Describe(request, now)));
+        if (request.Availability is { } query)
+        {
+            StartMeasurements(query, now);
+        }
+    }
+
+    /// <summary>Records a response, unless that to a later query has overtaken it.</summary>
+    public void Record(in Envelope envelope, StatsReply reply, MonoTime now)
+    {
+        Member sender = members.SenderOf(envelope)!;
+        MonoTime sentAt = reply.Availability?.QuerySentAt ?? now;
+        bool isForEarlierIncarnation = sentAt > now;
+        if (reply.Round == 0 && !isForEarlierIncarnation && sentAt > (sender.LatestProbe?.SentAt ?? default))
+        {
+            sender.LatestProbe = new(reply, sentAt, now);
+        }
+    }
+
+    /// <summary>Returns the latest response of a server, which may be this one.</summary>
+    public ProbeResponse? LatestResponseOf(ServerId id, MonoTime now)
+    {
+        // Neither a successor with another data directory nor a clone at another address responds in a member's place.
+        if (!self.Raft.Configuration.TryFind(id, out ConfiguredServer server))
+        {
+            return null;
+        }
+
+        if (id != self.Id)
+        {
+            return members.Table.Find(id, server.Disk, members.AddressOf(server))?.LatestProbe;
+        }
+
+        return server.Disk == self.Disk && !self.Raft.IsDisplaced ? new(Describe(new StatsRequest(0), now), now, now) : null;
+    }
+
+    private void StartMeasurements(AvailabilityQuery query, MonoTime now)
+    {
+        if (query.ProbesDisk)
+        {
+            log.ProbeDisk(now);
+        }
+
+        foreach (ServerId peer in OtherVoters().Where(query.Peers.Contains))
+        {
+            Send(peer, new AvailabilityQuery(now));
+        }
+    }
+
+    private StatsReply Describe(StatsRequest request, MonoTime now)
+    {
+        List<ServerId> stopping = [.. Reservations.ServersAt(now)];
+        if (shutdown.IsAnnounced)
+        {
+            stopping.Add(self.Id);
+        }
+
+        List<PeerRoundTrip> roundTrips = [];
+        foreach (ServerId peer in OtherVoters())
+        {
+            if (LatestResponseOf(peer, now) is { } response)
+            {
+                roundTrips.Add(new(peer, new(now - response.SentAt, response.ReceivedAt - response.SentAt)));
+            }
+        }
+
+        AvailabilityReport report = new(request.Availability?.SentAt ?? default, self.Raft.Status.DurableIndex)
+        {
+            Stopping = stopping, Sync = log.LatestProbe(now), RoundTrips = roundTrips,
+        };
+        return reports.DescribeStats(request, now) with { Availability = report };
+    }
+
+    private IEnumerable<ServerId> OtherVoters() =>
+        from server in self.Raft.Configuration.Servers.ToArray()
+        where server.Suffrage == Suffrage.Voter && server.Id != self.Id
+        select server.Id;
+}

@@ -1,0 +1,41 @@
+namespace RaftSim.Server;
+
+/// <summary>Requests an <see cref="AvailabilityReport"/>, and starts measurements that a later report will have.</summary>
+/// <param name="SentAt">The sender's time, which the report echoes.</param>
+internal sealed record AvailabilityQuery(MonoTime SentAt)
+{
+    /// <summary>Whether the receiver should write to its disk and sync.</summary>
+    public bool ProbesDisk { get; init; }
+
+    /// <summary>The servers to which the receiver should make a round trip.</summary>
+    public IReadOnlyList<ServerId> Peers { get; init; } = [];
+}
+
+/// <summary>What a server reports for <see cref="ServerAvailability"/>, beyond its stats.</summary>
+/// <param name="QuerySentAt">The <see cref="AvailabilityQuery.SentAt"/> of the request; 0 if it had no query.</param>
+/// <param name="Durable">The last index that is durable on its disk.</param>
+internal sealed record AvailabilityReport(MonoTime QuerySentAt, LogIndex Durable)
+{
+    /// <summary>Itself if it is stopping, and the servers whose stop it has reserved.</summary>
+    public IReadOnlyList<ServerId> Stopping { get; init; } = [];
+
+    /// <summary>Its latest successful disk probe.</summary>
+    public LatencySample? Sync { get; init; }
+
+    /// <summary>Its latest round trip to each other voter.</summary>
+    public IReadOnlyList<PeerRoundTrip> RoundTrips { get; init; } = [];
+}
+
+/// <summary>A completed operation.</summary>
+/// <param name="Age">How long before the report it began. Servers share no clock.</param>
+/// <param name="Latency">How long it took.</param>
+internal sealed record LatencySample(Duration Age, Duration Latency);
+
+/// <summary>A round trip to another server.</summary>
+internal sealed record PeerRoundTrip(ServerId Peer, LatencySample Sample);
+
+/// <summary>A server's response to an <see cref="AvailabilityQuery"/>.</summary>
+/// <param name="Reply">The response.</param>
+/// <param name="SentAt">When the query was sent. Releases up to 0.5.0 do not echo that, so it is the time of receipt.</param>
+/// <param name="ReceivedAt">When the response arrived.</param>
+internal sealed record ProbeResponse(StatsReply Reply, MonoTime SentAt, MonoTime ReceivedAt);

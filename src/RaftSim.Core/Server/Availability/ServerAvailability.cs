@@ -1,0 +1,74 @@
+namespace RaftSim.Server;
+
+/// <summary>
+/// Defines an available server: it responds, is not stopping, hears from the leader, has made the committed entries durable and
+/// applied them, and its disk completes a sync. Only evidence from after the start of a check counts. What an older release does
+/// not report is assumed to be in order. <see cref="StopRule"/> decides whether such servers can form a quorum.
+/// </summary>
+/// <param name="response">The server's latest response; <see langword="null"/> if it has none that is recent.</param>
+/// <param name="startedAt">When the check began.</param>
+/// <param name="commit">The leader's commit index at that time.</param>
+/// <param name="electionTimeout">The election timeout.</param>
+internal sealed class ServerAvailability(ProbeResponse? response, MonoTime startedAt, LogIndex commit, Duration electionTimeout)
+{
+    /// <summary>Whether any server reports this one as stopping.</summary>
+    public required bool IsStopping { get; init; }
+
+    /// <summary>Whether autopilot reports it as healthy. That stands in for the report of an older release.</summary>
+    public required bool IsHealthy { get; init; }
+
+    public bool IsAvailable => Problem is null;
+
+    /// <summary>Why it is not available, as a predicate; <see langword="null"/> if it is.</summary>
+    public string? Problem => CommitProblem ?? ApplyProblem;
+
+    /// <summary>Whether it helps a leader to commit, whatever its state machine does.</summary>
+    public bool CanCommit => CommitProblem is null;
+
+    public bool Responds => response is not null;
+
+    /// <summary>Whether it runs a release up to 0.5.0, which measures neither its disk nor its links.</summary>
+    public bool IsOlderRelease => response is { Reply.Availability: null };
+
+    public bool HearsFromLeader => response?.Reply.Stats.LastContact >= Duration.Zero
+        && response.Reply.Stats.LastContact <= electionTimeout;
+
+    /// <inheritdoc cref="Autopilot.ServerStats.IsDiskStalled"/>
+    public bool IsDiskStalled => response is { Reply.Stats.IsDiskStalled: true };
+
+    /// <summary>Whether its log could win an election, although it could not apply new commands as the leader.</summary>
+    public bool MayLeadWithoutApplying => response?.Reply.Stats.LastIndex >= commit && !HasApplied && !IsDiskStalled;
+
+    /// <summary>The latency of its disk; <see langword="null"/> if no sync has completed.</summary>
+    public Duration? SyncLatency => IsOlderRelease ? Duration.Zero : LatencyIfRecent(response?.Reply.Availability?.Sync);
+
+    // Releases before 0.5.0 report no applied index.
+    private bool HasApplied => response?.Reply.Restore is not { } progress || progress.Applied >= commit;
+
+    private string? CommitProblem => response?.Reply switch
+    {
+        null => "does not respond",
+        _ when IsStopping => "is stopping",
+        { IsDiskFull: true } or { FreeBytes: 0 } => "has a full disk",
+        _ when SyncLatency is null => "has a disk that does not complete a sync",
+        _ when !HearsFromLeader => "does not hear from the leader",
+        { } reply when (reply.Availability?.Durable ?? reply.Stats.LastIndex) < commit => "has not caught up",
+        _ when IsOlderRelease && !IsHealthy => "is not healthy",
+        _ => null,
+    };
+
+    // A tie between checksums marks every server, and version skew ends only with the upgrade, so waiting resolves neither.
+    private string? ApplyProblem => response?.Reply.Stats.Divergence switch
+    {
+        { IsDetected: true, IsTie: false, IsVersionSkew: false } => "has diverged",
+        _ when !HasApplied => "has not applied the committed entries",
+        _ => null,
+    };
+
+    /// <summary>Returns the latency of its round trip to a voter; <see langword="null"/> if none has completed.</summary>
+    public Duration? RoundTripTo(ServerId peer) =>
+        LatencyIfRecent(response?.Reply.Availability?.RoundTrips.FirstOrDefault(trip => trip.Peer == peer)?.Sample);
+
+    // The report was made after its query was sent, so this never accepts an operation that began before the check.
+    private Duration? LatencyIfRecent(LatencySample? sample) => sample?.Age <= response?.SentAt - startedAt ? sample.Latency : null;
+}

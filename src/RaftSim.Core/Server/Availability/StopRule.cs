@@ -1,0 +1,201 @@
+using System.Globalization;
+using RaftSim.Autopilot;
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Decides whether servers may stop. The other available voters must form a quorum: with the leader if it stays, and otherwise
+/// with each other. That must also hold after each change that autopilot is about to make, because it continues until it notices
+/// the stop.
+/// </summary>
+/// <param name="check">The question.</param>
+/// <param name="agent">What the checking server knows about the members.</param>
+/// <param name="servers">What it has found out about their availability.</param>
+internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailability servers)
+{
+    // An upgrade takes four: promotions, demotions, a transfer, and the demotion of the old leader.
+    private const int RoundsMax = 8;
+
+    private RaftConfigurationReply Raft => check.Raft;
+
+    private IEnumerable<ServerId> Remaining => Raft.Servers.Select(static server => server.Id).Where(Remains);
+
+    /// <summary>Returns the verdict.</summary>
+    public StopVerdict Decide()
+    {
+        // A leader of an early release reports no commit index.
+        if (Raft.Commit > LogIndex.Zero && Raft.Index > Raft.Commit)
+        {
+            // The change may be waiting for the repair of these servers.
+            return check.Stopping.All(IsOutOfService)
+                ? StopVerdict.Reconfiguring with { Kind = StopVerdictKind.NoWorse }
+                : StopVerdict.Reconfiguring;
+        }
+
+        AutopilotState? health = check.Health;
+        if (health?.Find(health.Leader) is not { } leader
+            || !Raft.Servers.Any(server => server.IsLeader && server.Id == health.Leader))
+        {
+            return StopVerdict.NotYet("the leader has not checked the servers' health yet");
+        }
+
+        RoundPreview preview = new(InputsOf(health, leader), health);
+        StopVerdict verdict = CheckQuorum(preview.State);
+        if (verdict.AllowsStop)
+        {
+            return FindUnsafeChange(preview) ?? verdict;
+        }
+
+        return IsTooSmall(preview.State) ? verdict with { Kind = StopVerdictKind.TooFewServers } : verdict;
+    }
+
+    private bool Remains(ServerId id) => !check.Stopping.Contains(id);
+
+    private StopVerdict CheckQuorum(AutopilotState state)
+    {
+        bool losesNothing = Remains(state.Leader) && state.Voters.All(id => Remains(id) || IsOutOfService(id));
+
+        // If the cluster loses nothing, it need not wait for the state machines of its followers.
+        ServerId[] usable =
+            [.. state.Voters.Where(id => Remains(id) && (losesNothing ? servers[id].CanCommit : servers[id].IsAvailable))];
+        List<ServerId> connected = Remains(state.Leader)
+            ? [.. usable.Where(id => id == state.Leader || servers.CanElectEachOther(state.Leader, id))]
+            : servers.FindElectorate(usable);
+        int quorum = AutopilotEngine.Quorum(state.Voters.Count);
+        string count = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{connected.Count} of {state.Voters.Count} voters would be available, and the quorum is {quorum}");
+        StopVerdictKind notSafe = losesNothing ? StopVerdictKind.NoWorse : StopVerdictKind.NotYet;
+        if (Remains(state.Leader) && servers[state.Leader].Problem is { } problem)
+        {
+            return new(notSafe, $"the leader {NameOf(state.Leader)} {problem}");
+        }
+
+        if (connected.Count < quorum)
+        {
+            IEnumerable<string> causes = Remaining.Except(connected).Select(id => $"{NameOf(id)} {WhyNotCounted(id, state)}");
+            return new(notSafe, string.Join("; ", causes.Order(StringComparer.Ordinal).Prepend(count)));
+        }
+
+        return FindUnfitSuccessor(state) is { } unfit ? new(notSafe, unfit) : new(StopVerdictKind.Safe, count);
+    }
+
+    // A failure or a stalled disk has lasted for seconds. A missed response alone may be the fault of the link.
+    private bool IsOutOfService(ServerId id)
+    {
+        if (Raft.Servers.All(server => server.Id != id))
+        {
+            return true;
+        }
+
+        bool hasFailed = check.Health?.Find(id) is { Server.NodeStatus: NodeStatus.Failed } && !servers[id].HearsFromLeader;
+        return hasFailed || servers[id].IsDiskStalled;
+    }
+
+    private string WhyNotCounted(ServerId id, AutopilotState state)
+    {
+        if (!state.Voters.Contains(id))
+        {
+            return "is not a voter";
+        }
+
+        if (servers[id].Problem is { } problem)
+        {
+            return problem;
+        }
+
+        ServerId peer = Remains(state.Leader)
+            ? state.Leader
+            : state.Voters.First(other =>
+                other != id && Remains(other) && servers[other].IsAvailable && !servers.CanElectEachOther(id, other));
+        return servers.AreConnected(id, peer)
+            ? $"and {NameOf(peer)} have a link or a disk that is too slow for an election"
+            : $"cannot reach {NameOf(peer)}";
+    }
+
+    // A quorum does not help a leader that cannot apply commands, and an election does not consider the state machine.
+    private string? FindUnfitSuccessor(AutopilotState state)
+    {
+        if (Remains(state.Leader))
+        {
+            return null;
+        }
+
+        foreach (ServerId id in state.Voters.Where(Remains))
+        {
+            bool respondsOnlyToOthers = !servers[id].Responds && Remaining.Any(other => servers[other].RoundTripTo(id) is not null);
+            if (servers[id].MayLeadWithoutApplying || respondsOnlyToOthers)
+            {
+                return $"{NameOf(id)} may become the leader, but {servers[id].Problem}";
+            }
+        }
+
+        return null;
+    }
+
+    private StopVerdict? FindUnsafeChange(RoundPreview preview)
+    {
+        for (int round = 0; round < RoundsMax; round++)
+        {
+            // Servers become stable at different times, so the promotions that would help may come last.
+            foreach (AutopilotAction action in preview.PlanChanges().Actions.OrderBy(IsHelpfulPromotion))
+            {
+                if (preview.TryApply(action, out _) && CheckQuorum(preview.State) is { IsSafe: false } after)
+                {
+                    string verb = AutopilotDriver.VerbForms(action.Kind).Do;
+                    return after with { Reason = $"autopilot is about to {verb} {NameOf(action.Server)}; then {after.Reason}" };
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private bool IsHelpfulPromotion(AutopilotAction action) =>
+        action.Kind == AutopilotActionKind.Promote && Remains(action.Server) && servers[action.Server].IsAvailable;
+
+    // A non-voter may be promoted, a pruned server may return, and a running one may be admitted.
+    private bool IsTooSmall(AutopilotState state)
+    {
+        IEnumerable<ServerId> known = Raft.Servers.Concat(Raft.Absent).Select(static server => server.Id)
+            .Concat(from member in agent.Members where member.Status == NodeStatus.Alive select member.Id);
+        return state.Voters.Count(Remains) < AutopilotEngine.Quorum(state.Voters.Count)
+            && known.Where(Remains).All(id => state.Voters.Contains(id) || state.ReadReplicas.Contains(id));
+    }
+
+    private string NameOf(ServerId id) =>
+        Raft.Servers.First(server => server.Id == id).Node is var node and not MemberView.Unknown ? node : id.ToString();
+
+    // A server may have restarted with another version or role since the latest health check.
+    private AutopilotServer WithLatestTags(AutopilotServer server) =>
+        agent.Members.FirstOrDefault(member => member.Id == server.Id) is { Version.Length: > 0 } latest
+            ? server with { Version = latest.Version, Meta = latest.Meta }
+            : server;
+
+    // A new leader does not wait for the stabilization time, so every healthy server counts as stable.
+    private AutopilotInputs InputsOf(AutopilotState state, AutopilotServerState leader) => new()
+    {
+        Now = new(state.Servers.Max(static server => server.Health.StableSince.UnixNanos)),
+        FirstStateTime = state.FirstStateTime,
+        Config = check.Settings with { ServerStabilizationTime = Duration.Zero },
+        RaftServers =
+        [
+            .. Raft.Servers.Select(static server => new RaftServer(
+                server.Id, server.Address, server.Suffrage == Suffrage.Voter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter)),
+        ],
+        KnownServers = [.. state.Servers.Select(server => WithLatestTags(server.Server))],
+
+        // These reproduce the leader's verdicts, some of whose inputs it does not send.
+        FetchedStats =
+        [
+            .. state.Servers.Select(server =>
+                KeyValuePair.Create(server.Server.Id, server.Health.Healthy ? leader.Stats : default)),
+        ],
+        Upgrade = UpgradeVoters.Read(agent.Status.Configuration.Upgrade, agent.Status.Configuration.VoterCount),
+        Leader = state.Leader,
+        IsLeader = true,
+        LastIndex = leader.Stats.LastIndex,
+        LastTerm = leader.Stats.LastTerm,
+    };
+}

@@ -1,0 +1,50 @@
+namespace RaftSim.Storage;
+
+// A probe shows that the disk completes a write and a sync, without changing the log. It writes a zero over the preallocated
+// zero at which the next frame will begin. So a crash leaves nothing that a torn write of that frame could not leave, and the
+// frame itself is written only after the probe's sync. A sync alone would succeed on a frozen file system.
+public sealed partial class WriteAheadLog
+{
+    private readonly byte[] _probeBytes = [0];
+    private ProbeState _probe;
+
+    private enum ProbeState : byte
+    {
+        None,
+        InProgress,
+
+        // The disk is full, and has rejected the write. The sync is still in progress.
+        Rejected,
+        Succeeded,
+    }
+
+    /// <summary>Starts a probe, unless one is in progress, a segment is being started, or writes wait for space.</summary>
+    internal bool TryProbe()
+    {
+        if (_phase != Phase.Open || _probe != ProbeState.None || _rollover != Rollover.None || _deferred.Count > 0)
+        {
+            return false;
+        }
+
+        _probe = ProbeState.InProgress;
+        if (_position < _allocated)
+        {
+            Submit(Purpose.ProbeWrite, DiskOpKind.Write, _file, offset: _position, data: _probeBytes);
+        }
+
+        Submit(Purpose.ProbeSync, DiskOpKind.Sync, _file);
+        return true;
+    }
+
+    /// <summary>Returns true once after a probe has succeeded.</summary>
+    internal bool TakeProbeSuccess()
+    {
+        if (_probe != ProbeState.Succeeded)
+        {
+            return false;
+        }
+
+        _probe = ProbeState.None;
+        return true;
+    }
+}

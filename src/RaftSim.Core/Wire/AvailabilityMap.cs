@@ -1,0 +1,51 @@
+using RaftSim.Server;
+
+namespace RaftSim.Wire;
+
+/// <summary>Converts the queries and reports of a stop check to and from their generated classes.</summary>
+internal static class AvailabilityMap
+{
+    public static Proto.AvailabilityQuery To(AvailabilityQuery query)
+    {
+        Proto.AvailabilityQuery result = new() { SentAt = query.SentAt.Nanos, ProbesDisk = query.ProbesDisk };
+        UpgradeMap.Add(result.Peers, query.Peers);
+        return result;
+    }
+
+    public static AvailabilityQuery From(Proto.AvailabilityQuery query) =>
+        new(new MonoTime(query.SentAt)) { ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers) };
+
+    public static Proto.AvailabilityReport To(AvailabilityReport report)
+    {
+        Proto.AvailabilityReport result = new()
+        {
+            QuerySentAt = report.QuerySentAt.Nanos,
+            Durable = report.Durable.Value,
+            Sync = report.Sync is { } sync ? To(sync) : null,
+            RoundTrips = { report.RoundTrips.Select(To) },
+        };
+        UpgradeMap.Add(result.Stopping, report.Stopping);
+        return result;
+    }
+
+    public static AvailabilityReport From(Proto.AvailabilityReport report)
+    {
+        WireStrings.CheckCount(report.RoundTrips.Count, "round trips");
+        return new(new(report.QuerySentAt), new(report.Durable))
+        {
+            Stopping = UpgradeMap.Ids(report.Stopping),
+            Sync = report.Sync is { } sync ? From(sync) : null,
+            RoundTrips = [.. report.RoundTrips.Select(From)],
+        };
+    }
+
+    private static Proto.PeerRoundTrip To(PeerRoundTrip trip) => new() { Peer = trip.Peer.ToString(), Sample = To(trip.Sample) };
+
+    private static PeerRoundTrip From(Proto.PeerRoundTrip trip) => new(WireStrings.Id(trip.Peer), From(trip.Sample));
+
+    private static Proto.LatencySample To(LatencySample sample) => new() { Age = sample.Age.Nanos, Latency = sample.Latency.Nanos };
+
+    private static LatencySample From(Proto.LatencySample? sample) => sample is { Age: >= 0, Latency: >= 0 }
+        ? new(new(sample.Age), new(sample.Latency))
+        : throw new WireFormatException("a latency sample is missing or negative");
+}

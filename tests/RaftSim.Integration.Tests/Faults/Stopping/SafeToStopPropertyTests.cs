@@ -1,0 +1,49 @@
+using FsCheck;
+using FsCheck.Fluent;
+using RaftSim.Integration.Tests.Hosting;
+
+namespace RaftSim.Integration.Tests.Faults;
+
+/// <summary>Tests the stop check in a closed loop: whatever it calls safe is stopped, and writes must continue.</summary>
+[TestGroup(TestGroup.Bursty)]
+public sealed class SafeToStopPropertyTests
+{
+    private int _stops;
+
+    // Votes can split several times.
+    [Fact]
+    public async Task Writes_continue_after_every_safe_stop_in_the_simulator()
+    {
+        int count = Repeats.Of(quick: 300, full: 5_000);
+
+        await WritesContinue(StopScenarioRun.Simulator, electionTimeouts: 10).CheckAsync(count);
+
+        Assert.InRange(_stops, count / 4, count);
+    }
+
+    // A busy machine delays real elections. The faults last longer than this, so a wrong verdict still fails.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Writes_continue_after_every_safe_stop_on_real_nodes(string engine)
+    {
+        await WritesContinue(engine, electionTimeouts: 50).CheckAsync(Repeats.Of(quick: 9, full: 90));
+
+        Assert.NotEqual(0, _stops);
+    }
+
+    private Property WritesContinue(string target, int electionTimeouts) => Prop.ForAll(
+        StopScenario.Generator.ToArbitrary(static scenario => scenario.Shrink()),
+        scenario => StopScenarioRun.RunAsync(target, scenario, async run =>
+        {
+            foreach (StopQuestion question in scenario.Questions)
+            {
+                if (await run.AskAsync(question) is { IsSafe: true } verdict)
+                {
+                    Interlocked.Increment(ref _stops);
+                    await run.StopAsync(question.Stopping);
+                    Assert.True(await run.WritesWithinAsync(electionTimeouts), $"{question}: {verdict}, but no write succeeds");
+                    return;
+                }
+            }
+        }).GetAwaiter().GetResult());
+}
