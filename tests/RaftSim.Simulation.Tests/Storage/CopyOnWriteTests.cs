@@ -28,6 +28,21 @@ public sealed class CopyOnWriteTests
         }
     }
 
+    [Fact]
+    public void A_probe_succeeds_only_while_the_disk_accepts_its_write()
+    {
+        LogRig rig = new(1, new SimDiskOptions { CopiesOnWrite = true });
+        rig.StartAndRun();
+
+        AssertEach([false, true, false], isFull =>
+        {
+            rig.Disk.IsFull = isFull;
+            rig.Probe();
+            rig.Run();
+            Assert.Equal(!isFull, rig.Log.TakeProbeSuccess());
+        });
+    }
+
     // Whenever the disk becomes full, the log keeps its unwritten batches and writes them once there is space
     // again, with or without crashes. Such a disk may also refuse to give a new segment its name.
     [Theory]
@@ -43,6 +58,11 @@ public sealed class CopyOnWriteTests
             for (int i = 0; i < 60; i++)
             {
                 Act(rig);
+                if (seed % 2 == 0 && i % 5 == 0)
+                {
+                    rig.Probe();
+                }
+
                 refusals += rig.IsFull ? 1 : 0;
                 Assert.True(rig.Failure is null, $"{rig.Hint}: {rig.Failure}");
             }

@@ -88,6 +88,12 @@ internal sealed class LogRig
         Log.Flush();
     }
 
+    internal void Probe()
+    {
+        Log.TakeProbeSuccess();
+        Log.TryProbe();
+    }
+
     internal void AppendEven(int bytes)
     {
         Log.Append(Model.DrawEven(bytes));

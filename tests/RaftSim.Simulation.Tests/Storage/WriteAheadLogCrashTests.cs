@@ -186,6 +186,11 @@ public sealed class WriteAheadLogCrashTests
 
         for (int i = 0; i < batches; i++)
         {
+            if (i % 3 == 0)
+            {
+                rig.Probe();
+            }
+
             rig.Append();
             for (ulong steps = rig.Script.Below(7); steps > 0 && rig.Step(); steps--)
             {
