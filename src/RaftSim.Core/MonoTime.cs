@@ -2,7 +2,7 @@ namespace RaftSim;
 
 /// <summary>
 /// An instant on a server's monotonic clock, in nanoseconds. The origin is private to one incarnation of one server, so a
-/// value must never be stored or sent.
+/// value must never be stored, and is sent only to be echoed.
 /// </summary>
 /// <param name="Nanos">Nanoseconds since the origin.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

@@ -96,7 +96,10 @@ public sealed partial class AutopilotDriver
         ServerId local = view.IsLeader ? view.Leader : default;
         if (!local.IsNone)
         {
-            _fetchedStats[local] = new(Duration.Zero, view.LastTerm, view.LastIndex) { Divergence = view.Divergence };
+            _fetchedStats[local] = new(Duration.Zero, view.LastTerm, view.LastIndex)
+            {
+                Divergence = view.Divergence, IsDiskStalled = view.IsDiskStalled,
+            };
         }
 
         IdLookup<RaftServer> configured = new(view.RaftServers, static server => server.Id);

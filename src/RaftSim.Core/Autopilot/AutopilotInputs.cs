@@ -45,6 +45,9 @@ public sealed record AutopilotInputs
     /// <summary>The divergence detected in the local server's state, if any.</summary>
     internal Divergence Divergence { get; init; }
 
+    /// <summary>The local server's <see cref="ServerStats.IsDiskStalled"/>.</summary>
+    internal bool IsDiskStalled { get; init; }
+
     /// <summary>The stats fetched in this round, ordered by server id.</summary>
     public IReadOnlyList<KeyValuePair<ServerId, ServerStats>> FetchedStats { get; init; } = [];
 

@@ -18,10 +18,13 @@ public sealed partial class WriteAheadLog
         Succeeded,
     }
 
-    /// <summary>Starts a probe, unless one is in progress, a segment is being started, or writes wait for space.</summary>
+    /// <summary>Whether a probe is at the head of the disk's queue, so that it has only just begun.</summary>
+    internal bool IsProbeNext => _operations.TryPeek(out Operation next) && next.Purpose == Purpose.ProbeWrite;
+
+    /// <summary>Starts a probe, unless one is in progress, a segment is being started, or the disk is full.</summary>
     internal bool TryProbe()
     {
-        if (_phase != Phase.Open || _probe != ProbeState.None || _rollover != Rollover.None || _deferred.Count > 0)
+        if (_phase != Phase.Open || _probe != ProbeState.None || _rollover != Rollover.None || _isFull || _deferred.Count > 0)
         {
             return false;
         }

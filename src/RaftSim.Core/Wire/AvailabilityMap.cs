@@ -9,11 +9,14 @@ internal static class AvailabilityMap
     {
         Proto.AvailabilityQuery result = new() { SentAt = query.SentAt.Nanos, ProbesDisk = query.ProbesDisk };
         UpgradeMap.Add(result.Peers, query.Peers);
+        UpgradeMap.Add(result.Reserved, query.Reserved);
         return result;
     }
 
-    public static AvailabilityQuery From(Proto.AvailabilityQuery query) =>
-        new(new MonoTime(query.SentAt)) { ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers) };
+    public static AvailabilityQuery From(Proto.AvailabilityQuery query) => new(new MonoTime(query.SentAt))
+    {
+        ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers), Reserved = UpgradeMap.Ids(query.Reserved),
+    };
 
     public static Proto.AvailabilityReport To(AvailabilityReport report)
     {
@@ -43,7 +46,8 @@ internal static class AvailabilityMap
 
     private static PeerRoundTrip From(Proto.PeerRoundTrip trip) => new(WireStrings.Id(trip.Peer), From(trip.Sample));
 
-    private static Proto.LatencySample To(LatencySample sample) => new() { Age = sample.Age.Nanos, Latency = sample.Latency.Nanos };
+    private static Proto.LatencySample To(LatencySample sample) =>
+        new() { Age = sample.Age.Nanos, Latency = sample.Latency.Nanos };
 
     private static LatencySample From(Proto.LatencySample? sample) => sample is { Age: >= 0, Latency: >= 0 }
         ? new(new(sample.Age), new(sample.Latency))

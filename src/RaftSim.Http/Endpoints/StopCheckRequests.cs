@@ -52,8 +52,14 @@ internal sealed class StopCheckRequests(Func<ServerRequest, Task<ServerReply>> s
             return reply;
         }
 
-        StopCheck check = new(stopping, before, health.State, settings.Config) { Reserves = reserves };
+        StopCheck check = new(stopping, before, health.State, settings.Config);
         reply = await send(new GetAgentRequest { StopCheck = check }).ConfigureAwait(false);
+        if (reserves && reply is AgentReply { StopVerdict.AllowsStop: true })
+        {
+            // Only now, so that a server that has to wait anyway does not hold up the others.
+            reply = await send(new GetAgentRequest { StopCheck = check with { Reserves = true } }).ConfigureAwait(false);
+        }
+
         if (reply is not AgentReply { StopVerdict.AllowsStop: true } allowed)
         {
             return reply;

@@ -34,6 +34,31 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
+    public void The_messages_of_a_stop_check_round_trip()
+    {
+        AvailabilityQuery query = new(new MonoTime(1)) { ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")] };
+        AvailabilityReport report = new(new(2), new(3))
+        {
+            Stopping = [new("c")], Sync = new(new(4), new(5)), RoundTrips = [new(new("d"), new(new(6), new(7)))],
+        };
+
+        var request = (StatsRequest)RoundTrip(ServerMessage.Of(new StatsRequest(0) { Availability = query }));
+        var reply = (StatsReply)RoundTrip(
+            ServerMessage.Of(new StatsReply(0, new() { IsDiskStalled = true }) { Availability = report }));
+
+        Assert.Equal(ValueText.Of(query), ValueText.Of(request.Availability));
+        Assert.Equal(ValueText.Of(report), ValueText.Of(reply.Availability));
+        Assert.True(reply.Stats.IsDiskStalled);
+
+        static object RoundTrip(ServerMessage message)
+        {
+            Envelope sent = new EnvelopeSamples(1).Envelope(message.Kind) with { Message = message };
+            Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
+            return back.Message.Body!;
+        }
+    }
+
+    [Fact]
     public void A_caching_decoder_gives_the_same_result()
     {
         WireDecoder decoder = new();

@@ -91,8 +91,9 @@ public sealed class StopRuleTests
     public void Every_first_check_of_a_fault_free_cluster_under_load_is_safe()
     {
         SimWorld world = World(1, voters: 3, newcomers: 0);
-        for (int client = 0; client < 16; client++)
+        for (int client = 0; client < 300; client++)
         {
+            world.At(client % 3).ApplyMean = Duration.Seconds(1);
             Write(client % 3);
         }
 
@@ -157,32 +158,47 @@ public sealed class StopRuleTests
         Assert.Equal(areTooFew ? StopVerdictKind.TooFewServers : StopVerdictKind.NotYet, Check(world, 0, 0).Kind);
     }
 
-    [Fact]
-    public void Of_two_concurrent_reservations_one_succeeds_and_then_expires()
+    // The followers cannot reach each other, so only the leader can tell each of the other's reservation.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    [InlineData(500)]
+    public void At_most_one_of_two_concurrent_reservations_succeeds(int offsetMilliseconds)
     {
-        for (ulong seed = 1; seed <= 8; seed++)
-        {
-            SimWorld world = World(seed, voters: 3, newcomers: 0);
-            StopCheck[] checks = [Prepare(world, 0, 0), Prepare(world, 1, 1)];
-            int[] asked = seed % 2 == 0 ? [0, 1] : [2, 2];
-            List<int> allowed = [];
-            for (int attempt = 0; attempt < 10 && allowed.Count == 0; attempt++)
-            {
-                SimRequest first = Reserve(0);
-                world.RunFor(Duration.Milliseconds(20 * attempt));
-                SimRequest[] requests = [first, Reserve(1)];
-                world.Await(() => requests.All(static request => request.Reply is not null), "both verdicts");
-                allowed.AddRange(Enumerable.Range(0, 2).Where(i => requests[i].Reply is AgentReply { StopVerdict.IsSafe: true }));
-            }
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int one = world.Next(world.AwaitLeader());
+        int other = world.Next(one);
+        world.CutLink(one, other);
+        StopCheck[] checks = [Prepare(world, one, other), Prepare(world, other, one)];
 
-            int other = 1 - Assert.Single(allowed);
-            Assert.EndsWith("is stopping", Check(world, other, other).Reason, StringComparison.Ordinal);
-            world.RunFor(StopReservations.Lifetime);
-            Assert.True(Check(world, other, other).IsSafe);
+        SimRequest first = world.Request(one, new GetAgentRequest { StopCheck = checks[0] with { Reserves = true } });
+        world.RunFor(Duration.Milliseconds(offsetMilliseconds));
+        SimRequest second = world.Request(other, new GetAgentRequest { StopCheck = checks[1] with { Reserves = true } });
+        world.Await(() => first.Reply is not null && second.Reply is not null, "both verdicts");
 
-            SimRequest Reserve(int i) =>
-                world.Request(asked[i], new GetAgentRequest { StopCheck = checks[i] with { Reserves = true } });
-        }
+        // A check that fails releases its reservation at once. That of the other expires.
+        bool[] areSafe = [.. new[] { first, second }.Select(static request => ((AgentReply)request.Reply!).StopVerdict!.IsSafe)];
+        Assert.Contains(false, areSafe);
+        Assert.Equal([!areSafe[1], !areSafe[0]], [Check(world, one, other).IsSafe, Check(world, other, one).IsSafe]);
+        world.RunFor(StopReservations.Lifetime);
+        Assert.True(Check(world, one, other).IsSafe && Check(world, other, one).IsSafe);
+    }
+
+    [Fact]
+    public void Hung_state_machines_do_not_block_each_others_repair()
+    {
+        SimWorld world = World(1, voters: 3, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int follower = world.Next(leader);
+        HangStateMachine(world, follower);
+        HangStateMachine(world, world.Next(follower));
+        Assert.Equal(StopVerdictKind.Safe, Check(world, leader, follower).Kind);
+        Assert.Equal(StopVerdictKind.NotYet, Check(world, leader, leader).Kind);
+
+        HangStateMachine(world, leader);
+
+        Assert.Equal(StopVerdictKind.NoWorse, Check(world, leader, follower).Kind);
+        Assert.Equal(StopVerdictKind.NoWorse, Check(world, leader, leader).Kind);
     }
 
     [Fact]
@@ -302,7 +318,8 @@ public sealed class StopRuleTests
     private static void HangStateMachine(SimWorld world, int server)
     {
         world.At(server).ApplyMean = Duration.Seconds(3_600);
-        world.Commit(world.Next(server), "x");
+        world.Request(server, new ProposeRequest("x"u8.ToArray()));
+        world.RunFor(Duration.Seconds(1));
     }
 
     private static StopVerdict Check(SimWorld world, int asked, params int[] servers) =>

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
 using RaftSim.Client;
@@ -16,7 +17,7 @@ internal static class SafeToStopCommand
         + "  raftsim operator safe-to-stop s2\n"
         + "  raftsim operator safe-to-stop -wait 5m s1 s2";
 
-    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(350);
 
     // When waiting seems futile, a new server may still be starting, or an election may be under way.
     private static readonly TimeSpan _futileWaitMax = TimeSpan.FromSeconds(10);
@@ -84,12 +85,15 @@ internal static class SafeToStopCommand
                 futileSince = time.GetTimestamp();
             }
 
-            if (verdict.AllowsStop || time.GetElapsedTime(startedAt) >= wait || time.GetElapsedTime(futileSince) >= _futileWaitMax)
+            bool isOver = time.GetElapsedTime(startedAt) >= wait || time.GetElapsedTime(futileSince) >= _futileWaitMax;
+            if (verdict.AllowsStop || isOver)
             {
                 return verdict;
             }
 
-            await Task.Delay(_pollInterval, time, cancellation);
+            // The jitter separates hooks whose reservations have conflicted.
+            TimeSpan jitter = TimeSpan.FromMilliseconds(RandomNumberGenerator.GetInt32(_pollInterval.Milliseconds));
+            await Task.Delay(_pollInterval + jitter, time, cancellation);
         }
     }
 

@@ -21,18 +21,21 @@ internal sealed class AvailabilityProbe(
         }
         else
         {
-            outbox.SendTo(server, Lane.Datagram, ServerMessage.Of(new StatsRequest(0) { Availability = query }));
+            StatsRequest request = new(0) { Availability = query with { Reserved = [.. Reservations.LocalAt(query.SentAt)] } };
+            outbox.SendTo(server, Lane.Datagram, ServerMessage.Of(request));
         }
     }
 
     /// <summary>Responds to a request of round 0.</summary>
     public void Respond(in Envelope envelope, StatsRequest request, MonoTime now)
     {
-        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Describe(request, now)));
         if (request.Availability is { } query)
         {
+            Reservations.RecordRemote(envelope.From, query.Reserved, now);
             StartMeasurements(query, now);
         }
+
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Describe(request, now)));
     }
 
     /// <summary>Records a response, unless that to a later query has overtaken it.</summary>
@@ -79,7 +82,7 @@ internal sealed class AvailabilityProbe(
 
     private StatsReply Describe(StatsRequest request, MonoTime now)
     {
-        List<ServerId> stopping = [.. Reservations.ServersAt(now)];
+        SortedSet<ServerId> stopping = Reservations.AllAt(now);
         if (shutdown.IsAnnounced)
         {
             stopping.Add(self.Id);
@@ -96,7 +99,7 @@ internal sealed class AvailabilityProbe(
 
         AvailabilityReport report = new(request.Availability?.SentAt ?? default, self.Raft.Status.DurableIndex)
         {
-            Stopping = stopping, Sync = log.LatestProbe(now), RoundTrips = roundTrips,
+            Stopping = [.. stopping], Sync = log.LatestProbe(now), RoundTrips = roundTrips,
         };
         return reports.DescribeStats(request, now) with { Availability = report };
     }

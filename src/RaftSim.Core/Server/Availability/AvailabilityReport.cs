@@ -9,6 +9,9 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
 
     /// <summary>The servers to which the receiver should make a round trip.</summary>
     public IReadOnlyList<ServerId> Peers { get; init; } = [];
+
+    /// <summary>The sender's <see cref="StopReservations"/>.</summary>
+    public IReadOnlyList<ServerId> Reserved { get; init; } = [];
 }
 
 /// <summary>What a server reports for <see cref="ServerAvailability"/>, beyond its stats.</summary>
@@ -16,7 +19,7 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
 /// <param name="Durable">The last index that is durable on its disk.</param>
 internal sealed record AvailabilityReport(MonoTime QuerySentAt, LogIndex Durable)
 {
-    /// <summary>Itself if it is stopping, and the servers whose stop it has reserved.</summary>
+    /// <summary>Itself if it is stopping, and the servers whose stop is reserved.</summary>
     public IReadOnlyList<ServerId> Stopping { get; init; } = [];
 
     /// <summary>Its latest successful disk probe.</summary>

@@ -25,6 +25,9 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     /// <summary>Whether it helps a leader to commit, whatever its state machine does.</summary>
     public bool CanCommit => CommitProblem is null;
 
+    /// <summary>Whether nothing is known to be wrong with its state machine.</summary>
+    public bool CanApply => ApplyProblem is null;
+
     public bool Responds => response is not null;
 
     /// <summary>Whether it runs a release up to 0.5.0, which measures neither its disk nor its links.</summary>
@@ -70,5 +73,6 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
         LatencyIfRecent(response?.Reply.Availability?.RoundTrips.FirstOrDefault(trip => trip.Peer == peer)?.Sample);
 
     // The report was made after its query was sent, so this never accepts an operation that began before the check.
-    private Duration? LatencyIfRecent(LatencySample? sample) => sample?.Age <= response?.SentAt - startedAt ? sample.Latency : null;
+    private Duration? LatencyIfRecent(LatencySample? sample) =>
+        sample?.Age <= response?.SentAt - startedAt ? sample.Latency : null;
 }

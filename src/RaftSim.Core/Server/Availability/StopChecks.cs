@@ -18,8 +18,16 @@ internal sealed record StopCheck(
 /// <summary>Runs each <see cref="StopCheck"/>: queries the servers until the stop is safe, or the time is up.</summary>
 internal sealed class StopChecks(ThisServer self, StatusReports reports, AvailabilityProbe probe)
 {
-    // A check takes two round trips and a sync, and new connections may be needed.
-    private const int ElectionTimeouts = 2;
+    // In election timeouts. A check takes two round trips and a sync, and new connections may be needed. It waits longer for a
+    // state machine, which is always behind under load.
+    private const int ResponseTimeouts = 2;
+    private const int ApplyTimeouts = 5;
+
+    // A waiting request is continued only every 50 ms, and clients wait 15 s for two checks.
+    private static readonly Duration _timeoutMin = Duration.Milliseconds(200);
+    private static readonly Duration _waitMax = Duration.Seconds(5);
+
+    private Duration Timeout => self.Options.ElectionTimeout > _timeoutMin ? self.Options.ElectionTimeout : _timeoutMin;
 
     /// <summary>Returns the reply with the verdict; <see langword="null"/> if the request must keep waiting.</summary>
     public AgentReply? Continue(PendingRequest pending, StopCheck check, MonoTime now)
@@ -31,45 +39,33 @@ internal sealed class StopChecks(ThisServer self, StatusReports reports, Availab
 
         ClusterAvailability servers = Observe(check, pending.ReceivedAt, now);
         AgentReply agent = reports.DescribeAgent(now);
-        StopVerdict verdict = new StopRule(check, agent, servers).Decide();
-
-        // Any server may hold a reservation.
-        bool haveAllResponded =
-            check.Raft.Servers.All(server => servers[server.Id].Responds || check.Stopping.Contains(server.Id));
-        if ((verdict.IsSafe && haveAllResponded) || IsTimedOut(pending, now))
+        Duration waited = now - pending.ReceivedAt;
+        bool isAnyApplying = check.Raft.Servers.Any(server => servers[server.Id] is { CanCommit: true, CanApply: false });
+        bool isFinal = waited >= Timeout * (isAnyApplying ? ApplyTimeouts : ResponseTimeouts) || waited >= _waitMax;
+        StopVerdict verdict = new StopRule(check, agent, servers, isFinal).Decide();
+        if (isFinal && !verdict.AllowsStop)
         {
-            if (!verdict.AllowsStop)
-            {
-                probe.Reservations.Release(pending.Command);
-            }
-
-            return agent with { StopVerdict = verdict };
+            probe.Reservations.Release(pending.Command);
         }
 
+        // The last queries tell the others of a release.
         foreach (RaftConfigurationServer server in check.Raft.Servers)
         {
             probe.Send(server.Id, servers.NextQueryFor(server.Id, now));
         }
 
-        return null;
-    }
-
-    private bool IsTimedOut(PendingRequest pending, MonoTime now)
-    {
-        Duration waited = now - pending.ReceivedAt;
-        return waited >= self.Options.ElectionTimeout * ElectionTimeouts || waited >= self.Options.RequestTimeout / 2;
+        return verdict.IsSafe || isFinal ? agent with { StopVerdict = verdict } : null;
     }
 
     private ClusterAvailability Observe(StopCheck check, MonoTime startedAt, MonoTime now)
     {
-        Duration timeout = self.Options.ElectionTimeout;
         SortedDictionary<ServerId, ProbeResponse> responses = [];
-        SortedSet<ServerId> stopping = probe.Reservations.ServersAt(now);
+        SortedSet<ServerId> stopping = probe.Reservations.AllAt(now);
         foreach (RaftConfigurationServer server in check.Raft.Servers)
         {
             // A server that stops during the check no longer counts. This is real time, because it relies on a response.
             if (probe.LatestResponseOf(server.Id, now) is { } response
-                && response.SentAt >= startedAt && now - response.SentAt <= timeout)
+                && response.SentAt >= startedAt && now - response.SentAt <= Timeout)
             {
                 responses[server.Id] = response;
                 stopping.UnionWith(response.Reply.Availability?.Stopping ?? []);
@@ -79,7 +75,7 @@ internal sealed class StopChecks(ThisServer self, StatusReports reports, Availab
         SortedDictionary<ServerId, ServerAvailability> servers = [];
         foreach (RaftConfigurationServer server in check.Raft.Servers)
         {
-            servers[server.Id] = new(responses.GetValueOrDefault(server.Id), startedAt, check.Raft.Commit, timeout)
+            servers[server.Id] = new(responses.GetValueOrDefault(server.Id), startedAt, check.Raft.Commit, Timeout)
             {
                 IsStopping = stopping.Contains(server.Id),
                 IsHealthy = check.Health?.Find(server.Id) is { Health.Healthy: true },
@@ -87,6 +83,6 @@ internal sealed class StopChecks(ThisServer self, StatusReports reports, Availab
         }
 
         ServerId[] voters = [.. from server in check.Raft.Servers where server.Suffrage == Suffrage.Voter select server.Id];
-        return new(servers, voters, timeout);
+        return new(servers, voters, self.Options.ElectionTimeout);
     }
 }

@@ -12,7 +12,8 @@ namespace RaftSim.Server;
 /// <param name="check">The question.</param>
 /// <param name="agent">What the checking server knows about the members.</param>
 /// <param name="servers">What it has found out about their availability.</param>
-internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailability servers)
+/// <param name="isFinal">Whether the check has timed out. Before that, missing evidence may only be late.</param>
+internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailability servers, bool isFinal)
 {
     // An upgrade takes four: promotions, demotions, a transfer, and the demotion of the old leader.
     private const int RoundsMax = 8;
@@ -28,7 +29,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         if (Raft.Commit > LogIndex.Zero && Raft.Index > Raft.Commit)
         {
             // The change may be waiting for the repair of these servers.
-            return check.Stopping.All(IsOutOfService)
+            return check.Stopping.All(id => id != agent.Status.Leader && IsOutOfService(id))
                 ? StopVerdict.Reconfiguring with { Kind = StopVerdictKind.NoWorse }
                 : StopVerdict.Reconfiguring;
         }
@@ -44,7 +45,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         StopVerdict verdict = CheckQuorum(preview.State);
         if (verdict.AllowsStop)
         {
-            return FindUnsafeChange(preview) ?? verdict;
+            return CheckChanges(preview, verdict);
         }
 
         return IsTooSmall(preview.State) ? verdict with { Kind = StopVerdictKind.TooFewServers } : verdict;
@@ -54,31 +55,38 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
 
     private StopVerdict CheckQuorum(AutopilotState state)
     {
-        bool losesNothing = Remains(state.Leader) && state.Voters.All(id => Remains(id) || IsOutOfService(id));
+        ServerId[] lost = [.. state.Voters.Where(id => !Remains(id) && !IsOutOfService(id))];
+        bool leaderStays = Remains(state.Leader);
+        StopVerdictKind withoutQuorum = leaderStays && lost.Length == 0 ? StopVerdictKind.NoWorse : StopVerdictKind.NotYet;
+        if (leaderStays && !servers[state.Leader].CanCommit)
+        {
+            return new(withoutQuorum, DescribeLeader(state.Leader));
+        }
 
-        // If the cluster loses nothing, it need not wait for the state machines of its followers.
+        // Unless a working state machine is lost, the others only need to commit. So hung ones do not block each other's repair.
+        bool losesStateMachine = lost.Any(id => servers[id].CanApply || !isFinal);
         ServerId[] usable =
-            [.. state.Voters.Where(id => Remains(id) && (losesNothing ? servers[id].CanCommit : servers[id].IsAvailable))];
-        List<ServerId> connected = Remains(state.Leader)
+            [.. state.Voters.Where(id => Remains(id) && servers[id].CanCommit && (servers[id].CanApply || !losesStateMachine))];
+        List<ServerId> connected = leaderStays
             ? [.. usable.Where(id => id == state.Leader || servers.CanElectEachOther(state.Leader, id))]
             : servers.FindElectorate(usable);
         int quorum = AutopilotEngine.Quorum(state.Voters.Count);
         string count = string.Create(
             CultureInfo.InvariantCulture,
             $"{connected.Count} of {state.Voters.Count} voters would be available, and the quorum is {quorum}");
-        StopVerdictKind notSafe = losesNothing ? StopVerdictKind.NoWorse : StopVerdictKind.NotYet;
-        if (Remains(state.Leader) && servers[state.Leader].Problem is { } problem)
-        {
-            return new(notSafe, $"the leader {NameOf(state.Leader)} {problem}");
-        }
-
         if (connected.Count < quorum)
         {
-            IEnumerable<string> causes = Remaining.Except(connected).Select(id => $"{NameOf(id)} {WhyNotCounted(id, state)}");
-            return new(notSafe, string.Join("; ", causes.Order(StringComparer.Ordinal).Prepend(count)));
+            IEnumerable<string> causes =
+                Remaining.Except(connected).Select(id => $"{NameOf(id)} {WhyNotCounted(id, state, usable)}");
+            return new(withoutQuorum, string.Join("; ", causes.Order(StringComparer.Ordinal).Prepend(count)));
         }
 
-        return FindUnfitSuccessor(state) is { } unfit ? new(notSafe, unfit) : new(StopVerdictKind.Safe, count);
+        if (FindUnfitLeader(state) is { } unfit)
+        {
+            return new(losesStateMachine ? StopVerdictKind.NotYet : StopVerdictKind.NoWorse, unfit);
+        }
+
+        return new(StopVerdictKind.Safe, count);
     }
 
     // A failure or a stalled disk has lasted for seconds. A missed response alone may be the fault of the link.
@@ -89,11 +97,15 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             return true;
         }
 
-        bool hasFailed = check.Health?.Find(id) is { Server.NodeStatus: NodeStatus.Failed } && !servers[id].HearsFromLeader;
+        bool mayBeBack = servers[id].Responds ? servers[id].HearsFromLeader : MayRespondToOthers(id);
+        bool hasFailed = check.Health?.Find(id) is { Server.NodeStatus: NodeStatus.Failed } && !mayBeBack;
         return hasFailed || servers[id].IsDiskStalled;
     }
 
-    private string WhyNotCounted(ServerId id, AutopilotState state)
+    private bool MayRespondToOthers(ServerId id) =>
+        !isFinal || Remaining.Any(other => servers[other].RoundTripTo(id) is not null);
+
+    private string WhyNotCounted(ServerId id, AutopilotState state, ServerId[] usable)
     {
         if (!state.Voters.Contains(id))
         {
@@ -107,25 +119,23 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
 
         ServerId peer = Remains(state.Leader)
             ? state.Leader
-            : state.Voters.First(other =>
-                other != id && Remains(other) && servers[other].IsAvailable && !servers.CanElectEachOther(id, other));
+            : usable.First(other => other != id && !servers.CanElectEachOther(id, other));
         return servers.AreConnected(id, peer)
             ? $"and {NameOf(peer)} have a link or a disk that is too slow for an election"
             : $"cannot reach {NameOf(peer)}";
     }
 
     // A quorum does not help a leader that cannot apply commands, and an election does not consider the state machine.
-    private string? FindUnfitSuccessor(AutopilotState state)
+    private string? FindUnfitLeader(AutopilotState state)
     {
         if (Remains(state.Leader))
         {
-            return null;
+            return servers[state.Leader].CanApply ? null : DescribeLeader(state.Leader);
         }
 
         foreach (ServerId id in state.Voters.Where(Remains))
         {
-            bool respondsOnlyToOthers = !servers[id].Responds && Remaining.Any(other => servers[other].RoundTripTo(id) is not null);
-            if (servers[id].MayLeadWithoutApplying || respondsOnlyToOthers)
+            if (servers[id].Responds ? servers[id].MayLeadWithoutApplying : MayRespondToOthers(id))
             {
                 return $"{NameOf(id)} may become the leader, but {servers[id].Problem}";
             }
@@ -134,22 +144,26 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         return null;
     }
 
-    private StopVerdict? FindUnsafeChange(RoundPreview preview)
+    private string DescribeLeader(ServerId leader) => $"the leader {NameOf(leader)} {servers[leader].Problem}";
+
+    // Returns the worst of the current verdict and those after each change.
+    private StopVerdict CheckChanges(RoundPreview preview, StopVerdict verdict)
     {
         for (int round = 0; round < RoundsMax; round++)
         {
             // Servers become stable at different times, so the promotions that would help may come last.
             foreach (AutopilotAction action in preview.PlanChanges().Actions.OrderBy(IsHelpfulPromotion))
             {
-                if (preview.TryApply(action, out _) && CheckQuorum(preview.State) is { IsSafe: false } after)
+                if (verdict.AllowsStop && preview.TryApply(action, out _)
+                    && CheckQuorum(preview.State) is { IsSafe: false } after)
                 {
-                    string verb = AutopilotDriver.VerbForms(action.Kind).Do;
-                    return after with { Reason = $"autopilot is about to {verb} {NameOf(action.Server)}; then {after.Reason}" };
+                    string change = $"{AutopilotDriver.VerbForms(action.Kind).Do} {NameOf(action.Server)}";
+                    verdict = after with { Reason = $"autopilot is about to {change}; then {after.Reason}" };
                 }
             }
         }
 
-        return null;
+        return verdict;
     }
 
     private bool IsHelpfulPromotion(AutopilotAction action) =>
@@ -189,8 +203,8 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         // These reproduce the leader's verdicts, some of whose inputs it does not send.
         FetchedStats =
         [
-            .. state.Servers.Select(server =>
-                KeyValuePair.Create(server.Server.Id, server.Health.Healthy ? leader.Stats : default)),
+            .. state.Servers.Select(server => KeyValuePair.Create(
+                server.Server.Id, server.Health.Healthy ? leader.Stats with { IsDiskStalled = false } : default)),
         ],
         Upgrade = UpgradeVoters.Read(agent.Status.Configuration.Upgrade, agent.Status.Configuration.VoterCount),
         Leader = state.Leader,

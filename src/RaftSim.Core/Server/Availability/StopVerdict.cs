@@ -9,7 +9,7 @@ internal enum StopVerdictKind
     /// <summary>Writes continue without the servers.</summary>
     Safe,
 
-    /// <summary>Writes may fail, but not for lack of these servers: none of them helps to commit.</summary>
+    /// <summary>Writes may fail, but not for lack of these servers: none of them can commit and apply.</summary>
     NoWorse,
 
     /// <summary>The cluster is too small to lose the servers, even if all others are available.</summary>

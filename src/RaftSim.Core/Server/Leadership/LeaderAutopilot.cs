@@ -15,6 +15,8 @@ internal sealed class LeaderAutopilot(
     private readonly DivergenceDetector _divergenceDetector = new(
         server => server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion);
 
+    private bool _isDiskStalled;
+
     public AutopilotDriver Driver { get; } = new(
         self.Options.AutopilotStateInterval, self.Options.AutopilotReconcileInterval, new AutopilotPromoter(),
         identities.CounterSeed)
@@ -96,7 +98,7 @@ internal sealed class LeaderAutopilot(
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
-        inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout };
+        inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout, IsDiskStalled = _isDiskStalled };
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
 
@@ -106,7 +108,8 @@ internal sealed class LeaderAutopilot(
     /// <summary>Compares the leader's own checksums and probes its disk, as a stats request does for followers.</summary>
     public void CheckLocalServer(MonoTime now)
     {
-        reports.ProbeIdleDisk(now);
+        reports.Log.ProbeIdleDisk(now);
+        _isDiskStalled = reports.Log.IsDiskStalled(now);
         reports.Checksums.Poll(VerdictOn(self.Id), now);
         _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
     }

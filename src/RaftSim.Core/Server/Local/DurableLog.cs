@@ -38,9 +38,6 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
 
     public bool IsDiskFull { get; private set; }
 
-    /// <inheritdoc cref="WriteAheadLog.IsWaitingForSpace"/>
-    public bool IsWaitingForSpace => _wal.IsWaitingForSpace;
-
     /// <summary>When to retry the write to a full disk.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
@@ -87,6 +84,9 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <inheritdoc cref="WriteAheadLog.MarkIfIdle"/>
     public void MarkIfIdle() => _wal.MarkIfIdle();
 
+    /// <inheritdoc cref="Autopilot.ServerStats.IsDiskStalled"/>
+    public bool IsDiskStalled(MonoTime now) => self.IsDiskHung(now) || _wal.IsWaitingForSpace;
+
     /// <summary>Starts to measure a write and a sync, unless that is in progress.</summary>
     public void ProbeDisk(MonoTime now)
     {
@@ -106,13 +106,18 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     }
 
     /// <summary>Returns the latest successful probe; <see langword="null"/> if there is none.</summary>
-    public LatencySample? LatestProbe(MonoTime now) => _latestProbe is { } probe ? new(now - probe.StartedAt, probe.Latency) : null;
+    public LatencySample? LatestProbe(MonoTime now) =>
+        _latestProbe is { } probe ? new(now - probe.StartedAt, probe.Latency) : null;
 
     /// <summary>Handles a disk completion. <see cref="TryAdvanceStartup"/> must be called next.</summary>
     public void Complete(in DiskCompletion completion, MonoTime now)
     {
         _wal.Complete(completion);
-        if (_wal.TakeProbeSuccess())
+        if (_wal.IsProbeNext)
+        {
+            _probeStartedAt = now;
+        }
+        else if (_wal.TakeProbeSuccess())
         {
             _latestProbe = (_probeStartedAt, now - _probeStartedAt);
         }

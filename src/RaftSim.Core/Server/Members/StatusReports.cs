@@ -10,6 +10,8 @@ internal sealed class StatusReports(
 {
     public LocalChecksums Checksums => checksums;
 
+    public DurableLog Log => log;
+
     /// <summary>Describes this server and all members that it knows.</summary>
     public AgentReply DescribeAgent(MonoTime now)
     {
@@ -66,11 +68,8 @@ internal sealed class StatusReports(
         }
 
         outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(DescribeStats(request, now)));
-        ProbeIdleDisk(now);
+        log.ProbeIdleDisk(now);
     }
-
-    /// <inheritdoc cref="DurableLog.ProbeIdleDisk"/>
-    public void ProbeIdleDisk(MonoTime now) => log.ProbeIdleDisk(now);
 
     /// <summary>Returns this server's stats.</summary>
     public StatsReply DescribeStats(StatsRequest request, MonoTime now)
@@ -81,7 +80,7 @@ internal sealed class StatusReports(
         ServerStats stats = new(contact, status.LastTerm, status.LastIndex)
         {
             Divergence = checksums.Latest.Divergence,
-            IsDiskStalled = self.IsDiskHung(now) || log.IsWaitingForSpace,
+            IsDiskStalled = log.IsDiskStalled(now),
         };
         return new(request.Round, stats)
         {
