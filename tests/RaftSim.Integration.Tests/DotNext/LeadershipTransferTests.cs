@@ -116,7 +116,10 @@ public sealed class LeadershipTransferTests
         cluster[1].Host.DiskHangs = true;
         await ReplicateAsync(cluster, to: 2);
 
-        PassTimeouts(cluster, 3);
+        // A successor must have responded within the timeout.
+        cluster.Advance(_timeout * 9 / 10);
+        await cluster.AwaitRequestsAsync(2);
+        cluster.Advance(_timeout / 10);
 
         await cluster.UntilAsync(() => cluster.Leader.Engine.Role != RaftRole.Leader);
     }
