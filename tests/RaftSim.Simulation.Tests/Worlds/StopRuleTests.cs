@@ -209,7 +209,8 @@ public sealed class StopRuleTests
 
         Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(1));
         Assert.Equal(
-            StopVerdict.NotYet("autopilot is about to promote s1.global; then 1 of 2 voters would be available, and the quorum is 2"),
+            StopVerdict.NotYet(
+                "autopilot is about to promote s1.global; then 1 of 2 voters would be available, and the quorum is 2"),
             Check(world, 0, 1));
     }
 

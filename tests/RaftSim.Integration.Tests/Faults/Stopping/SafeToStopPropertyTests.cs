@@ -32,7 +32,7 @@ public sealed class SafeToStopPropertyTests
     }
 
     private Property WritesContinue(string target, int electionTimeouts) => Prop.ForAll(
-        StopScenario.Generator.ToArbitrary(static scenario => scenario.Shrink()),
+        Arb.From(StopScenario.Generator, static scenario => scenario.Shrink()),
         scenario => StopScenarioRun.RunAsync(target, scenario, async run =>
         {
             foreach (StopQuestion question in scenario.Questions)

@@ -45,7 +45,8 @@ internal sealed class StopScenarioRun : IAsyncDisposable
     public async Task<StopVerdict?> AskAsync(StopQuestion question)
     {
         StopCheckRequests requests = new(request => SendAsync(question.Asked, request), "global");
-        ServerReply reply = await requests.SendAsync([.. question.Stopping.Select(server => IdOf(server).Value)], reserves: false);
+        string[] ids = [.. question.Stopping.Select(server => IdOf(server).Value)];
+        ServerReply reply = await requests.SendAsync(ids, reserves: false);
         return (reply as AgentReply)?.StopVerdict;
     }
 

@@ -39,7 +39,7 @@ public sealed class SafeToStopCommandTests
     [Theory]
     [InlineData(true, "s1 s9", "\"s9\": no such server; the servers are s1, s2, s3")]
     [InlineData(true, "-wait soon s1", "--wait \"soon\": must be a duration")]
-    [InlineData(false, "s1", "Not safe to stop s1: No cluster leader")]
+    [InlineData(false, "s2", "Not safe to stop s2: No cluster leader")]
     public async Task A_failure_is_one_line(bool hasLeader, string arguments, string message)
     {
         await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = hasLeader });
@@ -56,7 +56,8 @@ public sealed class SafeToStopCommandTests
         await using WebApplication single = await ServeAsync((await TestBed.SettledAsync(cluster)).Leader);
         await using WebApplication leaderless = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
 
-        string[] errors = await Task.WhenAll(RunAsync(single, 1, "-wait 1h s1"), RunAsync(leaderless, 1, "-wait 1h -pre-stop s1"));
+        string[] errors =
+            await Task.WhenAll(RunAsync(single, 1, "-wait 1h s1"), RunAsync(leaderless, 1, "-wait 1h -pre-stop s2"));
 
         Assert.Contains("0 of 1 voters would be available", errors[0], StringComparison.Ordinal);
         Assert.Contains("No cluster leader", errors[1], StringComparison.Ordinal);
