@@ -93,7 +93,7 @@ public sealed class StopRuleTests
         SimWorld world = World(1, voters: 3, newcomers: 0);
         for (int client = 0; client < 300; client++)
         {
-            world.At(client % 3).ApplyMean = Duration.Seconds(1);
+            world.At(client % 3).ApplyMean = Duration.Milliseconds(500);
             Write(client % 3);
         }
 

@@ -39,9 +39,10 @@ internal sealed class StopChecks(ThisServer self, StatusReports reports, Availab
 
         ClusterAvailability servers = Observe(check, pending.ReceivedAt, now);
         AgentReply agent = reports.DescribeAgent(now);
-        Duration waited = now - pending.ReceivedAt;
+        Duration waited = self.Listening.Elapsed(pending.ReceivedAt, now);
         bool isAnyApplying = check.Raft.Servers.Any(server => servers[server.Id] is { CanCommit: true, CanApply: false });
-        bool isFinal = waited >= Timeout * (isAnyApplying ? ApplyTimeouts : ResponseTimeouts) || waited >= _waitMax;
+        bool isFinal = waited >= Timeout * (isAnyApplying ? ApplyTimeouts : ResponseTimeouts)
+            || now - pending.ReceivedAt >= _waitMax;
         StopVerdict verdict = new StopRule(check, agent, servers, isFinal).Decide();
         if (isFinal && !verdict.AllowsStop)
         {

@@ -287,7 +287,7 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
     {
         foreach ((Envelope reply, MonoTime at) in _received[leader])
         {
-            ServerStats stats = ((StatsReply)reply.Message.Body!).Stats with { Divergence = default, StalledFor = default };
+            ServerStats stats = ((StatsReply)reply.Message.Body!).Stats with { Divergence = default, IsDiskStalled = false };
             Duration listened = (contacts.ViewOf(leader) with { Now = at }).ListenedSince(at + (stats.LastContact * -1));
             foreach (ServerAddress clone in (ReadOnlySpan<ServerAddress>)[default, reply.FromAddress])
             {
