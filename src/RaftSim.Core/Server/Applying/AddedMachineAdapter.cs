@@ -102,7 +102,7 @@ internal sealed class AddedMachineAdapter
         return state.WrittenMemory;
     }
 
-    private sealed class Sink(AddedMachineAdapter adapter, ISnapshotSink inner) : ISnapshotSink
+    private sealed class Sink(AddedMachineAdapter adapter, ISnapshotSink inner) : ISelfVerifyingSink
     {
         private bool _hasState;
         private bool _isWritten;
@@ -115,22 +115,27 @@ internal sealed class AddedMachineAdapter
 
         public void Verify()
         {
-            if (!_isWritten)
-            {
-                _isWritten = true;
-                inner.Write(adapter._initialState.Span);
-            }
-
+            WriteInitialStateIfEmpty();
             inner.Verify();
         }
 
-        // SessionSink verifies before it commits.
         public void Commit()
         {
+            WriteInitialStateIfEmpty();
+            ISelfVerifyingSink.PrepareCommit(inner);
             inner.Commit();
             adapter.IsUsed |= _hasState;
         }
 
         public void Dispose() => inner.Dispose();
+
+        private void WriteInitialStateIfEmpty()
+        {
+            if (!_isWritten)
+            {
+                _isWritten = true;
+                inner.Write(adapter._initialState.Span);
+            }
+        }
     }
 }

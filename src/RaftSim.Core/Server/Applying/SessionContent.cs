@@ -86,7 +86,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     public void Verify()
     {
-        Invariant.Require(_hasAllSessions, "a snapshot must contain all of its sessions");
+        RequireAllSessions();
         inner.Verify();
     }
 
@@ -95,7 +95,8 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
     /// <summary>Commits the state. An on-disk state is committed together with its checkpoint.</summary>
     public void Commit(DiskMachine? disk, StateCheckpoint? checkpoint)
     {
-        Verify();
+        RequireAllSessions();
+        ISelfVerifyingSink.PrepareCommit(inner);
         if (disk is not null && checkpoint is not null)
         {
             disk.Commit((IDiskSnapshotSink)inner, checkpoint, table is null ? null : _sessions);
@@ -113,6 +114,8 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
 
     private static SnapshotPrefix NewPart(SessionTable? table) =>
         new("session", Array.MaxLength - SnapshotPrefix.LengthBytes, table is null ? CheckedBytesMax : int.MaxValue);
+
+    private void RequireAllSessions() => Invariant.Require(_hasAllSessions, "a snapshot must contain all of its sessions");
 
     private void ReadPart()
     {

@@ -143,7 +143,7 @@ public abstract class SimpleStateMachine : IStateMachine
         }
     }
 
-    private sealed class Sink(SimpleStateMachine machine) : ISnapshotSink
+    private sealed class Sink(SimpleStateMachine machine) : ISelfVerifyingSink
     {
         private readonly ArrayBufferWriter<byte> _state = new();
 

@@ -40,7 +40,7 @@ public static class ByteSnapshot
         public void Dispose() { }
     }
 
-    private sealed class Sink<TState>(Func<ReadOnlyMemory<byte>, TState> read, Action<TState> replace) : ISnapshotSink
+    private sealed class Sink<TState>(Func<ReadOnlyMemory<byte>, TState> read, Action<TState> replace) : ISelfVerifyingSink
     {
         private readonly ArrayBufferWriter<byte> _state = new();
 
