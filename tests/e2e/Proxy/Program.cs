@@ -32,6 +32,12 @@ app.MapPut("/writes", async (Stream body, ClientSession session) =>
     await body.CopyToAsync(command);
     await session.ApplyAsync(command.ToArray());
 });
+app.MapPut("/writes-without-session", async (Stream body, RaftClient raft) =>
+{
+    await using MemoryStream command = new();
+    await body.CopyToAsync(command);
+    await raft.ApplyAsync(command.ToArray());
+});
 app.MapGet("/writes", async (RaftClient raft) => Results.Bytes(await raft.QueryStaleAsync(default)));
 app.MapGet("/revision", () => settings["Revision"]);
 app.MapRaftWebSockets();

@@ -154,11 +154,11 @@ class Hosts(Cluster):
         self.wait_until("the replication of writes", lambda: all(set(written) <= set(self.state_of(one)) for one in self.servers))
         return True
 
-    def write(self, server, seconds):
+    def write(self, server, seconds, path="/writes"):
         """Sends a unique value once. Returns it if it was acknowledged."""
         value = f"write-{next(self.numbers)}"
         self.statuses[value] = "pending"
-        self.statuses[value] = self.send(server, "PUT", "/writes", value, seconds=seconds).status
+        self.statuses[value] = self.send(server, "PUT", path, value, seconds=seconds).status
         return value if self.statuses[value] == "200" else None
 
     def state_of(self, server):
@@ -166,13 +166,13 @@ class Hosts(Cluster):
         return answer.body.decode().split() if answer.status == "200" else []
 
     @contextlib.contextmanager
-    def step(self, what, may_fail_writes=False):
+    def step(self, what, may_fail_writes=False, path="/writes", interval=0.02):
         """Writes through every server during a step, and then checks all states."""
         start, has_ended, written = time.monotonic(), threading.Event(), []
 
         def keep_writing(server):
-            while not has_ended.wait(0.02):
-                written.append(self.write(server, seconds=10))
+            while not has_ended.wait(interval):
+                written.append(self.write(server, seconds=10, path=path))
 
         writers = [threading.Thread(target=keep_writing, args=[server], daemon=True) for server in self.servers]
         for writer in writers:

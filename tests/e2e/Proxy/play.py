@@ -30,7 +30,8 @@ def reconnect(hosts):
 
 
 def reloads(hosts):
-    with hosts.step("ten reloads"):
+    """A write is always in flight, and no session hides an unknown outcome by a retry."""
+    with hosts.step("ten reloads", path="/writes-without-session", interval=0):
         terms = terms_of(hosts)
         for _ in range(10):
             reconnect(hosts)

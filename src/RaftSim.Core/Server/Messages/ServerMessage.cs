@@ -252,7 +252,7 @@ public sealed record StatsReply(ulong Round, ServerStats Stats)
     internal IReadOnlyList<ChecksumSample> Checksums { get; init; } = [];
 }
 
-/// <summary>A request forwarded to the leader. Unless it is idempotent, it is never resent if it may have arrived.</summary>
+/// <summary>A request forwarded to the leader. Unless it is idempotent, the leader accepts only its first copy.</summary>
 /// <param name="Command">Identifies the request: its origin, the origin's incarnation, and a number.</param>
 /// <param name="Request">The request.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]

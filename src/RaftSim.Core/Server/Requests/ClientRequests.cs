@@ -3,6 +3,8 @@ namespace RaftSim.Server;
 /// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
 internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, GracefulLeave leave)
 {
+    private readonly ReplyCache _sentReplies = new();
+
     /// <summary>
     /// The stages of requests that are executing on this server. Their outcome depends on the log, the quorum or the state
     /// machine.
@@ -42,8 +44,21 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
         }
         else if (pending.ForwardedBy is { } by)
         {
-            outbox.Send(by.Id, by.Disk, by.Address, Lane.Bulk,
-                ServerMessage.Of(new ForwardedReply(pending.Command, reply) { Term = by.Term }));
+            ForwardedReply message = new(pending.Command, reply) { Term = by.Term };
+            outbox.Send(by.Id, by.Disk, by.Address, Lane.Bulk, ServerMessage.Of(message));
+            if (!pending.Request.IsRepeatable)
+            {
+                _sentReplies.Add(message);
+            }
+        }
+    }
+
+    /// <summary>Sends the reply to a forwarded write again, if it has one that is still cached.</summary>
+    public void RepeatReply(in Envelope envelope, ForwardedRequest duplicate)
+    {
+        if (_sentReplies.Find(duplicate) is { } reply)
+        {
+            outbox.Respond(envelope, Lane.Bulk, ServerMessage.Of(reply));
         }
     }
 

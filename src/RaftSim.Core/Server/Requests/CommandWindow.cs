@@ -10,11 +10,20 @@ namespace RaftSim.Server;
 public sealed class CommandWindow
 {
     /// <summary>
-    /// How far a command's sequence number may lag behind the newest one from its origin. Older commands are dropped.
+    /// How far a command's sequence number may lag behind the newest one from its origin, by default. Older ones are dropped.
     /// </summary>
     public const int Width = 65_536;
 
     private readonly SortedDictionary<(ServerId Origin, ulong Incarnation), Window> _windows = [];
+    private readonly ulong _width;
+
+    /// <summary>Creates a window of the default <see cref="Width"/>.</summary>
+    public CommandWindow()
+        : this(Width)
+    {
+    }
+
+    internal CommandWindow(ulong width) => _width = width;
 
     /// <summary>The last term that this server has led since its start; none if it has not led.</summary>
     public Term? LedTerm { get; private set; }
@@ -34,42 +43,45 @@ public sealed class CommandWindow
         (ServerId, ulong) origin = (command.Origin, command.Incarnation);
         if (!_windows.TryGetValue(origin, out Window? window))
         {
-            _windows[origin] = window = new Window();
+            _windows[origin] = window = new Window(_width);
         }
 
         return window.TryTake(command.Sequence);
     }
 
-    private sealed class Window
+    // One bit for each sequence number, in pages that are allocated on demand.
+    private sealed class Window(ulong width)
     {
-        private readonly BitArray _seen = new(Width);
+        private const int PageBits = 65_536;
+
+        private readonly SortedList<ulong, BitArray> _pages = [];
         private ulong _highest;
 
         public bool TryTake(ulong sequence)
         {
-            if (sequence + Width <= _highest)
+            _highest = Math.Max(_highest, sequence);
+            if (IsTooOld(sequence))
             {
                 return false;
             }
 
-            if (sequence > _highest)
+            ulong lastOfPage = sequence | (PageBits - 1);
+            if (!_pages.TryGetValue(lastOfPage, out BitArray? seen))
             {
-                // The slots between the old and the new highest number now belong to numbers that were not seen yet.
-                ulong fresh = Math.Min(sequence - _highest, Width);
-                for (ulong i = 0; i < fresh; i++)
+                seen = new BitArray(PageBits);
+                _pages.Add(lastOfPage, seen);
+                while (IsTooOld(_pages.GetKeyAtIndex(0)))
                 {
-                    _seen[Slot(sequence - i)] = false;
+                    _pages.RemoveAt(0);
                 }
-
-                _highest = sequence;
             }
 
-            int slot = Slot(sequence);
-            bool isNew = !_seen[slot];
-            _seen[slot] = true;
+            int slot = (int)(sequence % PageBits);
+            bool isNew = !seen[slot];
+            seen[slot] = true;
             return isNew;
         }
 
-        private static int Slot(ulong sequence) => (int)(sequence % Width);
+        private bool IsTooOld(ulong sequence) => sequence < _highest && _highest - sequence >= width;
     }
 }

@@ -64,6 +64,15 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>The leader that the request was sent to.</summary>
     public ServerId SentTo { get; set; }
 
+    /// <summary>The message that was sent to that leader.</summary>
+    public ForwardedRequest? Message { get; set; }
+
+    /// <summary>How often the <see cref="Retransmitter"/> has sent that message again.</summary>
+    public int Retransmissions { get; set; }
+
+    /// <summary>The round trips of its probe since the latest copy.</summary>
+    public int RoundTrips { get; set; }
+
     /// <summary>Whether the request's entry was committed. The state machine then has the result, or will have it.</summary>
     public bool IsCommitted { get; set; }
 

@@ -50,6 +50,8 @@ internal sealed class PendingRequests
         pending.SentTo = leader;
         pending.Term = term;
         pending.SentAt = now;
+        pending.RoundTrips = 0;
+        pending.Retransmissions = 0;
     }
 
     /// <summary>Records the index and the term at which a request was proposed.</summary>

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Routes client requests to the leader. A request is sent once, and is retried only if it definitely had no effect or is
+/// Routes client requests to the leader. A request is retried in another term only if it definitely had no effect or is
 /// idempotent. So a client always gets an accurate reply: done, refused, or outcome unknown.
 /// </summary>
 internal sealed class RequestRouter(
@@ -12,11 +12,15 @@ internal sealed class RequestRouter(
     DurableLog log, Applier applier, InDoubtWrites inDoubtWrites, Compatibility compatibility, Reads reads, RequestTable table,
     FollowerReads followerReads)
 {
+    // A retransmitted write must still be in the window, after all reads and writes that its origin has numbered meanwhile.
+    private const int WindowWidth = 1 << 24;
+
     private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
     private static readonly Duration _replyCheck = Duration.Milliseconds(250);
     private static readonly Duration _retryAfter = Duration.Seconds(1);
 
-    private readonly CommandWindow _accepted = new();
+    private readonly CommandWindow _accepted = new(WindowWidth);
+    private readonly Retransmitter _retransmitter = new(self, identities, outbox, clients.Pending);
     private MonoTime _checkAt = MonoTime.Never;
 
     /// <summary>When <see cref="Check"/> is due.</summary>
@@ -55,6 +59,7 @@ internal sealed class RequestRouter(
         };
         if (!forwarded.Request.IsRepeatable && !TryAcceptOnce(forwarded))
         {
+            clients.RepeatReply(envelope, forwarded);
             return;
         }
 
@@ -82,6 +87,7 @@ internal sealed class RequestRouter(
     /// <summary>Handles the leader's reply to a forwarded request.</summary>
     public void HandleReply(ForwardedReply message, MonoTime now)
     {
+        _retransmitter.HandleReply(message);
         if (followerReads.MatchReply(message) is { } queries)
         {
             foreach (PendingRequest query in queries)
@@ -98,7 +104,7 @@ internal sealed class RequestRouter(
 
     private void HandleReply(PendingRequest pending, ForwardedReply message, MonoTime now)
     {
-        // For a write that is sent only once, the leader's reply is authoritative, even if a snapshot was installed meanwhile.
+        // For a write that is accepted only once, the leader's reply is authoritative, even after a snapshot was installed.
         pending.MayBeApplied &= pending.Request.IsRepeatable;
         switch (message.Reply)
         {
@@ -133,7 +139,7 @@ internal sealed class RequestRouter(
     {
         foreach (PendingRequest pending in clients.Pending.Of(PendingStage.Forwarded))
         {
-            // An idempotent request may be retried. Any other write can only wait for its reply.
+            // An idempotent request may be retried. Any other write can only be retransmitted.
             if (IsTimedOut(pending, now))
             {
                 clients.Complete(
@@ -161,6 +167,7 @@ internal sealed class RequestRouter(
             }
         }
 
+        _retransmitter.ProbeIfDue(now);
         AdvanceWaiting(now);
         _checkAt = MonoTime.Never;
         ScheduleCheck(now);
@@ -291,16 +298,17 @@ internal sealed class RequestRouter(
             if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
             {
                 clients.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
+                pending.Message = forwarded;
             }
         }
     }
 
-    // A leader accepts or refuses a write once per term, so it would not reply a second time. The write waits for the next term.
+    // A leader accepts or refuses a write once per term, so it would only repeat its refusal. The write waits for the next term.
     private static bool HasRefused(ServerId leader, Term term, PendingRequest pending) =>
         !pending.Request.IsRepeatable && pending.SentTo == leader && pending.Term == term;
 
     // A write is accepted, or refused as "not the leader" (and so retried elsewhere), at most once. A duplicate of a write that
-    // was accepted before, perhaps before a restart of this server, must get no reply at all. No server leads the same term
+    // was accepted before, perhaps before a restart of this server, must get no other reply. No server leads the same term
     // twice, so a write that is not accepted in its term never will be.
     private bool TryAcceptOnce(ForwardedRequest forwarded) =>
         _accepted.LedTerm == forwarded.Term && _accepted.TryTake(forwarded.Command);

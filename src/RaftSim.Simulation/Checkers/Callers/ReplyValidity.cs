@@ -177,7 +177,14 @@ internal sealed class ReplyValidity : IChecker
 
     private void CheckReply(TrackedCall call, ServerReply reply)
     {
-        HasJudged = call.HasReply = true;
+        if (call.Reply is { } first && ReferenceRules.IsNonIdempotent(call.Request))
+        {
+            Require(this, call, reply, reply == first ? null : "an earlier copy of the write got another reply");
+            return;
+        }
+
+        HasJudged = true;
+        call.Reply = reply;
         bool isRelayed = reply is ErrorReply { Forwarded: true } || _received.Contains(reply, ReferenceEqualityComparer.Instance);
         Require(this, call, reply, FindError(call, reply, isRelayed));
         bool isKindSpecific = reply is not ErrorReply error

@@ -27,9 +27,9 @@ internal sealed class TrackedCall(SimWorld world, SimServer server, ServerReques
     /// </summary>
     public Term? ForwardedIn { get; init; }
 
-    public bool HasReply { get; set; }
+    public ServerReply? Reply { get; set; }
 
-    public bool IsOpen => !HasReply && server.IsUp && server.Incarnation == _incarnation;
+    public bool IsOpen => Reply is null && server.IsUp && server.Incarnation == _incarnation;
 
     /// <summary>The server's status before the step in which it received the request.</summary>
     public ref readonly RaftStatus Before => ref _before.Value;

@@ -94,13 +94,13 @@ public sealed class LostWriteScriptTests
         cluster.RequireNotes(1);
     }
 
-    // The leader detects duplicates among the last 65,536 request numbers of a follower, and accepts no command that is older.
+    // The leader detects duplicates among the last 2^24 request numbers of a follower, and accepts no command that is older.
     [Theory]
     [Seeds]
     public void A_follower_has_numbered_very_many_requests(ulong seed)
     {
         TimedCluster cluster = new(seed);
-        const int Width = 65_536;
+        const int Width = 1 << 24;
         cluster.Form();
         cluster.Ask<CommandReply>(cluster.Follower, Note("note"));
         Envelope first = cluster.Asked.FindLast(static one => one.Message.Body is ForwardedRequest);
