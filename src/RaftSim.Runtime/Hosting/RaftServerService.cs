@@ -15,8 +15,9 @@ namespace RaftSim.Runtime;
 /// the host does what its <see cref="HostOptions.BackgroundServiceExceptionBehavior"/> says. By default it stops, and
 /// the exit code is 1.
 /// </summary>
-internal sealed class RaftServerService(
-    ServerHost server, IOptions<HostOptions> host, IOptions<RaftServerOptions> options, IHostApplicationLifetime lifetime)
+internal sealed partial class RaftServerService(
+    ServerHost server, IOptions<HostOptions> host, IOptions<RaftServerOptions> options, IHostApplicationLifetime lifetime,
+    TimeProvider? time = null, ILoggerFactory? loggers = null)
     : BackgroundService, IHostedLifecycleService
 {
     // A failed start throws to the application, which decides on the exit code.
@@ -26,6 +27,11 @@ internal sealed class RaftServerService(
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
+        if (time is not null && !HasSystemTimestamps(time))
+        {
+            LogCustomClock(QueuedLoggerFactory.Of(loggers).CreateLogger<ServerHost>(), server.Name, time.GetType().Name);
+        }
+
         try
         {
             await server.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -77,6 +83,18 @@ internal sealed class RaftServerService(
         {
             SetExitCodeIfFailed();
         }
+    }
+
+    [LoggerMessage(60, LogLevel.Warning,
+        "{Server} uses the application's TimeProvider, {Type}. While that clock stands still, no leader is elected and no "
+        + "request times out. Keep advancing it, or register one that overrides only GetUtcNow")]
+    private static partial void LogCustomClock(ILogger logger, string server, string type);
+
+    private static bool HasSystemTimestamps(TimeProvider time)
+    {
+        long before = TimeProvider.System.GetTimestamp();
+        long timestamp = time.GetTimestamp();
+        return before <= timestamp && timestamp <= TimeProvider.System.GetTimestamp();
     }
 
     // The .NET 10 host would exit with code 0, and a supervisor would not restart the process.

@@ -1,0 +1,70 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Integration.Tests.Transport;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests an application that registers its own <see cref="TimeProvider"/>.</summary>
+public sealed class ApplicationClockTests
+{
+    private readonly ListeningLogger _log = new();
+
+    private IEnumerable<string> Warnings =>
+        _log.Lines.Where(static line => line.Contains(nameof(TimeProvider), StringComparison.Ordinal));
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_fake_clock_is_named_in_one_warning(string engine)
+    {
+        using IHost host = await StartAsync(engine, new FakeTimeProvider());
+        await StopAsync(host);
+
+        Assert.StartsWith(
+            "Warning: s1 uses the application's TimeProvider, FakeTimeProvider",
+            Assert.Single(Warnings),
+            StringComparison.Ordinal);
+    }
+
+    // The remedy that the warning names.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_fixed_date_works_without_a_warning(string engine)
+    {
+        using IHost host = await StartAsync(engine, new FixedDate());
+        await TestBed.AddAsync(host.Services.GetRequiredService<IOperator>(), 1);
+        await StopAsync(host);
+
+        Assert.Empty(Warnings);
+    }
+
+    private async Task<IHost> StartAsync(string engine, TimeProvider time)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(_log.AsProvider());
+        builder.Services.AddSingleton(time).AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
+        {
+            options.Name = "s1";
+            options.Engine = Engines.Of(engine);
+            TestBed.NoRequestTimeout(options);
+            options.RpcHoldTimeout = options.RequestTimeout;
+        });
+        IHost host = builder.Build();
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        return host;
+    }
+
+    private async Task StopAsync(IHost host)
+    {
+        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await _log.LineWithAsync("s1 has stopped");
+    }
+
+    private sealed class FixedDate : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    }
+}
