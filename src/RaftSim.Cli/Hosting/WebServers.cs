@@ -54,11 +54,8 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
                 }
             });
         web.MapVariables(server);
-        if (server is ServerHost host)
-        {
-            web.MapGet("/ready", context => HandleReadinessAsync(host, context));
-        }
-
+        web.MapMethods(
+            "/ready", [HttpMethods.Get, HttpMethods.Head, HttpMethods.Options], context => HandleReadinessAsync(server, context));
         if (control is not null)
         {
             web.MapGroup(UiVariables.ControlPrefix).MapVariables(new FailoverOperator(server, control));
@@ -103,11 +100,18 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
     // Unlike Nomad's /v1/agent/health, this succeeds only once the server has caught up and has its vote, so that a rolling
     // update keeps quorum.
-    private static async Task HandleReadinessAsync(ServerHost server, HttpContext context)
+    private static async Task HandleReadinessAsync(IOperator server, HttpContext context)
     {
-        RaftHealthCheck check = new(server);
-        HealthCheckResult result =
-            await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
+        // A killed server of the local cluster has no host.
+        ServerHost? host = server is LocalServer local ? local.Host : (ServerHost)server;
+        HealthCheckResult result = HealthCheckResult.Unhealthy();
+        if (host is not null)
+        {
+            RaftHealthCheck check = new(host);
+            result =
+                await check.CheckHealthAsync(new() { Registration = new("raft", check, null, null) }, context.RequestAborted);
+        }
+
         int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
 
         // Omit the description: it names servers, and this endpoint is unauthenticated.
