@@ -73,8 +73,13 @@ internal static class BareWebHost
             Apply(limits, kestrel.Limits);
         });
 
+        builder.WebHost.UseSockets(static sockets =>
+        {
+            sockets.Backlog = Backlog;
+            sockets.MaxReadBufferSize = RequestBufferBytes;
+        });
+
         // Kestrel prefers the last listener that can bind an address.
-        builder.WebHost.UseSockets(static sockets => sockets.Backlog = Backlog);
         builder.Services.AddSingleton<IConnectionListenerFactory>(services => new LimitedListener(
             address,
             ActivatorUtilities.CreateInstance<SocketTransportFactory>(services),

@@ -18,12 +18,15 @@ internal sealed class ConnectionInput(IDuplexPipe transport, Socket socket, Acti
     private const int TcpInfo = 11;
     private const int BytesReceivedOffset = 128;
 
+    private const int YieldIntervalBytes = 16 << 10;
+
     private readonly PipeReader _input = transport.Input;
     private readonly Lock _gate = new();
     private ValueTask<ReadResult>? _pendingRead;
     private ReadOnlySequence<byte> _buffer;
     private long _consumed;
     private long _delivered;
+    private long _yieldAt;
 
     /// <inheritdoc/>
     public PipeReader Input => this;
@@ -69,6 +72,13 @@ internal sealed class ConnectionInput(IDuplexPipe transport, Socket socket, Acti
         finally
         {
             SetPending(null);
+        }
+
+        // Input also causes work without starting a request: a TLS handshake, the frames of HTTP/2, a long body.
+        if (_consumed >= _yieldAt)
+        {
+            _yieldAt = _consumed + YieldIntervalBytes;
+            await FairScheduling.YieldAsync().ConfigureAwait(false);
         }
 
         Deliver(result.Buffer);

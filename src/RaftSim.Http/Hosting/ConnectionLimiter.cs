@@ -250,6 +250,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
 
         try
         {
+            await FairScheduling.YieldAsync().ConfigureAwait(false);
             await (hasCapacity ? serve(context) : Reject($"{streamsMax} requests over HTTP/2 are in progress")
                 .WriteAsync(context))
                 .ConfigureAwait(false);
