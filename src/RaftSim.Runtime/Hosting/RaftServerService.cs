@@ -150,7 +150,7 @@ public static class RaftServerExtensions
     /// builder.Services.AddRaftServer(options =>
     /// {
     ///     options.Name = "s1";
-    ///     options.DataFolder = "data/s1";
+    ///     options.DataFolder = ".data/s1";
     ///     options.Peers.Add(new ListedPeer("s1", new ServerAddress("10.0.0.1:4647")));
     ///     options.Peers.Add(new ListedPeer("s2", new ServerAddress("10.0.0.2:4647")));
     ///     options.Peers.Add(new ListedPeer("s3", new ServerAddress("10.0.0.3:4647")));
@@ -213,7 +213,7 @@ public static class RaftServerExtensions
     /// {
     ///   "Raft": {
     ///     "Name": "s1",
-    ///     "DataFolder": "data/s1",
+    ///     "DataFolder": ".data/s1",
     ///     "ElectionTimeout": "2s",
     ///     "Peers": [ "s1=10.0.0.1:4647", "s2=10.0.0.2:4647", "s3=10.0.0.3:4647" ],
     ///     "RedundancyZone": "a",
