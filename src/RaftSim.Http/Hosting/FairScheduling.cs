@@ -1,25 +1,59 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
 namespace RaftSim.Http;
 
 /// <summary>
 /// Shares the thread pool between clients and Raft. Kestrel keeps a thread for as long as a connection has input, and queues work
-/// for any number of connections. Either delays the heartbeats that need the pool, and all other requests.
+/// for any number of connections. Either delays the heartbeats that need the pool, and all other requests. So clients wait in
+/// their own queue, which takes one place in that of the pool.
 /// </summary>
 internal static class FairScheduling
 {
-    // Limits the clients in the pool's queue, and so the wait of other work. It does not limit those that are running, because a
-    // handler may block.
-    private static readonly SemaphoreSlim _queueSlots = new(4 * Environment.ProcessorCount);
+    private static readonly TimeSpan _timeSlice = TimeSpan.FromMilliseconds(1);
+    private static readonly ConcurrentQueue<TaskCompletionSource> _waiting = new();
+    private static bool _isScheduled;
 
-    /// <summary>Lets the work that waits for the thread pool run first. Completes synchronously if there is none.</summary>
-    public static async Task YieldAsync()
+    /// <summary>Waits for the caller's turn. Completes synchronously if no other work waits for the thread pool.</summary>
+    public static Task YieldAsync()
     {
         if (ThreadPool.PendingWorkItemCount == 0)
         {
-            return;
+            return Task.CompletedTask;
         }
 
-        await _queueSlots.WaitAsync().ConfigureAwait(false);
-        await Task.Yield();
-        _queueSlots.Release();
+        // The continuation runs inline, within a time slice.
+        TaskCompletionSource turn = new();
+        _waiting.Enqueue(turn);
+        Schedule();
+        return turn.Task;
+    }
+
+    private static void Schedule()
+    {
+        if (!Interlocked.Exchange(ref _isScheduled, true))
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(static _ => RunTimeSlice(), null);
+        }
+    }
+
+    private static void RunTimeSlice()
+    {
+        Interlocked.Exchange(ref _isScheduled, false);
+        long start = Stopwatch.GetTimestamp();
+        while (_waiting.TryDequeue(out TaskCompletionSource? turn))
+        {
+            // A handler may block, so another thread must be able to serve the rest.
+            if (!_waiting.IsEmpty)
+            {
+                Schedule();
+            }
+
+            turn.SetResult();
+            if (Stopwatch.GetElapsedTime(start) >= _timeSlice)
+            {
+                return;
+            }
+        }
     }
 }
