@@ -40,6 +40,7 @@ internal sealed class ScheduledClients(ScheduleRun run)
 
         void Continue(int next, TimeSpan due)
         {
+            TimeSpan remaining = due - run.Cluster.Elapsed;
             if (next == steps.Count || run.HasEnded)
             {
                 Interlocked.Decrement(ref _running);
@@ -49,9 +50,9 @@ internal sealed class ScheduledClients(ScheduleRun run)
             {
                 Continue(next + 1, due + TimeSpan.FromMilliseconds(steps[next].Milliseconds));
             }
-            else if (due > run.Cluster.Elapsed)
+            else if (remaining > TimeSpan.Zero)
             {
-                run.Cluster.After((int)Math.Ceiling((due - run.Cluster.Elapsed).TotalMilliseconds), () => Continue(next, due));
+                run.Cluster.After((int)Math.Ceiling(remaining.TotalMilliseconds), () => Continue(next, due));
             }
             else
             {

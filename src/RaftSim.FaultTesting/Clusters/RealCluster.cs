@@ -39,6 +39,7 @@ internal class RealCluster : ClusterDriver
     private int _created;
     private bool _hasCore;
     private volatile string? _electionViolation;
+    private volatile string? _callbackFailure;
 
     public RealCluster(ClusterSetup setup, TransportFactory transport, IRaftEngine? engine)
         : base(setup)
@@ -90,7 +91,7 @@ internal class RealCluster : ClusterDriver
     {
         await Task.Delay(TimeSpan.FromMilliseconds(TickMilliseconds), TimeProvider.System);
         ThrowIfServerFailed();
-        CheckFailedException.ThrowIf(_electionViolation ?? _invariants.Violation ?? _results.Violation);
+        CheckFailedException.ThrowIf(_electionViolation ?? _invariants.Violation ?? _results.Violation ?? _callbackFailure);
     }
 
     public override void After(int milliseconds, Action action) =>
@@ -268,14 +269,21 @@ internal class RealCluster : ClusterDriver
         options.InterceptDisk = _disks[server].Intercept;
     }
 
-    private static async Task ThenAsync(Task first, Action action)
-    {
-        await first.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        action();
-    }
-
     private static async Task WaitForSyncAsync(Task effect) =>
         await effect.WaitAsync(_syncWaitMax, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task ThenAsync(Task first, Action action)
+    {
+        try
+        {
+            await first.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            action();
+        }
+        catch (Exception failure)
+        {
+            _callbackFailure ??= $"a request or a timer of the test has failed: {failure}";
+        }
+    }
 
     private void ThrowIfServerFailed()
     {
