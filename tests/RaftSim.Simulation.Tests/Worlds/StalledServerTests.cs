@@ -63,6 +63,29 @@ public sealed class StalledServerTests
         Assert.Equal((leader, 2), (world.Leader, world.Members()));
     }
 
+    // The two followers have swapped their states during the pause. Without the failed one, no quorum would remain.
+    [Fact]
+    public void A_leader_does_not_prune_by_what_it_knew_before_its_pause()
+    {
+        (SimWorld world, int leader) = Start();
+        int returning = world.Next(leader);
+        ServerId id = world.Status(returning).Self;
+        world.Crash(returning);
+        world.Await(
+            () => world.Node(leader).Autopilot.State?.Find(id) is { Server.NodeStatus: NodeStatus.Failed }, "it has failed");
+        world.RunFor(Duration.Milliseconds(300));
+        Assert.Equal(3, world.Members());
+
+        world.Crash(world.Next(returning));
+        world.RunFor(Duration.Milliseconds(20));
+        world.Pause(leader, Duration.Seconds(15));
+        world.RunFor(Duration.Seconds(14));
+        world.Restart(returning);
+        world.RunFor(Duration.Seconds(10));
+
+        Assert.True(world.Status(world.AwaitLeader()).Configuration.IsVoter(id));
+    }
+
     [Fact]
     public void No_server_stalls_without_faults()
     {

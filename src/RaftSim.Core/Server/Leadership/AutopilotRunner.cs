@@ -100,17 +100,18 @@ internal sealed class AutopilotRunner(
         }
     }
 
-    // A stopped server counts as healthy until the failure timeout. If too few of the resulting voters run, the change could
-    // neither commit nor be undone.
+    // A stopped server counts as healthy until the failure timeout, which a stall of the leader extends. If too few of the
+    // resulting voters run, the change could neither commit nor be undone.
     private string? QuorumLossReason(AutopilotAction action, MonoTime now)
     {
-        if (action.Kind is not (AutopilotActionKind.Promote or AutopilotActionKind.Demote))
+        Configuration configuration = self.Raft.Configuration;
+        bool isPromotion = action.Kind == AutopilotActionKind.Promote;
+        bool removesVote = action.Kind != AutopilotActionKind.TransferLeadership && configuration.IsVoter(action.Server);
+        if (!isPromotion && !removesVote)
         {
             return null;
         }
 
-        bool isPromotion = action.Kind == AutopilotActionKind.Promote;
-        Configuration configuration = self.Raft.Configuration;
         int voters = configuration.VoterCount + (isPromotion ? 1 : -1);
         int responsive = 1 + self.Raft.GetProgress().Count(other => now - other.LastContact <= self.Options.ElectionTimeout
             && (other.Server == action.Server ? isPromotion : configuration.IsVoter(other.Server)));
