@@ -190,7 +190,7 @@ public sealed class ServerNode
     public void Handle(ReadOnlySpan<ServerInput> inputs, MonoTime now)
     {
         // A deadline may be in the past when it is set, which does not make the server late.
-        if (now - _self.HandledAt > ListeningClock.Tolerance)
+        if (!HasManualClock && now - _self.HandledAt > ListeningClock.Tolerance)
         {
             Listening.RecordDelay(MonoTime.Max(NextDeadline, _self.HandledAt), now);
         }
@@ -240,6 +240,9 @@ public sealed class ServerNode
 
     /// <summary>Records late calls of <see cref="Handle"/>. The host adds the delays of a thread pool that it needs.</summary>
     internal ListeningClock Listening { get; } = new();
+
+    /// <summary>Whether a test advances the clock in jumps, which are no stalls.</summary>
+    internal bool HasManualClock { get; init; }
 
     /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;

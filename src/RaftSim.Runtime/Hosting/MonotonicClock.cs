@@ -18,12 +18,16 @@ internal sealed class MonotonicClock
     {
         _time = time;
         IsSystem = isSystem;
+        IsManual = !isSystem && !HasSystemTimestamps(time);
         _origin = time.GetTimestamp();
         WallClockOrigin = StartTime = OriginFrom(time.GetUtcNow(), default);
     }
 
     /// <summary>Whether this is the machine's clock, so that a thread can sleep until a deadline.</summary>
     public bool IsSystem { get; }
+
+    /// <summary>Whether this is the fake clock of an application's test.</summary>
+    public bool IsManual { get; }
 
     /// <summary>The wall clock at the creation of this clock. It never changes.</summary>
     public WallTime StartTime { get; }
@@ -49,6 +53,14 @@ internal sealed class MonotonicClock
 
         WallClockOrigin = origin;
         return true;
+    }
+
+    /// <summary>Returns whether a clock measures intervals in real time, whatever date it shows.</summary>
+    public static bool HasSystemTimestamps(TimeProvider time)
+    {
+        long before = TimeProvider.System.GetTimestamp();
+        long timestamp = time.GetTimestamp();
+        return before <= timestamp && timestamp <= TimeProvider.System.GetTimestamp();
     }
 
     private static WallTime OriginFrom(DateTimeOffset wall, MonoTime now) =>

@@ -27,7 +27,7 @@ internal sealed partial class RaftServerService(
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
-        if (time is not null && !HasSystemTimestamps(time))
+        if (time is not null && !MonotonicClock.HasSystemTimestamps(time))
         {
             LogCustomClock(QueuedLoggerFactory.Of(loggers).CreateLogger<ServerHost>(), server.Name, time.GetType().Name);
         }
@@ -89,13 +89,6 @@ internal sealed partial class RaftServerService(
         "{Server} uses the application's TimeProvider, {Type}. While that clock stands still, no leader is elected and no "
         + "request times out. Keep advancing it, or register one that overrides only GetUtcNow")]
     private static partial void LogCustomClock(ILogger logger, string server, string type);
-
-    private static bool HasSystemTimestamps(TimeProvider time)
-    {
-        long before = TimeProvider.System.GetTimestamp();
-        long timestamp = time.GetTimestamp();
-        return before <= timestamp && timestamp <= TimeProvider.System.GetTimestamp();
-    }
 
     // The .NET 10 host would exit with code 0, and a supervisor would not restart the process.
     private void SetExitCodeIfFailed()

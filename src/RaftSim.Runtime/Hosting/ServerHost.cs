@@ -301,15 +301,17 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             new OutputCollector(this),
             new Prng(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)))),
             _clock.Now,
-            _engine);
-        if (NeedsThreadPool && _clock.IsSystem)
+            _engine)
+        {
+            HasManualClock = _clock.IsManual,
+        };
+        if (NeedsThreadPool && !_clock.IsManual)
         {
             _starvation = new(new(), _options.ElectionTimeout, _metrics.RecordStarvation, WarnAboutStarvation);
-
-            // An alert on the increase needs a sample from before it.
-            _metrics.RecordStarvation(Duration.Zero);
         }
 
+        // An alert on the increase needs a sample from before it.
+        _metrics.RecordStarvation(Duration.Zero);
         if (MayRunInline)
         {
             (_disk as FileDisk)?.OnCompletionsReported = HandleInline;

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
+using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -39,6 +40,29 @@ public sealed class ApplicationClockTests
         await StopAsync(host);
 
         Assert.Empty(Warnings);
+    }
+
+    [Fact]
+    public async Task A_jump_of_a_fake_clock_counts_against_a_dead_peer()
+    {
+        FakeTimeProvider time = new();
+        await using LocalCluster cluster = new(new() { Time = time, Configure = TestBed.KeepDeadServers });
+        await cluster.StartAsync();
+        await TestBed.UntilAsync(() =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            return cluster.Servers.All(static server => !server.Status.Leader.IsNone);
+        });
+        await cluster.Servers[1].KillAsync();
+        await cluster.Servers[2].KillAsync();
+
+        // Their last messages may be handled after the first jump.
+        time.Advance(TimeSpan.FromMinutes(1));
+        await cluster.Servers[0].RequestAsync(new GetAgentRequest());
+        time.Advance(TimeSpan.FromMinutes(1));
+
+        AgentReply agent = Assert.IsType<AgentReply>(await cluster.Servers[0].RequestAsync(new GetAgentRequest()));
+        Assert.Contains(agent.Members, static member => member.Status == NodeStatus.Failed);
     }
 
     private async Task<IHost> StartAsync(string engine, TimeProvider time)

@@ -13,13 +13,14 @@ public sealed partial class EngineParityTests : IDisposable
 
     // The real disk, or a pause during a sync, may cause this warning in either run.
     private const string SlowDisk = "is slow: a sync took";
+    private const string StarvedPool = "Thread-pool starvation";
 
     // The values of these depend on the timing of a run.
     private static readonly string[] _transient =
     [
         "raftsim.messages.dropped", "raftsim.inbox.depth", "raftsim.requests.waiting", "raftsim.disk.queue.depth",
         "raftsim.apply.queue.depth", "raftsim.transport.queue.depth", "raftsim.follower.lag", "raftsim.follower.state",
-        "raftsim.sessions",
+        "raftsim.sessions", "raftsim.threadpool.starvation",
     ];
 
     private readonly TempDirectory _directory = new();
@@ -87,7 +88,8 @@ public sealed partial class EngineParityTests : IDisposable
                 .Select(static one => $"{one.Name} {string.Join(' ', one.Tags.Keys.Order())}").Distinct().Order()],
             [.. all.Where(static one => one.Value > 0).Select(static one => one.Name).Except(_transient).Order()],
             [.. logger.Lines.Where(static line => line.StartsWith("Warning", StringComparison.Ordinal)
-                    && !line.Contains(SlowDisk, StringComparison.Ordinal))
+                    && !line.Contains(SlowDisk, StringComparison.Ordinal)
+                    && !line.Contains(StarvedPool, StringComparison.Ordinal))
                 .Select(static line => Varying().Replace(line, "")).Distinct().Order()],
             syncs);
     }
