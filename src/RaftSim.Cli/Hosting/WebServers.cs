@@ -102,7 +102,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     // update keeps quorum.
     private static async Task HandleReadinessAsync(IOperator server, HttpContext context)
     {
-        // A killed server of the local cluster has no host.
+        // A server of the local cluster has no host before its first start.
         ServerHost? host = server is LocalServer local ? local.Host : (ServerHost)server;
         HealthCheckResult result = HealthCheckResult.Unhealthy();
         if (host is not null)

@@ -10,7 +10,7 @@ namespace RaftSim.Http;
 /// </summary>
 internal static class FairScheduling
 {
-    private static readonly TimeSpan _timeSlice = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan _timeSliceMin = TimeSpan.FromMilliseconds(1);
     private static readonly ConcurrentQueue<TaskCompletionSource> _waiting = new();
     private static bool _isScheduled;
 
@@ -33,14 +33,17 @@ internal static class FairScheduling
     {
         if (!Interlocked.Exchange(ref _isScheduled, true))
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static _ => RunTimeSlice(), null);
+            ThreadPool.UnsafeQueueUserWorkItem(RunTimeSlice, Stopwatch.GetTimestamp(), preferLocal: false);
         }
     }
 
-    private static void RunTimeSlice()
+    private static void RunTimeSlice(long queuedAt)
     {
         Interlocked.Exchange(ref _isScheduled, false);
         long start = Stopwatch.GetTimestamp();
+
+        // The slice grows with its wait, so that clients keep a share of a pool that the application fills.
+        TimeSpan timeSlice = _timeSliceMin + (Stopwatch.GetElapsedTime(queuedAt, start) / 4);
         while (_waiting.TryDequeue(out TaskCompletionSource? turn))
         {
             // A handler may block, so another thread must be able to serve the rest.
@@ -50,7 +53,7 @@ internal static class FairScheduling
             }
 
             turn.SetResult();
-            if (Stopwatch.GetElapsedTime(start) >= _timeSlice)
+            if (Stopwatch.GetElapsedTime(start) >= timeSlice)
             {
                 return;
             }

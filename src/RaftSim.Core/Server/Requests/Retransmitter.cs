@@ -13,7 +13,9 @@ internal sealed class Retransmitter(ThisServer self, IdGenerator identities, Ser
     private const int RoundTripsMin = 2;
 
     private static readonly Duration _probeInterval = Duration.Milliseconds(250);
-    private static readonly GetAutopilotConfigRequest _probeRequest = new(Stale: false);
+
+    // The leader serves this read without waiting for its state machine.
+    private static readonly GetRaftConfigurationRequest _probeRequest = new(Stale: false);
 
     private (CommandId Id, MonoTime FirstSentAt)? _probe;
     private MonoTime _nextProbeAt;
