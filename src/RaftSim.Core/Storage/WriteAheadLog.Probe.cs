@@ -5,7 +5,6 @@ namespace RaftSim.Storage;
 // frame itself is written only after the probe's sync. A sync alone would succeed on a frozen file system.
 public sealed partial class WriteAheadLog
 {
-    private readonly byte[] _probeBytes = [0];
     private ProbeState _probe;
 
     private enum ProbeState : byte
@@ -32,7 +31,7 @@ public sealed partial class WriteAheadLog
         _probe = ProbeState.InProgress;
         if (_position < _allocated)
         {
-            Submit(Purpose.ProbeWrite, DiskOpKind.Write, _file, offset: _position, data: _probeBytes);
+            Submit(Purpose.ProbeWrite, DiskOpKind.Write, _file, offset: _position, data: new byte[1]);
         }
 
         Submit(Purpose.ProbeSync, DiskOpKind.Sync, _file);

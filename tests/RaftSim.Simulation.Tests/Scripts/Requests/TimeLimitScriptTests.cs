@@ -45,7 +45,7 @@ public sealed class TimeLimitScriptTests
         [
             (Note("note"), 4, 1, "outcome unknown"),
             (SessionScriptTests.Numbered(SessionScriptTests.Open(cluster), 1, 1), 4, 4, "outcome unknown"),
-            (new GetRaftConfigurationRequest(Stale: false), 3, 3, "No cluster leader"),
+            (new GetAutopilotConfigRequest(Stale: false), 3, 3, "No cluster leader"),
             (new SaveSnapshotRequest(Stale: false), 4, 4, "the leader has not responded"),
             (new RestoreSnapshotRequest(cluster.Upload(cluster.Save()) with { Verb = RestoreVerb.Write }), 4, 1, "unknown"),
         ];
