@@ -16,6 +16,9 @@ internal sealed class StopScenarioRun : IAsyncDisposable
     private const int ElectionTimeoutMilliseconds = 400;
     private const int HangMilliseconds = 400_000;
 
+    // The time of each command is drawn from zero upwards, and must not end within a scenario.
+    private static readonly Duration _hungApplyMean = Duration.Seconds(100_000_000);
+
     private readonly ConcurrentDictionary<IStateMachine, Gate> _hung = new();
     private readonly StopScenario _scenario;
     private readonly ClusterDriver _cluster;
@@ -139,7 +142,7 @@ internal sealed class StopScenarioRun : IAsyncDisposable
         {
             if (_cluster is SimulatedCluster simulated)
             {
-                simulated.World.At(number).ApplyMean = Duration.Milliseconds(HangMilliseconds);
+                simulated.World.At(number).ApplyMean = _hungApplyMean;
             }
             else
             {
