@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using RaftSim.Raft;
@@ -302,7 +303,7 @@ public abstract class TransportConformance : IAsyncLifetime
         }
     });
 
-    // All lanes are busy at once, so that a buffer or decoder that connections share corrupts messages.
+    // All lanes are busy at once, so that a buffer that connections share corrupts messages.
     [Fact]
     public Task Many_senders_reach_one_receiver() => CheckAsync(async (a, hub) =>
     {
@@ -320,6 +321,29 @@ public abstract class TransportConformance : IAsyncLifetime
                    from lane in Enum.GetValues<Lane>()
                    select Driver.Send(sender, hub.Address, lane, Payloads.Append(1_000))]);
         }
+    });
+
+    // The race in a shared decoder is too rare to provoke. But its cache returns one instance of an id for both connections.
+    [Fact]
+    public Task Connections_do_not_share_a_decoder() => CheckAsync(async (a, hub) =>
+    {
+        if (!RunsInRealTime)
+        {
+            return;
+        }
+
+        ConcurrentDictionary<Lane, string> ids = new();
+        hub.Receiver = (envelope => ids[envelope.Lane] = envelope.To.Value) + hub.Receiver;
+
+        // The first message keeps its thread, because one decoder for each thread is safe.
+        SentMessage first = await BlockReceiverAsync(a, hub, Lane.Bulk, Ping(1));
+        await Driver.DeliverAsync(IndependentLanes, await Driver.StartAsync(), hub, Lane.Control);
+        hub.Unblock();
+        await Driver.ExpectAsync(Delivery, first);
+
+        bool wasDecoded = !ReferenceEquals(ids[Lane.Bulk], first.Envelope.To.Value);
+        bool isShared = wasDecoded && ReferenceEquals(ids[Lane.Bulk], ids[Lane.Control]);
+        Watchdog.Require(!isShared, OwnDecoder, "one decoder has read the messages of two servers, on two lanes");
     });
 
     /// <inheritdoc cref="TransportFactory"/>

@@ -13,6 +13,7 @@ internal static class TransportRules
     public static readonly ContractRule Integrity = new("A transport never fabricates or corrupts a message.");
     public static readonly ContractRule Size = new("Every lane carries messages of up to 16 MiB.");
     public static readonly ContractRule Buffers = new("A transport never reuses a buffer that it has decoded.");
+    public static readonly ContractRule OwnDecoder = new("Each connection has its own WireDecoder, which is not thread-safe.");
     public static readonly ContractRule Order = new("Within one lane to one server, messages keep their order.");
     public static readonly ContractRule ToItself = new("A message that a server sends to itself arrives.");
     public static readonly ContractRule Unsendable = new("A message that cannot be sent does not affect later ones.");

@@ -16,7 +16,7 @@ public enum Flaw
     ThrowsAfterDisposal, ThrowsForEmptyAddress, ThrowsForMalformedAddress, ThrowsForOversize, RerouteThrows,
     RefusesButDelivers, RefusesButDeliversAfterDisposal, StopsAfterOversize, LosesSome, DropsToItself, DeliversLocallyToo,
     LosesField, CorruptsLarge, Fabricates, LimitOneByteShort, LargeIsOvertaken,
-    ReusesBuffer, ReusesLargeBuffer, ReusesDatagramBuffer, ReusesRingOfBuffers,
+    ReusesBuffer, ReusesLargeBuffer, ReusesDatagramBuffer, ReusesRingOfBuffers, SharesDecoder,
     LanesShareThread, DatagramSharesThread, LanesShareCapacity, ServersShareCapacity,
     UnboundedWhenStuck, UnboundedWhenDead, NeverReconnects,
     OpensWithoutHandler, ThrowsSubclass, KeepsHandlerOnNull, CallsHandlerTwice, OpenStreamHangs,
@@ -55,6 +55,7 @@ internal sealed class FlawedTransport : IStreamTransport, IAsyncDisposable
     private readonly HashSet<ServerAddress> _connected = [];
     private readonly Queue<Envelope> _held = [];
     private readonly ConcurrentDictionary<(Lane, int), ArrayBufferWriter<byte>> _buffers = new();
+    private readonly WireDecoder _decoder = new();
     private Envelope? _refused;
     private Stream? _latest;
     private int _count;
@@ -198,6 +199,11 @@ internal sealed class FlawedTransport : IStreamTransport, IAsyncDisposable
             Memory<byte> bytes = Encode(envelope, buffer);
             bytes.Span[bytes.Length / 3] ^= (byte)(_flaw == CorruptsLarge && isLarge ? 1 : 0);
             _ = WireCodec.TryDecode(bytes, out envelope, out _);
+        }
+
+        if (_flaw == SharesDecoder)
+        {
+            _ = _decoder.TryDecode(Encode(envelope, new()), out envelope, out _);
         }
 
         if (_flaw == LanesShareThread || (_flaw == DatagramSharesThread && envelope.Lane != Lane.Bulk))

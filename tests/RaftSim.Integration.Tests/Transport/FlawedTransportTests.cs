@@ -33,6 +33,7 @@ public sealed class FlawedTransportTests
         new(Size, s => s.Messages_of_up_to_16_MiB_arrive(Lane.Bulk), LimitOneByteShort),
         new(Buffers, s => s.Payloads_stay_intact_after_delivery(Lane.Datagram),
             ReusesBuffer, ReusesLargeBuffer, ReusesDatagramBuffer, ReusesRingOfBuffers),
+        new(OwnDecoder, s => s.Connections_do_not_share_a_decoder(), SharesDecoder),
         new(IndependentLanes, s => s.Bulk_does_not_delay_control(), LanesShareThread),
         new(IndependentLanes, Flood, DatagramSharesThread, LanesShareCapacity),
         new(IndependentServers, Flood, ServersShareCapacity),
