@@ -20,7 +20,7 @@ public sealed class ClientSession : IAsyncDisposable
     private readonly CancellationTokenSource _closing = new();
     private readonly Lazy<Task> _disposal;
     private SessionProvider? _provider;
-    private Task _keepAlive = Task.CompletedTask;
+    private Task? _keepAlive;
 
     private ClientSession(IReadOnlyList<IOperator> servers, ClientSessionOptions options)
     {
@@ -34,8 +34,8 @@ public sealed class ClientSession : IAsyncDisposable
     /// <summary>The session ID: the index of the entry that opened it.</summary>
     public LogIndex Id => _provider?.Current?.Id ?? _calls.Id;
 
-    /// <summary>Whether the keep-alive loop is still running.</summary>
-    internal bool IsRenewing => !_keepAlive.IsCompleted && !_closing.IsCancellationRequested;
+    /// <summary>Whether the session is not known to have expired. A keep-alive loop ends when it has.</summary>
+    internal bool IsOpen => _keepAlive is not { IsCompleted: true } && !_closing.IsCancellationRequested;
 
     /// <summary>Returns a session that delegates to the current session of a <see cref="SessionProvider"/>.</summary>
     internal static ClientSession AutoReopening(IOperator server, ClientSessionOptions options) =>
@@ -88,7 +88,7 @@ public sealed class ClientSession : IAsyncDisposable
         }
 
         Invariant.Require(opened is SessionReply, $"unexpected reply to opening a session: {opened}");
-        session._keepAlive = options.KeepsAlive ? session.KeepAliveAsync() : Task.CompletedTask;
+        session._keepAlive = options.KeepsAlive ? session.KeepAliveAsync() : null;
         return (session, null);
     }
 
@@ -201,7 +201,7 @@ public sealed class ClientSession : IAsyncDisposable
         }
 
         await _closing.CancelAsync().ConfigureAwait(false);
-        await _keepAlive.ConfigureAwait(false);
+        await (_keepAlive ?? Task.CompletedTask).ConfigureAwait(false);
         if (_provider is null)
         {
             await SendWithRetriesAsync(_calls.Close(_clock.Now), null, CancellationToken.None).ConfigureAwait(false);

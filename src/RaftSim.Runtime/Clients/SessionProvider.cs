@@ -30,9 +30,12 @@ internal sealed class SessionProvider(IOperator server, ClientSessionOptions opt
         lock (_gate)
         {
             // All callers share the attempt, so none of them may cancel it.
-            opening = _opening = _opening is { IsCompleted: false } || Current is { IsRenewing: true }
-                ? _opening!
-                : Task.Run(() => ClientSession.TryOpenAsync([server], options, closing), closing);
+            if (_opening is null || (_opening.IsCompleted && Current is not { IsOpen: true }))
+            {
+                _opening = ClientSession.TryOpenAsync([server], options, closing);
+            }
+
+            opening = _opening;
         }
 
         (ClientSession? session, ErrorReply? error) = await opening.WaitAsync(cancellation).ConfigureAwait(false);

@@ -30,6 +30,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
         [typeof(ServerAddress)] = (new ServerAddressConverter(), null),
         [typeof(ListedPeer)] = (new InitialPeerConverter(), null),
         [typeof(IPEndPoint)] = (new IPEndPointConverter(), null),
+        [typeof(IRaftEngine)] = (new EngineConverter(), null),
     };
 
     private readonly List<string> _errors = [];
@@ -52,8 +53,7 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
 
     private static string Range(Int128 min, Int128 max) => FormattableString.Invariant($"must be a number from {min} to {max}");
 
-    private static bool IsCodeOnly(Type type) =>
-        type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates) || type == typeof(IRaftEngine);
+    private static bool IsCodeOnly(Type type) => type.IsAssignableTo(typeof(Delegate)) || type == typeof(TlsCertificates);
 
     // The attribute preserves the properties when the application is trimmed.
     private T Fill<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(

@@ -327,7 +327,7 @@ public sealed class RaftServerOptions
 
     /// <summary>
     /// The consensus engine; <see langword="null"/> for the built-in one. A data directory opens only with the engine that
-    /// created it, and all servers of a cluster need the same one.
+    /// created it, and all servers of a cluster need the same one. In a configuration section, it is builtin or dotnext.
     /// </summary>
     public IRaftEngine? Engine { get; set; }
 

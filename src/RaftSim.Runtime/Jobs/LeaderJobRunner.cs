@@ -55,7 +55,7 @@ internal sealed partial class LeaderJobRunner(
             return null;
         }
 
-        Tenure session = new(holder, await holder.Started.ConfigureAwait(false), server);
+        Tenure session = new(new RaftClient(server), server.Name, await holder.Started.ConfigureAwait(false), holder.Revalidate);
         Began(logger, server.Name, session.FencingNumber);
         long beganAt = time.GetTimestamp();
         Task<bool> run = Task.Run(() => TryRunAsync(job, session, holder.Token), CancellationToken.None);

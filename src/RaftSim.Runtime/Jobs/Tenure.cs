@@ -3,14 +3,23 @@ namespace RaftSim.Runtime;
 /// <summary>A leadership session: the period in which one run of a leader job may act. Thread-safe.</summary>
 public sealed class Tenure
 {
-    private readonly LeadershipSessionHolder _holder;
+    private readonly Func<bool> _isCurrent;
 
-    internal Tenure(LeadershipSessionHolder holder, ulong fencingToken, IOperator server)
+    /// <summary>Creates a session for a unit test of a job. It does not depend on who leads.</summary>
+    /// <param name="server">The server for <see cref="Raft"/>, such as one of a <see cref="LocalCluster"/>.</param>
+    /// <param name="fencingNumber">The fencing token.</param>
+    /// <param name="cancellationToken">Ends the session.</param>
+    public Tenure(IOperator server, ulong fencingNumber, CancellationToken cancellationToken = default)
+        : this(new RaftClient(server), server.Name, fencingNumber, () => !cancellationToken.IsCancellationRequested)
     {
-        _holder = holder;
+    }
+
+    internal Tenure(RaftClient raft, string server, ulong fencingToken, Func<bool> isCurrent)
+    {
+        _isCurrent = isCurrent;
         FencingNumber = fencingToken;
-        Server = server.Name;
-        Raft = new RaftClient(server);
+        Server = server;
+        Raft = raft;
     }
 
     /// <summary>
@@ -29,5 +38,5 @@ public sealed class Tenure
     /// Whether the session is still valid. This reads the clock, so right after a process pause it is already false, even if the
     /// cancellation token has not fired yet. Once false, it stays false, and the cancellation token is cancelled.
     /// </summary>
-    public bool IsCurrent => _holder.Revalidate();
+    public bool IsCurrent => _isCurrent();
 }

@@ -68,6 +68,9 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>Identifies the format of the state, if that is known. Checksums of different formats are not compared.</summary>
     internal virtual ulong StateFormat => 0;
 
+    /// <summary>The serializer of a typed state machine; <see langword="null"/> for any other.</summary>
+    internal virtual RaftSerializer? TypedSerializer => null;
+
     /// <summary>Receives the possible losses that the check of a snapshot finds.</summary>
     internal Action<string>? OnTypeProblem { get; set; }
 
@@ -102,6 +105,9 @@ public abstract class SimpleStateMachine : IStateMachine
 
     /// <summary>Describes the members of the user's types that do not survive serialization.</summary>
     internal virtual IEnumerable<string> FindTypeProblems() => [];
+
+    /// <summary>Returns a typed state as JSON; <see langword="null"/> for any other state.</summary>
+    internal virtual byte[]? StateToJson() => null;
 
     internal ReadOnlyMemory<byte> SaveToBytes()
     {

@@ -48,6 +48,11 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <summary>The serializer for all values.</summary>
     protected RaftSerializer Serializer { get; private set; }
 
+    /// <summary>The state, for the checks of a fault test.</summary>
+    internal TState CurrentState => State;
+
+    internal sealed override RaftSerializer TypedSerializer => _serializer;
+
     // Such a Load may have side effects and its own format, so it cannot be tried on a copy.
     private bool HasCustomLoad => IsOverride(Load);
 
@@ -129,6 +134,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     /// <inheritdoc/>
     protected override void Load(ReadOnlyMemory<byte> state) => State = ReadState(state);
+
+    internal sealed override byte[]? StateToJson() => StateFormat == 0 || HasCustomFormat ? null : _serializer.ToBytes(State);
 
     internal sealed override IEnumerable<string> FindTypeProblems()
     {

@@ -1,44 +1,50 @@
-using System.Text.Json.Serialization;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests typed calls to a real server.</summary>
-public sealed partial class TypedClientTests
+/// <summary>Tests the client that is bound to the types of a state machine.</summary>
+public sealed class TypedClientTests
 {
-    [Fact]
-    public async Task Typed_calls_reach_a_typed_state_machine()
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task One_registration_gives_commands_sessions_queries_and_watches(string engine)
     {
-        await using ServerHost host = TestBed.Single(new Names());
-        await host.StartAsync();
-        RaftClient raft = new(host);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(1, await session.ApplyAsync<Add, int>(new("a"), Json.Default));
-        RaftRequestException refusal =
-            await Assert.ThrowsAsync<RaftRequestException>(() => raft.ApplyAsync<Add, int>(new(null!), Json.Default));
-        Assert.Equal(RaftRequestError.Refused, refusal.Error);
-        Assert.EndsWith("Name must not be null or missing", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal(2, await raft.ApplyAsync<Add, int>(new("b"), Json.Default));
-        Assert.Equal("b", await raft.QueryAsync<int, string?>(1, Json.Default));
-        Assert.Null(await raft.QueryStaleAsync<int, string?>(2, Json.Default));
-    }
-
-    internal sealed record Add(string Name);
-
-    [JsonSerializable(typeof(Add))]
-    [JsonSerializable(typeof(List<string>))]
-    [JsonSerializable(typeof(int))]
-    internal sealed partial class Json : JsonSerializerContext;
-
-    private sealed class Names() : TypedStateMachine<List<string>, Add, int, int, string?>(Json.Default, [])
-    {
-        protected override int Apply(Add command, in AppliedEntry entry)
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(["--Raft:Name=s1", $"--Raft:Engine={engine.ToUpperInvariant()}"]);
+        builder.Services.AddSingleton<TimeProvider>(RunningTime.Clock);
+        builder.Services.AddRaftStateMachine<Cashbook>().AddRaftServer(builder.Configuration.GetSection("Raft"), options =>
         {
-            State.Add(command.Name);
-            return State.Count;
+            TestBed.Configure(options);
+            Assert.Equal(engine, options.EngineName);
+        });
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        IRaftClient<Cashbook> book = host.Services.GetRequiredService<IRaftClient<Cashbook>>();
+        IClientSession<Cashbook> shared = host.Services.GetRequiredService<IClientSession<Cashbook>>();
+
+        (Receipt first, LogIndex index) = await shared.ApplyWithIndexAsync(new Credit(5));
+        Receipt second = await book.ApplyAsync(new Debit(2));
+        await using (IClientSession<Cashbook> own = await book.OpenSessionAsync())
+        {
+            Assert.Equal(4, (await own.ApplyAsync(new Credit(1))).Balance);
         }
 
-        protected override string? Query(int query) => State.ElementAtOrDefault(query);
+        Assert.Equal(new Receipt(5, index.Value), first);
+        Assert.Equal([second], (await book.WatchAsync<Receipt>(index).FirstAsync()).Events);
+        Assert.Equal((4, 4), (await book.QueryAsync("balance"), await book.QueryStaleAsync("balance")));
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public void A_missing_server_is_named()
+    {
+        using ServiceProvider services = new ServiceCollection().AddRaftStateMachine<Cashbook>().BuildServiceProvider();
+
+        Exception error = Assert.Throws<InvalidOperationException>(services.GetRequiredService<IRaftClient<Cashbook>>);
+
+        Assert.Equal("AddRaftStateMachine needs AddRaftServer", error.Message);
     }
 }

@@ -103,6 +103,7 @@ public sealed class ConfigurationTests
     [InlineData(
         """{ "Peers": [ { "Name": "s1", "Adress": "127.0.0.1:1" } ] }""",
         "Raft:Peers:0:Adress: no such setting; the settings are Name, Address")]
+    [InlineData("""{ "Engine": "etcd" }""", "Raft:Engine \"etcd\": must be builtin or dotnext")]
     public void A_value_that_cannot_be_bound_is_reported(string json, string line)
     {
         OptionsValidationException wrong = Assert.Throws<OptionsValidationException>(() => Read(Way.AddRaftServer, json));
