@@ -21,4 +21,4 @@ internal sealed record ServerReplica(
     int Number, LogIndex RestoredFrom, LogIndex Applied, IStateMachine Machine, Func<ReadOnlyMemory<byte>, QueryResult> Query);
 
 /// <summary>What a replica that was never restored returns at the end of the log.</summary>
-internal sealed record FinalState(IReadOnlyList<(byte[] Query, QueryResult Result)> Queries, ulong? Checksum);
+internal sealed record FinalState(IReadOnlyList<(byte[] Query, QueryResult Result)> Queries, StateSample State);

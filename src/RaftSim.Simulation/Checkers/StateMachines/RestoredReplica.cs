@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Reflection;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -26,7 +27,7 @@ internal enum ReplicaKind
 }
 
 /// <summary>Replays a log on a replica that is often restored from its snapshot, and requires the same results.</summary>
-internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
+internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind, IPayloadFormatter formatter)
 {
     // Each of the first commands gets a restore, so that a failure shrinks to few commands.
     private const int FirstCommands = 16;
@@ -61,8 +62,7 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
     public static IEnumerable<ReplicaKind> KindsFor(ReplicaFactory replicas, IStateMachine newest) =>
         Enum.GetValues<ReplicaKind>().Where(kind => kind switch
         {
-            // SimpleStateMachine saves its whole state at the capture, and loads it at the commit.
-            ReplicaKind.LateRead or ReplicaKind.AbandonedRestore => newest is not SimpleStateMachine,
+            ReplicaKind.LateRead or ReplicaKind.AbandonedRestore => HasOwnSnapshots(newest),
             ReplicaKind.OtherVersion => replicas.Older is not null && newest is not (IDiskStateMachine or { IsAddedLater: true }),
             _ => true,
         });
@@ -92,6 +92,16 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
         {
             CultureInfo.CurrentCulture = _own;
         }
+    }
+
+    // SimpleStateMachine saves its whole state at the capture, and loads it at the commit. But a derived class can implement
+    // the interface again.
+    private static bool HasOwnSnapshots(IStateMachine machine)
+    {
+        InterfaceMapping map = machine.GetType().GetInterfaceMap(typeof(IStateMachine));
+        return machine is IDiskStateMachine || map.TargetMethods
+            .Where((_, at) => map.InterfaceMethods[at].Name is nameof(machine.Capture) or nameof(machine.BeginRestore))
+            .Any(static method => method.DeclaringType != typeof(SimpleStateMachine));
     }
 
     // Returns false if it has ended early: at an entry that the older version may not know, or inside an operator's restore.
@@ -125,8 +135,9 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
             if (applied.IsCommand && !result.Span.SequenceEqual(applied.Result.Span))
             {
                 throw Mismatch(
-                    $"responds to the command {ByteFormatter.Of(applied.Entry.Payload.Span)} with {ByteFormatter.Of(result.Span)}"
-                    + $", but the original state machine returned {ByteFormatter.Of(applied.Result.Span)}");
+                    $"responds to the command {formatter.FormatRequest(applied.Entry.Payload, isQuery: false)} with "
+                    + $"{formatter.FormatResult(result, isQuery: false)}, but the original state machine returned "
+                    + formatter.FormatResult(applied.Result, isQuery: false));
             }
         }
 
@@ -142,8 +153,13 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
                 // If the snapshot wrongly includes an idempotent command, applying the command again would hide that.
                 (byte[], QueryResult)[] before =
                     [.. end.Queries.Take(LateQueriesMax).Select(sample => (sample.Query, source.Query(sample.Query)))];
+                StateSample state = new(source.Machine);
                 Restore(toOlder: false, () => source.Apply(next));
-                Require(new FinalState(_replica == source ? [] : before, Checksum: null));
+                if (_replica != source)
+                {
+                    Require(new FinalState(before, state));
+                }
+
                 break;
             case ReplicaKind.AbandonedRestore:
                 _spare ??= replicas.Create();
@@ -193,9 +209,9 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
             Require(query, expected);
         }
 
-        if (end.Checksum is { } checksum && checksum != (_replica.Machine.GetStateChecksum() ?? checksum))
+        if (end.State.FindDifference(_replica.Machine) is { } difference)
         {
-            throw Mismatch("has another checksum than the original state machine");
+            throw Mismatch($"has another checksum than the original state machine{difference}");
         }
     }
 
@@ -206,8 +222,9 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind)
         if (!ResultDeterminism.Same(actual, expected)
             && (kind, actual.Result, expected.Result) is not (ReplicaKind.OtherCulture, null, null))
         {
-            throw Mismatch($"responds to the query {ByteFormatter.Of(query.Span)} with {ResultDeterminism.Format(actual)}, but "
-                + $"the original state machine returned {ResultDeterminism.Format(expected)}");
+            throw Mismatch($"responds to the query {formatter.FormatRequest(query, isQuery: true)} with "
+                + $"{ResultDeterminism.Format(actual, formatter)}, but the original state machine returned "
+                + ResultDeterminism.Format(expected, formatter));
         }
     }
 

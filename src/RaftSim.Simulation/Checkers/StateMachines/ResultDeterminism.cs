@@ -26,6 +26,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _checkpointReplica;
 
+    public IPayloadFormatter Formatter { get; set; } = new UntypedFormatter();
+
     /// <summary>Whether any results were compared.</summary>
     public bool HasChecked { get; private set; }
 
@@ -57,7 +59,7 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             {
                 AppliedResult suspect = applied.RestoredFrom > LogIndex.Zero ? applied : first;
                 throw Mismatch(
-                    $"{Describe(applied)}, but server {first.Server} with {ByteFormatter.Of(first.Result.Span)}",
+                    $"{Describe(applied)}, but server {first.Server} with {FormatResult(first.Result)}",
                     suspect.Server, suspect.RestoredFrom, applied.IsUpgraded != first.IsUpgraded);
             }
         }
@@ -149,16 +151,17 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             log.Add(new(entry, replica.Apply(entry), IsCommand: true, Server: 0, default, IsUpgraded: true));
         }
 
-        FinalState end = new([.. queries.Select(query => (query, replica.Query(query)))], replica.Machine.GetStateChecksum());
+        FinalState end = new([.. queries.Select(query => (query, replica.Query(query)))], new(replica.Machine));
         foreach (ReplicaKind kind in RestoredReplica.KindsFor(replicas, replica.Machine))
         {
-            HasChecked |= new RestoredReplica(replicas, kind).Replay(log, observed, end);
+            HasChecked |= new RestoredReplica(replicas, kind, Formatter).Replay(log, observed, end);
         }
     }
 
     /// <summary>Formats a query result.</summary>
-    public static string Format(QueryResult actual) =>
-        actual.Result is { } result ? ByteFormatter.Of(result.Span) : $"an error ({actual.Error})";
+    public static string Format(QueryResult actual, IPayloadFormatter? formatter = null) => actual.Result is { } result
+        ? (formatter ?? new UntypedFormatter()).FormatResult(result, isQuery: true)
+        : $"an error ({actual.Error})";
 
     /// <summary>Whether two query results have the same value or the same error.</summary>
     public static bool Same(QueryResult one, QueryResult other) =>
@@ -168,9 +171,11 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
 
     private static bool Same(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other) => one.Span.SequenceEqual(other.Span);
 
-    private static string Describe(in AppliedResult applied) =>
-        $"server {applied.Server} replied to command {ByteFormatter.Of(applied.Entry.Payload.Span)} at index "
-            + $"{applied.Entry.Index} with {ByteFormatter.Of(applied.Result.Span)}";
+    private string FormatResult(ReadOnlyMemory<byte> result) => Formatter.FormatResult(result, isQuery: false);
+
+    private string Describe(in AppliedResult applied) =>
+        $"server {applied.Server} replied to command {Formatter.FormatRequest(applied.Entry.Payload, isQuery: false)} at index "
+            + $"{applied.Entry.Index} with {FormatResult(applied.Result)}";
 
     private void CompareAtTheirIndexes(List<ObservedQuery> queries)
     {
@@ -191,7 +196,7 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             if (applied.IsCommand && !Same(applied.Result, result))
             {
                 throw Mismatch(
-                    $"{Describe(applied)}, but a replica that applied the same commands with {ByteFormatter.Of(result.Span)}",
+                    $"{Describe(applied)}, but a replica that applied the same commands with {FormatResult(result)}",
                     applied.Server, applied.RestoredFrom, !applied.IsUpgraded && replicas.Older is not null);
             }
         }
@@ -204,11 +209,12 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             Compare(new(server.Number, server.RestoredFrom, Last, query, server.Query(query)), expected);
         }
 
-        if (server.Machine.CodeVersion == replica.Machine.CodeVersion && server.Machine.GetStateChecksum() is { } checksum
-            && checksum != (replica.Machine.GetStateChecksum() ?? checksum))
+        if (server.Machine.CodeVersion == replica.Machine.CodeVersion
+            && new StateSample(replica.Machine).FindDifference(server.Machine) is { } difference)
         {
             throw Mismatch(
-                $"server {server.Number} has another checksum after index {Last} than a replica that applied the same commands",
+                $"server {server.Number} has another checksum after index {Last} than a replica that applied the same commands"
+                    + difference,
                 server.Number, server.RestoredFrom, areOtherVersions: false);
         }
     }
@@ -221,8 +227,9 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         if (!Same(query.Result, expected))
         {
             throw Mismatch(
-                $"server {query.Server} replied to the query {ByteFormatter.Of(query.Query.Span)} after index {query.Index} with "
-                    + $"{Format(query.Result)}, but a replica that has applied the same commands returns {Format(expected)}",
+                $"server {query.Server} replied to the query {Formatter.FormatRequest(query.Query, isQuery: true)} after index "
+                    + $"{query.Index} with {Format(query.Result, Formatter)}, but a replica that has applied the same commands "
+                    + $"returns {Format(expected, Formatter)}",
                 query.Server, query.RestoredFrom, areOtherVersions: false);
         }
     }
