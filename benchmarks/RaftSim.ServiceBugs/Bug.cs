@@ -18,8 +18,13 @@ internal enum Bug
     CultureParsing,
     VersionSkew,
     JobWithoutFencing,
+    JobActsOnEarlierRead,
+    JobIgnoresCancellation,
     WrongResult,
     CheckThenAct,
     StaleRead,
     BlindRetry,
+    RetryAfterTimeout,
+    RetryAfterCheck,
+    UnknownAsFailure,
 }

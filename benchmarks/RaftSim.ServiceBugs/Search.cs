@@ -26,7 +26,7 @@ internal sealed partial record Search(FaultTestException? Failure, int Schedules
         return new(recorder.Failure, recorder.Schedules, Environment.CpuUsage.TotalTime - before);
     }
 
-    [GeneratedRegex(@"FaultStep\.(?!Leader|Clients)", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
+    [GeneratedRegex(@"(?:FaultStep|test)\.(?!Leader|Clients)", RegexOptions.None, matchTimeoutMilliseconds: 10_000)]
     private static partial Regex Step();
 
 #pragma warning disable RCS1168 // F# names all parameters of this interface "value".

@@ -1,209 +1,163 @@
-using System.Buffers;
 using System.Globalization;
 using System.Security.Cryptography;
-using System.Text;
-using System.Text.Json;
 using RaftSim.Server;
 
 namespace RaftSim.ServiceBugs;
 
+internal sealed class StoreState
+{
+    public Dictionary<string, string> Values { get; init; } = [];
+
+    public Dictionary<string, long> Leases { get; init; } = [];
+
+    public List<string> Jobs { get; init; } = [];
+
+    public long Now { get; set; }
+
+    public long LastLeaseId { get; set; }
+
+    public long Count { get; set; }
+
+    public ulong Fence { get; set; }
+
+    public decimal Balance { get; set; }
+}
+
 /// <summary>A key-value store with leases, a job queue and a balance. Version 2 can also append to a value.</summary>
-internal sealed class Store(Bug bug, int version) : IStateMachine
+internal class Store(Bug bug, int version)
+    : TypedStateMachine<StoreState, StoreCommand, string, StoreQuery, string>(StoreJson.Default, new())
 {
     private static long _staticLeaseId;
 
-    private State _state = new();
+    private long _unsavedLeaseId;
 
-    public int CodeVersion => version;
+    public override int CodeVersion => version;
 
-    public int RequiredVersion(ReadOnlyMemory<byte> command) =>
-        WordsOf(command) is ["append", ..] && bug != Bug.VersionSkew ? 2 : 0;
+    protected Bug Bug => bug;
 
-    public void ValidateCommand(ReadOnlyMemory<byte> command)
+    public static Store With(Bug bug, int version) =>
+        bug is Bug.SnapshotSharesState or Bug.RestoreClearsEarly or Bug.LoadKeepsOldState
+            ? new CustomSnapshotStore(bug, version)
+            : new Store(bug, version);
+
+    protected override int RequiredVersion(StoreCommand command) => command is Append && bug != Bug.VersionSkew ? 2 : 0;
+
+    protected override void ValidateCommand(StoreCommand command)
     {
-        if (WordsOf(command) is ["append", ..] && version < 2)
+        if (command is Append && version < 2)
         {
             throw new FormatException("unknown command");
         }
     }
 
-    public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+    protected override string Apply(StoreCommand command, in AppliedEntry entry)
     {
-        _state.Now = bug == Bug.WallClock
+        State.Now = bug == Bug.WallClock
             ? TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()
             : (long)entry.ClusterTime.TotalMilliseconds;
-        result.Write(Encoding.UTF8.GetBytes(WordsOf(entry.Payload) switch
+        return command switch
         {
-            ["put", var key, var value] => Put(key, value),
-            ["append", var key, var value] when version >= 2 => Put(key, Get(key) + value),
-            ["create", var key, var value] => Get(key).Length == 0 ? Put(key, value) : "exists",
-            ["delete", var key] => _state.Values.Remove(key) ? "ok" : "missing",
-            ["increment"] => Text(++_state.Count),
-            ["deposit", var amount] => Deposit(amount),
-            ["push", var job] => Push(job),
-            ["pop"] => Pop(),
-            ["lease", var name, var milliseconds] => Lease(name, Number(milliseconds)),
-            ["evict"] => Evict(),
-            ["sweep", var token] => Sweep(Number(token)),
+            Put put => SetValue(put.Key, put.Value),
+            Append append when version >= 2 => SetValue(append.Key, ValueOf(append.Key) + append.Value),
+            Create create => ValueOf(create.Key).Length == 0 ? SetValue(create.Key, create.Value) : "exists",
+            Delete delete => State.Values.Remove(delete.Key) ? "ok" : "missing",
+            Purge { IfValue: not null } purge when ValueOf(purge.Key) != purge.IfValue => "kept",
+            Purge purge => State.Values.Remove(purge.Key) ? "ok" : "kept",
+            Increment => Text(++State.Count),
+            Deposit deposit => AddToBalance(deposit.Amount),
+            Push push => Enqueue(push.Job),
+            Pop => Dequeue(),
+            Lease lease => Acquire(lease),
+            Evict => EvictLease(),
+            Sweep sweep => CheckFence(sweep.FencingToken),
             _ => throw new FormatException("unknown command"),
-        }));
+        };
     }
 
-    public void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => result.Write(Encoding.UTF8.GetBytes(
-        WordsOf(query) switch
-        {
-            ["get", var key] => Get(key),
-            ["held", var name] => IsHeld(name) ? "yes" : "no",
-            _ => Text(_state.Count),
-        }));
-
-    public ISnapshotSource Capture()
+    protected override string Query(StoreQuery query) => query switch
     {
-        Lazy<MemoryStream> saved = new(() => new(JsonSerializer.SerializeToUtf8Bytes(
-            bug == Bug.SnapshotOmitsField ? _state with { LastLeaseId = 0 } : _state)));
-        if (bug != Bug.SnapshotSharesState)
-        {
-            // Serializes now, before later commands change the state.
-            _ = saved.Value;
-        }
-
-        return new Source(saved);
-    }
-
-    public ISnapshotSink BeginRestore()
-    {
-        _state = bug == Bug.RestoreClearsEarly ? new() : _state;
-        return new Sink(Load);
-    }
-
-    private static string[] WordsOf(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span).Split(' ');
+        Get get => ValueOf(get.Key),
+        IsHeld lease => HasLease(lease.Name) ? "yes" : "no",
+        FindKey find => State.Values.Keys.Order(StringComparer.Ordinal).FirstOrDefault(key => ValueOf(key) == find.Value, ""),
+        _ => Text(State.Count),
+    };
 
     private static string Text(decimal number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+    private string ValueOf(string key) => State.Values.GetValueOrDefault(key, "");
 
-    private void Load(State loaded)
+    private string SetValue(string key, string value)
     {
-        foreach ((string key, string value) in bug == Bug.LoadKeepsOldState ? _state.Values : [])
-        {
-            loaded.Values.TryAdd(key, value);
-        }
-
-        _state = loaded;
-    }
-
-    private string Get(string key) => _state.Values.GetValueOrDefault(key, "");
-
-    private string Put(string key, string value)
-    {
-        _state.Values[key] = value;
+        State.Values[key] = value;
         return "ok";
     }
 
-    private string Deposit(string amount)
+    private string AddToBalance(string amount)
     {
         CultureInfo culture = bug == Bug.CultureParsing ? CultureInfo.CurrentCulture : CultureInfo.InvariantCulture;
-        return Text(_state.Balance += decimal.Parse(amount, culture));
+        State.Balance += decimal.Parse(amount, culture);
+        return Text(State.Balance);
     }
 
-    private string Push(string job)
+    private string Enqueue(string job)
     {
-        if (bug == Bug.ThrowsInRareState && _state.Jobs.Count >= 5 && _state.Jobs[0] == job)
+        if (bug == Bug.ThrowsInRareState && State.Jobs.Count >= 5 && State.Jobs[0] == job)
         {
             throw new InvalidOperationException("the job is already at the head");
         }
 
-        _state.Jobs.Insert(bug == Bug.WrongResult && _state.Jobs.Count == 2 ? 1 : _state.Jobs.Count, job);
+        State.Jobs.Insert(bug == Bug.WrongResult && State.Jobs.Count == 2 ? 1 : State.Jobs.Count, job);
         return "ok";
     }
 
-    private string Pop()
+    private string Dequeue()
     {
-        string job = _state.Jobs.FirstOrDefault("none");
-        _state.Jobs.Remove(job);
+        string job = State.Jobs.FirstOrDefault("none");
+        State.Jobs.Remove(job);
         return job;
     }
 
-    private string Lease(string name, long milliseconds)
+    private string Acquire(Lease lease)
     {
-        if (_state.Leases.GetValueOrDefault(name) > _state.Now)
+        if (State.Leases.GetValueOrDefault(lease.Name) > State.Now)
         {
             return "held";
         }
 
-        _state.Leases[name] = _state.Now + milliseconds + (bug == Bug.RandomInApply ? RandomNumberGenerator.GetInt32(100) : 0);
+        int jitter = bug == Bug.RandomInApply ? RandomNumberGenerator.GetInt32(100) : 0;
+        State.Leases[lease.Name] = State.Now + lease.Milliseconds + jitter;
         return bug switch
         {
             Bug.GuidInApply => Guid.NewGuid().ToString(),
             Bug.StaticState => Text(Interlocked.Increment(ref _staticLeaseId)),
-            _ => Text(++_state.LastLeaseId),
+            Bug.SnapshotOmitsField => Text(++_unsavedLeaseId),
+            _ => Text(++State.LastLeaseId),
         };
     }
 
-    private bool IsHeld(string name)
+    private bool HasLease(string name)
     {
-        bool isHeld = _state.Leases.GetValueOrDefault(name) > _state.Now;
+        bool isHeld = State.Leases.GetValueOrDefault(name) > State.Now;
         if (!isHeld && bug == Bug.QueryMutates)
         {
-            _state.Leases.Remove(name);
+            State.Leases.Remove(name);
         }
 
         return isHeld;
     }
 
-    private string Evict()
+    private string EvictLease()
     {
-        IEnumerable<string> names = _state.Leases.Keys;
+        IEnumerable<string> names = State.Leases.Keys;
         string name = (bug == Bug.DictionaryOrder ? names : names.Order(StringComparer.Ordinal)).FirstOrDefault("none");
-        _state.Leases.Remove(name);
+        State.Leases.Remove(name);
         return name;
     }
 
-    private string Sweep(long token)
+    private string CheckFence(ulong token)
     {
-        bool isStale = token < _state.Fence && bug != Bug.JobWithoutFencing;
-        _state.Fence = Math.Max(_state.Fence, token);
+        bool isStale = token < State.Fence && bug != Bug.JobWithoutFencing;
+        State.Fence = Math.Max(State.Fence, token);
         return isStale ? "stale" : "ok";
-    }
-
-    private sealed record State
-    {
-        public Dictionary<string, string> Values { get; init; } = [];
-
-        public Dictionary<string, long> Leases { get; init; } = [];
-
-        public List<string> Jobs { get; init; } = [];
-
-        public long Now { get; set; }
-
-        public long LastLeaseId { get; set; }
-
-        public long Count { get; set; }
-
-        public long Fence { get; set; }
-
-        public decimal Balance { get; set; }
-    }
-
-    private sealed class Source(Lazy<MemoryStream> saved) : ISnapshotSource
-    {
-        public int Read(Span<byte> buffer) => saved.Value.Read(buffer);
-
-        public void Dispose()
-        {
-        }
-    }
-
-    private sealed class Sink(Action<State> load) : ISnapshotSink
-    {
-        private readonly ArrayBufferWriter<byte> _bytes = new();
-
-        public void Write(ReadOnlySpan<byte> bytes) => _bytes.Write(bytes);
-
-        public void Commit() => load(JsonSerializer.Deserialize<State>(_bytes.WrittenSpan)!);
-
-        public void Dispose()
-        {
-        }
     }
 }

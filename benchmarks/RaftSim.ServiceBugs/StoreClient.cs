@@ -1,46 +1,76 @@
-using System.Text;
+using Polly;
+using Polly.Timeout;
 using RaftSim.Runtime;
-using RaftSim.Testing;
 
 namespace RaftSim.ServiceBugs;
 
-/// <summary>The client code of the <see cref="Store"/>.</summary>
-internal sealed class StoreClient(Bug bug)
+/// <summary>The client code of the <see cref="Store"/>: a total timeout, retries, and a timeout for each attempt.</summary>
+internal sealed class StoreClient
 {
-    private const int AttemptsMax = 5;
+    private readonly Bug _bug;
+    private readonly IRaftClient<Store> _store;
+    private readonly IClientSession<Store> _session;
+    private readonly ResiliencePipeline _pipeline;
 
-    public async Task<string> CallAsync(FaultClient client, string operation)
+    public StoreClient(Bug bug, IRaftClient<Store> store, IClientSession<Store> session, TimeProvider time)
     {
-        byte[] bytes = Encoding.UTF8.GetBytes(operation);
-        ReadOnlyMemory<byte> result = operation.Split(' ') switch
-        {
-            ["get", _] when bug == Bug.StaleRead => await client.Raft.QueryStaleAsync(bytes),
-            ["get" or "held" or "count", ..] => await client.Raft.QueryAsync(bytes),
-            ["create", var key, var value] when bug == Bug.CheckThenAct => await CreateAsync(client.Raft, key, value),
-            ["increment"] when bug == Bug.BlindRetry => await RetryAsync(client, bytes),
-            ["increment"] => await (await client.GetSessionAsync()).ApplyAsync(bytes),
-            _ => await client.Raft.ApplyAsync(bytes),
-        };
-        return Encoding.UTF8.GetString(result.Span);
+        _bug = bug;
+        _store = store;
+        _session = session;
+        _pipeline = new ResiliencePipelineBuilder { TimeProvider = time }
+            .AddTimeout(TimeSpan.FromMilliseconds(1_500))
+            .AddRetry(new()
+            {
+                Delay = TimeSpan.FromMilliseconds(100),
+                ShouldHandle = new PredicateBuilder().Handle<Exception>(MayRetry),
+            })
+            .AddTimeout(TimeSpan.FromMilliseconds(700))
+            .Build();
     }
 
-    private static async Task<ReadOnlyMemory<byte>> CreateAsync(RaftClient raft, string key, string value) =>
-        (await raft.QueryAsync(Encoding.UTF8.GetBytes($"get {key}"))).IsEmpty
-            ? await raft.ApplyAsync(Encoding.UTF8.GetBytes($"put {key} {value}"))
-            : "exists"u8.ToArray();
+    /// <summary>Returns whether an exception tells the application that its command was not applied.</summary>
+    public static bool IsNotApplied(Bug bug, Exception failure) => failure is RaftRequestException request
+        && (request.IsTransient || request.Error == RaftRequestError.Refused || bug == Bug.UnknownAsFailure);
 
-    private static async Task<ReadOnlyMemory<byte>> RetryAsync(FaultClient client, byte[] command)
+    public Task<string> QueryAsync(StoreQuery query) =>
+        _bug == Bug.StaleRead && query is Get ? _store.QueryStaleAsync(query) : _store.QueryAsync(query);
+
+    public async Task<string> ApplyAsync(StoreCommand command) =>
+        await _pipeline.ExecuteAsync(async token => await AttemptAsync(command, token));
+
+    private bool MayRetry(Exception failure) => failure switch
     {
-        for (int attempt = 1; ; attempt++)
+        RaftRequestException { Error: RaftRequestError.OutcomeUnknown } => _bug == Bug.BlindRetry,
+        RaftRequestException request => request.IsTransient,
+        TimeoutRejectedException => _bug == Bug.RetryAfterTimeout,
+        _ => false,
+    };
+
+    private Task<string> AttemptAsync(StoreCommand command, CancellationToken token) => command switch
+    {
+        Create create when _bug == Bug.CheckThenAct => CheckThenPutAsync(create, token),
+        Put put when _bug == Bug.RetryAfterCheck => PutUntilVisibleAsync(put, token),
+        Increment => _session.ApplyAsync(command, token),
+        _ => _store.ApplyAsync(command, token),
+    };
+
+    private async Task<string> CheckThenPutAsync(Create create, CancellationToken token)
+    {
+        string value = await _store.QueryAsync(new Get(create.Key), token);
+        return value.Length > 0 ? "exists" : await _store.ApplyAsync(new Put(create.Key, create.Value), token);
+    }
+
+    // The first attempt may still be applied after the check, and after later commands.
+    private async Task<string> PutUntilVisibleAsync(Put put, CancellationToken token)
+    {
+        try
         {
-            try
-            {
-                return await client.Raft.ApplyAsync(command);
-            }
-            catch (RaftRequestException) when (attempt < AttemptsMax)
-            {
-                await Task.Delay(TimeSpan.FromMilliseconds(100), client.Time);
-            }
+            return await _store.ApplyAsync(put, token);
+        }
+        catch (RaftRequestException e) when (e.Error == RaftRequestError.OutcomeUnknown)
+        {
+            string value = await _store.QueryAsync(new Get(put.Key), token);
+            return value == put.Value ? "ok" : await _store.ApplyAsync(put, token);
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Testing;
@@ -9,56 +8,69 @@ namespace RaftSim.ServiceBugs;
 /// <summary>The one property of the <see cref="Store"/>. It is the same for every bug, and has the default schedules.</summary>
 internal static class StoreTest
 {
+    /// <summary>The number of schedules in docs/FAULT_TESTS.md.</summary>
+    public const int MaxTest = 20;
+
     private static readonly Gen<string> _keys = Gen.Elements("a", "b", "c");
     private static readonly Gen<string> _values = Gen.Elements("1", "2", "3", "4", "5");
 
-    public static FaultTest<Store> Of(Bug bug, FaultTarget target) => new(() => new Store(bug, version: 1))
-    {
-        Target = target,
-        UpgradedStateMachine = () => new Store(bug, version: 2),
-        LeaderJob = static token => Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"sweep {token}")),
-        Client = new StoreClient(bug).CallAsync,
-        Model = SequentialModel.Of("", Apply, static (state, query) => query is "count" ? Text(Number(state)) : state, KeyOf),
-        Schedules =
+    public static FaultTest<Store> Of(Bug bug, FaultTarget target) =>
+        WithDefaultModel(bug, target).WithModel("", Apply, Query, KeyOf, KeyOf);
+
+    /// <summary>Returns the property with the state machine as the model of the client code.</summary>
+    public static FaultTest<Store> WithDefaultModel(Bug bug, FaultTarget target) =>
+        new FaultTest<Store>(() => Store.With(bug, version: 1))
         {
-            Commands = Gen.OneOf(
-                Gen.Elements("put", "append", "create", "create").Zip(_keys)
-                    .Zip(_values, static (one, value) => $"{one.Item1} {one.Item2} {value}"),
-                _keys.Select(static key => $"delete {key}"),
-                Gen.Elements("increment", "increment", "deposit 1.5", "pop", "pop", "evict"),
-                _values.Select(static job => $"push {job}"),
-                _keys.Zip(Gen.Elements("20", "100", "500"), static (name, time) => $"lease {name} {time}"),
-                Gen.Elements("increment", "pop", "evict")).Select(Encoding.UTF8.GetBytes),
-            Queries = Gen.OneOf(
-                _keys.Select(static key => $"get {key}"), _keys.Select(static name => $"held {name}"), Gen.Constant("count"))
-                .Select(Encoding.UTF8.GetBytes),
-        },
-    };
+            Target = target,
+            UpgradedStateMachine = () => Store.With(bug, version: 2),
+        }
+        .WithCommands(_keys.Zip(_values, static (key, value) => new Put(key, value)))
+        .WithCommands(_keys.Zip(_values, static (key, value) => new Append(key, value)))
+        .WithCommands(_keys.Zip(_values, static (key, value) => new Create(key, value)))
+        .WithCommands(_keys.Select(static key => new Delete(key)))
+        .WithCommands(_values.Select(static job => new Push(job)))
+        .WithCommands(Gen.Constant(new Pop()))
+        .WithCommands(Gen.Constant(new Increment()))
+        .WithCommands(_keys.Zip(Gen.Elements(20, 100, 500), static (name, time) => new Lease(name, time)))
+        .WithCommands(Gen.Elements<StoreCommand>(new Evict(), new Deposit("1.5")))
+        .WithQueries(_keys.Select(static key => new Get(key)))
+        .WithQueries(_keys.Select(static name => new IsHeld(name)))
+        .WithQueries(Gen.Constant(new GetCount()))
+        .WithLeaderJob(client => new Sweeper(bug, client.Raft, client.Time))
+        .WithClient(
+            client => new StoreClient(bug, client.Raft, client.Session, client.Time),
+            static (client, command) => client.ApplyAsync(command),
+            static (client, query) => client.QueryAsync(query),
+            isFailed: failure => StoreClient.IsNotApplied(bug, failure));
 
     // Leases depend on time, and the balance has no invariant, so only the replicas check them.
-    private static string? KeyOf(string operation) => operation.Split(' ') switch
+    private static string? KeyOf(object operation) => operation switch
     {
-        ["put" or "append" or "create" or "delete" or "get", var key, ..] => key,
-        ["increment" or "count"] => "counter",
-        ["push" or "pop", ..] => "queue",
-        ["sweep", _] => "fence",
+        KeyCommand command => command.Key,
+        Get get => get.Key,
+        Increment or GetCount => "counter",
+        Push or Pop => "queue",
+        Sweep => "fence",
         _ => null,
     };
 
-    private static (string State, string? Result) Apply(string state, string command) => command.Split(' ') switch
+    private static (string State, string Result) Apply(string state, StoreCommand command) => command switch
     {
-        ["put", _, var value] => (value, "ok"),
-        ["append", _, var value] => (state + value, "ok"),
-        ["create", _, var value] => state.Length == 0 ? (value, "ok") : (state, "exists"),
-        ["delete", _] => ("", state.Length == 0 ? "missing" : "ok"),
-        ["increment"] => (Text(Number(state) + 1), Text(Number(state) + 1)),
-        ["push", var job] => (state + job, "ok"),
-        ["pop"] => state.Length == 0 ? (state, "none") : (state[1..], state[..1]),
-        [_, var token] => Number(token) < Number(state) ? (state, "stale") : (token, "ok"),
+        Put put => (put.Value, "ok"),
+        Append append => (state + append.Value, "ok"),
+        Create create => state.Length == 0 ? (create.Value, "ok") : (state, "exists"),
+        Delete => ("", state.Length == 0 ? "missing" : "ok"),
+        Purge => state == Sweeper.Obsolete ? ("", "ok") : (state, "kept"),
+        Increment => (Text(Number(state) + 1), Text(Number(state) + 1)),
+        Push push => (state + push.Job, "ok"),
+        Pop => state.Length == 0 ? (state, "none") : (state[1..], state[..1]),
+        Sweep sweep => sweep.FencingToken < Number(state) ? (state, "stale") : (Text(sweep.FencingToken), "ok"),
         _ => throw new ArgumentException($"{command}: the model does not know it", nameof(command)),
     };
 
-    private static long Number(string text) => text.Length == 0 ? 0 : long.Parse(text, CultureInfo.InvariantCulture);
+    private static string Query(string state, StoreQuery query) => query is GetCount ? Text(Number(state)) : state;
 
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static ulong Number(string text) => text.Length == 0 ? 0 : ulong.Parse(text, CultureInfo.InvariantCulture);
+
+    private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
 }

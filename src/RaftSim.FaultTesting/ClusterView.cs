@@ -8,8 +8,11 @@ namespace RaftSim.Testing;
 public sealed class ClusterView<TMachine>
     where TMachine : class, IStateMachine
 {
+    private readonly ScheduleRun _run;
+
     private ClusterView(ScheduleRun run, AutopilotState? health, AutopilotConfig? autopilot)
     {
+        _run = run;
         ClusterDriver cluster = run.Cluster;
         Servers = [.. Enumerable.Range(0, cluster.Count).Select(server => new ServerView(cluster, server, health))];
         Leader = cluster.Leader is int leader && leader < Servers.Count ? Servers[leader] : null;
@@ -42,7 +45,14 @@ public sealed class ClusterView<TMachine>
     public IReadOnlyList<TMachine> StateMachines { get; }
 
     /// <summary>All commands and queries for the state machine so far, in the order in which they were sent.</summary>
-    public IReadOnlyList<ClientRequest> Requests { get; }
+    public IReadOnlyList<ClientRequest> Requests
+    {
+        get
+        {
+            _run.WereRequestsInspected = true;
+            return field;
+        }
+    }
 
     internal static async Task CheckAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)
     {

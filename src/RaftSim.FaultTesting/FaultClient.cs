@@ -1,16 +1,19 @@
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Testing;
 
 /// <summary>What the client code of a fault test may use. Each client has its own, and runs one operation at a time.</summary>
 public sealed class FaultClient
 {
+    private readonly IOperator _server;
     private ClientSession? _session;
 
-    internal FaultClient(int number, RaftClient raft, TimeProvider time)
+    internal FaultClient(int number, IOperator server, TimeProvider time)
     {
+        _server = server;
         Number = number;
-        Raft = raft;
+        Raft = new(server) { ConfigureSession = ConfigureSession };
         Time = time;
     }
 
@@ -29,4 +32,42 @@ public sealed class FaultClient
     /// <summary>Returns this client's session, which the first call opens.</summary>
     /// <exception cref="RaftRequestException">No session could be opened.</exception>
     public async Task<ClientSession> GetSessionAsync() => _session ??= await Raft.OpenSessionAsync().ConfigureAwait(false);
+
+    /// <summary>Sends an operator's request, such as one for autopilot's configuration.</summary>
+    /// <typeparam name="TReply">The type of the reply to the request.</typeparam>
+    /// <exception cref="RaftRequestException">The request failed.</exception>
+    public async Task<TReply> RequestAsync<TReply>(ServerRequest request, CancellationToken cancellationToken = default)
+        where TReply : ServerReply =>
+        RaftClient.Expect<TReply>(await _server.RequestAsync(request, cancellationToken).ConfigureAwait(false));
+
+    internal ClientSession CreateReopeningSession() => ClientSession.AutoReopening(_server, ConfigureSession(new()));
+
+    // Disposing a session that renews itself would continue on the thread pool. A run is shorter than a session's lifetime.
+    private ClientSessionOptions ConfigureSession(ClientSessionOptions options) =>
+        options with { Time = Time, KeepsAlive = false };
+}
+
+/// <summary>The services that typed client code or a leader job gets from dependency injection in production.</summary>
+/// <typeparam name="TMachine">The state machine.</typeparam>
+public sealed class FaultClient<TMachine>
+{
+    internal FaultClient(FaultClient client, RaftSerializer serializer)
+    {
+        Number = client.Number;
+        Raft = new TypedClient<TMachine>(client.Raft, serializer);
+        Session = new TypedSession<TMachine>(client.CreateReopeningSession(), serializer);
+        Time = client.Time;
+    }
+
+    /// <inheritdoc cref="FaultClient.Number"/>
+    public int Number { get; }
+
+    /// <inheritdoc cref="FaultClient.Raft"/>
+    public IRaftClient<TMachine> Raft { get; }
+
+    /// <summary>This client's session, which its first command opens.</summary>
+    public IClientSession<TMachine> Session { get; }
+
+    /// <inheritdoc cref="FaultClient.Time"/>
+    public TimeProvider Time { get; }
 }

@@ -9,14 +9,20 @@ namespace RaftSim.Testing;
 /// <summary>
 /// A property of a replicated state machine under faults. Every run also checks that no acknowledged write is lost, that no read
 /// is stale, that all servers and a reference replica compute the same results, and that the cluster converges after healing.
+/// For a typed state machine, continue with <see cref="TypedFaultTestExtensions"/>.
 /// </summary>
 /// <typeparam name="TMachine">The state machine.</typeparam>
 /// <param name="createStateMachine">Creates a new state machine, at every start of every server.</param>
-public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
+public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaultTest<TMachine, TMachine>
     where TMachine : class, IStateMachine
 {
     private const int SimulatedRunsMax = 1_000;
     private const int RealRunsMax = 100;
+    private const int TrialCommands = 500;
+    private const int TrialCommandsPerClient = 100;
+    private const int TrialSize = 100;
+
+    private readonly Lock _gate = new();
 
     /// <summary>The kind of cluster that runs the schedules. Default: the simulator.</summary>
     public FaultTarget Target { get; init; } = FaultTarget.Simulator;
@@ -32,6 +38,12 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
 
     /// <summary>Checks the cluster after each step and after healing, by throwing. Servers may lag behind each other.</summary>
     public Action<ClusterView<TMachine>>? AfterEachStep { get; init; }
+
+    /// <summary>
+    /// Checks the cluster before healing, when autopilot has had the time to react to the servers that stay dead. Generated
+    /// schedules then end with a crash.
+    /// </summary>
+    public Action<SettledCluster>? AfterSettling { get; init; }
 
     /// <summary>Checks the cluster when all faults have ended and all members have applied the same log.</summary>
     public Action<ClusterView<TMachine>>? AfterHealing { get; init; }
@@ -58,17 +70,36 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     /// </summary>
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
-    /// <summary>Returns the property for FsCheck that no generated schedule fails. A failing one is shrunk.</summary>
-    public Property ToProperty() => Prop.ForAll(
-        Schedules.ToGenerator(CanApply, hangsDisks: Target != FaultTarget.Simulator)
-            .Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(),
-        generated =>
+    /// <summary>What the schedules that have passed so far have exercised.</summary>
+    public FaultCoverage Coverage { get; private set; } = new();
+
+    internal TypedParts Typed { get; } = new();
+
+    FaultTest<TMachine> ITypedFaultTest<TMachine, TMachine>.Test => this;
+
+    /// <summary>
+    /// Returns the property for FsCheck that no generated schedule fails. A failing one is shrunk, and each other one reports
+    /// what it has exercised. The property also fails if no generated command can be applied.
+    /// </summary>
+    public Property ToProperty()
+    {
+        Gen<FaultSchedule> schedules = Schedules.ToGenerator(new()
         {
-            if (TryRun(Target, generated.Schedule) is { } failure)
-            {
-                throw Shrink(failure).ToException();
-            }
+            CanApply = CanApply,
+            Codec = Typed.Codec,
+            IsRealTime = Target != FaultTarget.Simulator,
+            HasClientCode = Client is not null || Typed.Client is not null,
+            HasLeaderJob = LeaderJob is not null,
+            HasUpgrade = UpgradedStateMachine is not null,
+            Settles = AfterSettling is not null,
         });
+        return Prop.ForAll(schedules.Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(), generated =>
+        {
+            FaultCoverage coverage = RunOrShrink(generated.Schedule);
+            RejectVacuity(generated.Schedule.Seed);
+            return true.Classify(true, $"schedule {Coverage.Schedules}, {coverage.ToString(Coverage.NeverApplied)}");
+        });
+    }
 
     /// <summary>
     /// Runs one schedule, heals the cluster, and checks it. Throws <see cref="FaultTestException"/> if it fails.
@@ -78,17 +109,62 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
         ArgumentNullException.ThrowIfNull(schedule);
         return Task.Run(async () =>
         {
-            if (await TryRunAsync(Target, schedule) is { } failure)
+            if (await TryRunAsync(Target, schedule, AddCoverage) is { } failure)
             {
                 throw failure.ToException();
             }
         });
     }
 
+    TMachine ITypedFaultTest<TMachine, TMachine>.CreateStateMachine() => createStateMachine();
+
+    private void AddCoverage(FaultCoverage run)
+    {
+        lock (_gate)
+        {
+            Coverage = Coverage.Add(run);
+        }
+    }
+
+    private FaultCoverage RunOrShrink(FaultSchedule schedule)
+    {
+        FaultCoverage coverage = new();
+        if (TryRun(Target, schedule, passed => coverage = passed) is { } failure)
+        {
+            throw Shrink(failure).ToException();
+        }
+
+        AddCoverage(coverage);
+        return coverage;
+    }
+
+    // FsCheck does not tell which schedule is the last one. So one more run decides, with many commands and without faults.
+    private void RejectVacuity(ulong seed)
+    {
+        if (Coverage.Vacuity is null)
+        {
+            return;
+        }
+
+        byte[][] payloads = Schedules.Commands?.Sample(TrialCommands, new Rnd(seed), TrialSize) ?? [];
+        IEnumerable<FaultStep> commands = payloads.Select(command => FaultStep.ForRequest(command, isQuery: false, Typed.Codec));
+        FaultSchedule trial = new(servers: 3, seed,
+        [
+            FaultStep.Upgrade(0), FaultStep.Upgrade(1), FaultStep.Upgrade(2), FaultStep.Wait(1_500),
+            FaultStep.Clients([.. commands.Chunk(TrialCommandsPerClient)]), FaultStep.Wait(5_000),
+        ]);
+        RunOrShrink(trial);
+        if (Coverage.Vacuity is { } reason)
+        {
+            throw new FaultTestException(trial, reason, new CheckFailedException(reason));
+        }
+    }
+
     private bool CanApply(FaultStepKind kind) => kind switch
     {
         FaultStepKind.Upgrade => UpgradedStateMachine is not null,
         FaultStepKind.ClockJump => Target == FaultTarget.Simulator,
+        FaultStepKind.DelayJob => Typed.Jobs.Count > 0,
         _ => true,
     };
 
@@ -106,17 +182,22 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
     }
 
     // The thread pool has no synchronization context, so the continuations of a simulated run are inline.
-    private ScheduleFailure? TryRun(FaultTarget target, FaultSchedule schedule) =>
-        Task.Run(() => TryRunAsync(target, schedule)).GetAwaiter().GetResult();
+    private ScheduleFailure? TryRun(FaultTarget target, FaultSchedule schedule, Action<FaultCoverage>? passed = null) =>
+        Task.Run(() => TryRunAsync(target, schedule, passed)).GetAwaiter().GetResult();
 
-    private async Task<ScheduleFailure?> TryRunAsync(FaultTarget target, FaultSchedule schedule)
+    private async Task<ScheduleFailure?> TryRunAsync(FaultTarget target, FaultSchedule schedule, Action<FaultCoverage>? passed)
     {
         await using ClusterDriver cluster = target.Create(new(schedule, createStateMachine, Configure)
         {
-            CreateUpgraded = UpgradedStateMachine, LeaderJob = LeaderJob, Client = Client,
+            CreateUpgraded = UpgradedStateMachine,
+            LeaderJob = LeaderJob,
+            Jobs = Typed.Jobs,
+            Client = Client is null ? Typed.Client : ClientCode.OfText(Client),
+            Codec = Typed.Codec,
         });
         ScheduleRun run = new(cluster);
         int? steps = 0;
+        bool isHealed = false;
         try
         {
             await run.StartAsync();
@@ -129,23 +210,47 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine)
             }
 
             steps = null;
-            await new ConvergenceCheck(run).RunAsync();
+            if (AfterSettling is not null)
+            {
+                AfterSettling(await new Settling(run).RunAsync());
+            }
 
-            // Before an upgrade, all new commands are refused.
-            CheckFailedException.ThrowIf(
-                Model is null || UpgradedStateMachine is not null ? null : run.History.DescribeIfAllRefused());
-            Model?.Check(run.Operations.History());
+            isHealed = true;
+            await new ConvergenceCheck(run).RunAsync();
+            Typed.CheckStates(cluster.Setup, cluster.AppliedLog ?? []);
+            int? checkedCalls = CheckModels(run);
             await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
+            passed?.Invoke(new(run, checkedCalls));
             return null;
         }
         catch (Exception cause)
         {
-            return new(target, schedule, steps, cause) { IsExact = cluster.IsSimulated };
+            return new(target, schedule, steps, cause)
+            {
+                IsExact = cluster.IsSimulated, IsHealed = isHealed, Operations = run.Operations.All,
+            };
         }
         finally
         {
             run.End();
         }
+    }
+
+    // Returns the number of calls that the default model has checked; null if that does not apply.
+    private int? CheckModels(ScheduleRun run)
+    {
+        List<SequentialModel> models = Model is null ? Typed.Models : [Model, .. Typed.Models];
+        if (models.Count == 0)
+        {
+            bool hasDefaultModel = Typed is { Client: not null, AllowsDefaultModel: true };
+            return hasDefaultModel ? new StateMachineModel(run).Check(run.Cluster.AppliedLog!) : null;
+        }
+
+        // Before an upgrade, all new commands are refused.
+        CheckFailedException.ThrowIf(UpgradedStateMachine is null ? run.History.DescribeIfAllRefused() : null);
+        HistoryEntry[] history = run.Operations.History();
+        models.ForEach(model => model.Check(history, Typed.Codec));
+        return null;
     }
 
     // FsCheck prints the argument of a failed property, which has hundreds of operations before it is shrunk.

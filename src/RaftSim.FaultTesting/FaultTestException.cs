@@ -5,8 +5,11 @@ namespace RaftSim.Testing;
 public sealed class FaultTestException : Exception
 {
     internal FaultTestException(FaultSchedule schedule, string message, Exception cause)
-        : base(message, cause) => Schedule = schedule;
+        : base(message, cause is CheckFailedException ? new CheckFailedException("a built-in check has failed") : cause) => Schedule = schedule;
 
     /// <summary>The schedule.</summary>
     public FaultSchedule Schedule { get; }
+
+    /// <summary>Returns the message, which has that of the cause, and the stack trace of a check that has thrown.</summary>
+    public override string ToString() => $"{GetType()}: {Message}\n{InnerException?.StackTrace}".TrimEnd();
 }

@@ -43,5 +43,5 @@ public abstract class SequentialModel
         new LinearizabilityCheck<TState>(model ?? throw new ArgumentNullException(nameof(model)));
 
     /// <summary>Throws <see cref="CheckFailedException"/> unless the history is known to be linearizable.</summary>
-    internal abstract void Check(IReadOnlyList<HistoryEntry> history);
+    internal abstract void Check(IReadOnlyList<HistoryEntry> history, IPayloadFormatter formatter);
 }

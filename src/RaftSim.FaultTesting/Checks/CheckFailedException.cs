@@ -10,6 +10,9 @@ internal sealed class CheckFailedException(Func<string> describe) : Exception
 
     public override string Message => _message.Value;
 
+    /// <summary>The operations that suffice to violate a model; <see langword="null"/> for other checks.</summary>
+    public Lazy<HistoryEntry[]>? History { get; init; }
+
     public static void ThrowIf(string? violation)
     {
         if (violation is not null)

@@ -40,10 +40,10 @@ internal sealed class ClusterPauseCheck(ScheduleRun run)
             _cluster.Send(observer, new GetAgentRequest(), reply => CheckMemberList(observer, reply));
         }
 
-        _cluster.EventObserver = CheckEvent;
+        _cluster.Events.Observer = CheckEvent;
         run.ResumeAll();
         await run.WaitAsync(timeout / 2);
-        _cluster.EventObserver = null;
+        _cluster.Events.Observer = null;
         foreach (int server in _healthy.Except(run.Members).Where(_cluster.IsRunning))
         {
             _violations.Enqueue($"s{server} was pruned after the pause");

@@ -27,14 +27,14 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
         }
 
         await ConvergeAsync();
-        while (!run.Operations.AreDone)
+        await WaitForClientsAsync();
+        foreach (LeaderJobHost job in run.Jobs)
         {
-            int called = run.Operations.Calls;
-            await run.RequireAsync(
-                "a client did not complete its operation",
-                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called));
+            await job.StopAsync();
         }
 
+        // A job's last command may be delayed.
+        await WaitForClientsAsync();
         await _cluster.CheckConvergedAsync(run);
         run.End();
         await run.RequireAsync("the servers did not apply the same log", HasSameLogsAsync);
@@ -45,6 +45,17 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
     private static bool HasPendingPromotion(AutopilotState health) =>
         health.Servers.Any(static one => one is { HasVotingRights: false, Server.NodeType: NodeType.Voter, Health.Healthy: true })
         && health.Servers.DistinctBy(static one => one.Server.Version, StringComparer.Ordinal).Count() == 1;
+
+    private async Task WaitForClientsAsync()
+    {
+        while (!run.Operations.AreDone)
+        {
+            int called = run.Operations.Calls;
+            await run.RequireAsync(
+                "a client did not complete its operation",
+                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called));
+        }
+    }
 
     private async Task<bool> HasConvergedAsync()
     {

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using RaftSim.Server;
-using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
@@ -27,10 +26,14 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     private readonly HashSet<LogIndex> _acknowledged = [];
     private LogIndex _lastWrite;
     private LogIndex _lastCommand;
+    private LogIndex _lastRead;
     private volatile string? _violation;
 
     /// <summary>The first violation; <see langword="null"/> if there is none.</summary>
     public string? Violation => _violation;
+
+    /// <summary>The highest index in a response to a command or query.</summary>
+    public LogIndex LastAcknowledged => Locked(() => LogIndex.Max(_lastCommand, _lastRead));
 
     /// <summary>Called after each acknowledged write.</summary>
     public Action? Acknowledged { get; set; }
@@ -45,6 +48,10 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         ErrorReply => RequestOutcome.Failed,
         _ => RequestOutcome.Succeeded,
     };
+
+    /// <summary>Returns whether an error is about the request, and not about a server that is down.</summary>
+    public static bool IsRefusal(ErrorReply error) =>
+        error is { Kind: ServerErrorKind.Refused, Reason: not ReasonCode.Unavailable };
 
     /// <summary>Returns the state machine's result in a response.</summary>
     public static ReadOnlyMemory<byte> ResultOf(ServerReply reply) =>
@@ -71,10 +78,10 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         {
             // A failed retry says nothing about the attempts before it.
             RequestOutcome outcome = OutcomeOf(reply) is var last && last == RequestOutcome.Failed ? earlier : last;
-            Locked(() => _requests[position] = new(sent.IsQuery, sent.Payload) { Outcome = outcome, Result = ResultOf(reply) });
-            if (reply is ErrorReply { Kind: ServerErrorKind.Refused } refusal)
+            lock (_gate)
             {
-                lock (_gate)
+                Update(position, new(sent.IsQuery, sent.Payload) { Outcome = outcome, Result = ResultOf(reply) });
+                if (reply is ErrorReply refusal && IsRefusal(refusal))
                 {
                     _refusals.Add((sent, refusal.Text));
                 }
@@ -88,8 +95,8 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     public string? DescribeIfAllRefused() => Locked(() => _refusals.GroupBy(static refusal => refusal.Request.IsQuery)
         .Where(kind => kind.Skip(RefusalsMin - 1).Any()
             && !_requests.Exists(request => request.IsQuery == kind.Key && request.Outcome == RequestOutcome.Succeeded))
-        .Select(static kind => $"every {(kind.Key ? "query" : "command")} was refused; "
-            + $"{ByteFormatter.Of(kind.First().Request.Payload.Span)}: {kind.First().Error}")
+        .Select(kind => $"every {(kind.Key ? "query" : "command")} was refused; "
+            + $"{cluster.Setup.Codec.FormatRequest(kind.First().Request.Payload, kind.Key)}: {kind.First().Error}")
         .FirstOrDefault());
 
     /// <summary>Adds 1 to a counter, if it still has the highest value observed in any response.</summary>
@@ -135,12 +142,21 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         {
             int position = _sessionCommands[(number.Session, number.Number)];
             RequestOutcome earlier = _requests[position].Outcome;
-            _requests[position] = sent;
+            Update(position, sent);
             return (position, earlier);
         }
 
         _requests.Add(sent);
         return (_requests.Count - 1, RequestOutcome.Failed);
+    }
+
+    // A delayed attempt may follow a successful retry.
+    private void Update(int position, ClientRequest request)
+    {
+        if (_requests[position].Outcome != RequestOutcome.Succeeded)
+        {
+            _requests[position] = request;
+        }
     }
 
     private string? Check(ServerRequest request, ServerReply reply, ObservedState before)
@@ -154,6 +170,9 @@ internal sealed class RequestHistory(ClusterDriver cluster)
                 return request is ProposeRequest { Session: not null } ? null : CheckWrite(command.Index, before);
             case (QueryRequest { Stale: false }, QueryReply query) when query.Index < before.LastCommand:
                 return $"a read was stale: it saw index {query.Index} after a command at {before.LastCommand} was acknowledged";
+            case (_, QueryReply query):
+                _lastRead = LogIndex.Max(_lastRead, query.Index);
+                return null;
             case (WriteRecordsRequest { Writes: [var write] }, WriteRecordsReply { Applied: true } written):
                 return CheckWrite(written.Index, before) ?? Observe(write.Name, new(ValueOf(write.Value), written.Index));
             case (_, RecordsReply { Records: { } records }):

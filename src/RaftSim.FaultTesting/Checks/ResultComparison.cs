@@ -8,10 +8,10 @@ namespace RaftSim.Testing;
 /// Checks State Machine Safety on real nodes: at each index, all servers apply the same command, which is also the one that its
 /// client has sent. It passes their results to the simulator's <see cref="ResultDeterminism"/>. Thread-safe.
 /// </summary>
-internal sealed class ResultComparison(ReplicaFactory replicas)
+internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatter formatter)
 {
     private readonly Lock _gate = new();
-    private readonly ResultDeterminism _results = new(replicas, static () => true);
+    private readonly ResultDeterminism _results = new(replicas, static () => true) { Formatter = formatter };
     private volatile string? _violation;
 
     /// <summary>The first divergence; <see langword="null"/> if there is none.</summary>

@@ -5,7 +5,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Testing;
 
 /// <summary>Follows the state machine of one real server through its restarts.</summary>
-internal sealed class ServerObserver(int number, ResultComparison comparison) : IApplyObserver
+internal sealed class ServerObserver(int number, ResultComparison comparison, ClusterEvents events) : IApplyObserver
 {
     private LogIndex _applied;
 
@@ -38,7 +38,12 @@ internal sealed class ServerObserver(int number, ResultComparison comparison) : 
             new(entry, result.Result, SessionMachine.IsForMachine(entry, result), number, RestoredFrom, IsUpgraded));
     }
 
-    public void Restored(LogIndex through) => _applied = RestoredFrom = through;
+    public void Restored(LogIndex through)
+    {
+        _applied = through;
+        RestoredFrom = through;
+        events.RecordRestore();
+    }
 
     /// <summary>Returns the state machine for a comparison. The caller holds <see cref="Gate"/>.</summary>
     public ServerReplica AsReplica() =>

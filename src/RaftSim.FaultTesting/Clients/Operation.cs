@@ -2,95 +2,148 @@ using RaftSim.Server;
 
 namespace RaftSim.Testing;
 
+/// <summary>Who sends the requests of an operation.</summary>
+internal enum OperationSource
+{
+    Schedule,
+    ClientCode,
+    LeaderJob,
+}
+
+/// <summary>A request that was sent for an operation.</summary>
+/// <param name="Request">The request.</param>
+/// <param name="Reply">The server's reply, even if a fault has kept it from the client.</param>
+internal sealed record Attempt(ServerRequest Request, ServerReply? Reply)
+{
+    public RequestOutcome Outcome => Reply is null ? RequestOutcome.Unknown : RequestHistory.OutcomeOf(Reply);
+
+    /// <summary>Identifies a session's command across its retries.</summary>
+    public (LogIndex, ulong)? SessionKey =>
+        Request is ProposeRequest { Session: { } number } ? (number.Session, number.Number) : null;
+}
+
 /// <summary>
 /// A call of a client, from the model's point of view. It is one request, or any number that the user's client code makes.
 /// Thread-safe.
 /// </summary>
-internal sealed class Operation(string client, ClientRequest call, HistoryTime called)
+internal sealed class Operation(ScheduleRun run, HistoryEntry called, OperationSource source, RequestFault? fault)
 {
     private readonly Lock _gate = new();
-    private readonly List<LogIndex> _commands = [];
-    private readonly List<ReadOnlyMemory<byte>> _unknownCommands = [];
-    private LinearizationPoint? _lastQuery;
-    private (ClientRequest Operation, HistoryTime At)? _returned;
+    private readonly List<Attempt> _attempts = [];
+    private int _commands;
+    private HistoryEntry _entry = called;
 
-    /// <summary>The indexes of its acknowledged commands.</summary>
-    public LogIndex[] Commands
+    /// <summary>The command or query, with the outcome that its caller has seen.</summary>
+    public ClientRequest Call => Entry.Operation;
+
+    public OperationSource Source => source;
+
+    /// <summary>The last index that any server had acknowledged at the call.</summary>
+    public LogIndex AcknowledgedAtCall { get; } = run.History.LastAcknowledged;
+
+    /// <summary>Its entry in the history, without a position.</summary>
+    public HistoryEntry Entry => Volatile.Read(ref _entry);
+
+    public Attempt[] GetAttempts()
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                return [.. _commands];
-            }
+            return [.. _attempts];
         }
     }
 
-    /// <summary>Records a request that was sent for it. The result records the response.</summary>
+    /// <summary>Returns the replies to its applied commands, in the order of the log.</summary>
+    public CommandReply[] GetApplied() =>
+        [.. GetReplies<CommandReply>().DistinctBy(static reply => reply.Index).OrderBy(static reply => reply.Index)];
+
+    public IEnumerable<TReply> GetReplies<TReply>() => GetAttempts().Select(static attempt => attempt.Reply).OfType<TReply>();
+
+    /// <summary>Returns its commands that may have been applied, although no server has acknowledged them.</summary>
+    public List<ReadOnlyMemory<byte>> GetUnknownCommands()
+    {
+        Attempt[] attempts = GetAttempts();
+        HashSet<(LogIndex, ulong)?> counted =
+            [.. attempts.Where(static one => one.Reply is CommandReply).Select(static one => one.SessionKey)];
+        List<ReadOnlyMemory<byte>> unknown = [];
+        foreach (Attempt attempt in attempts)
+        {
+            if (attempt is { Request: ProposeRequest command, Outcome: RequestOutcome.Unknown }
+                && (attempt.SessionKey is null || counted.Add(attempt.SessionKey)))
+            {
+                unknown.Add(command.Payload);
+            }
+        }
+
+        return unknown;
+    }
+
+    /// <summary>Returns the fault for its next request; <see langword="null"/> if there is none.</summary>
+    public RequestFault? TakeFault(ServerRequest request) =>
+        request is ProposeRequest && Interlocked.Increment(ref _commands) == fault?.Skip + 1 ? fault : null;
+
+    /// <summary>Records a request that was sent for it. The result records the reply.</summary>
     public Action<ServerReply> RecordRequest(ServerRequest request)
     {
-        if (request is not ProposeRequest command)
-        {
-            return RecordQuery;
-        }
-
         lock (_gate)
         {
-            _unknownCommands.Add(command.Payload);
+            int position = _attempts.Count;
+            _attempts.Add(new(request, Reply: null));
+            return reply => RecordReply(position, reply);
         }
-
-        return reply => RecordCommand(command.Payload, reply);
     }
 
     /// <summary>Records its result.</summary>
-    public void Return(ReadOnlyMemory<byte> result, HistoryTime at)
-    {
-        lock (_gate)
-        {
-            _returned = (new(call.IsQuery, call.Payload) { Outcome = RequestOutcome.Succeeded, Result = result }, at);
-        }
-    }
+    public void Return(ReadOnlyMemory<byte> result) => End(RequestOutcome.Succeeded, result);
+
+    /// <summary>Records that the client code reports it as certainly not applied.</summary>
+    public void Fail() => End(RequestOutcome.Failed, default);
 
     /// <summary>Returns its entry in the history; <see langword="null"/> if it has certainly had no effect.</summary>
     /// <param name="unacknowledged">The commands in the log whose clients got no response.</param>
     public HistoryEntry? ToEntry(UnacknowledgedCommands unacknowledged)
     {
-        lock (_gate)
-        {
-            LogIndex[] applied = [.. _commands, .. _unknownCommands.Select(unacknowledged.Claim).OfType<LogIndex>()];
-            LinearizationPoint? position = applied.Length > 0 ? new(applied.Max(), IsQuery: false) : _lastQuery;
-            if (_returned is var (operation, at))
-            {
-                return new(client, operation, called, at, position);
-            }
+        HistoryEntry entry = Entry;
+        CommandReply[] applied = GetApplied();
+        List<ReadOnlyMemory<byte>> unknown = GetUnknownCommands();
 
-            return !call.IsQuery && (_commands.Count > 0 || _unknownCommands.Exists(unacknowledged.MayContain))
-                ? new(client, call, called, Returned: null, applied.Length > 0 ? position : null)
-                : null;
+        // A state machine that deduplicates a retry repeats the first result.
+        CommandReply? effective = Array.Find(applied, reply => reply.Result.Span.SequenceEqual(applied[^1].Result.Span));
+        if (unknown.Select(unacknowledged.Claim).Append(effective?.Index).Max() is { } index)
+        {
+            bool hasEffect = !entry.Operation.IsQuery || entry.Operation.Outcome == RequestOutcome.Succeeded;
+            return hasEffect ? entry with { Position = new(index, IsQuery: false) } : null;
         }
+
+        if (entry.Operation.Outcome == RequestOutcome.Succeeded)
+        {
+            QueryReply? read = GetReplies<QueryReply>().LastOrDefault();
+            return entry with { Position = new(read?.Index ?? AcknowledgedAtCall, IsQuery: true) };
+        }
+
+        bool mayHaveEffect = unknown.Exists(unacknowledged.MayContain) || GetAttempts().Any(MayHaveSetConfiguration);
+        return mayHaveEffect && !entry.Operation.IsQuery ? entry : null;
     }
 
-    private void RecordQuery(ServerReply reply)
+    private static bool MayHaveSetConfiguration(Attempt attempt) => attempt
+        is { Request: SetAutopilotConfigRequest, Outcome: RequestOutcome.Unknown }
+        or { Reply: SetAutopilotConfigReply { Applied: true } };
+
+    private void RecordReply(int position, ServerReply reply)
     {
         lock (_gate)
         {
-            _lastQuery = reply is QueryReply read ? new(read.Index, IsQuery: true) : _lastQuery;
+            _attempts[position] = _attempts[position] with { Reply = reply };
+        }
+
+        if (source != OperationSource.ClientCode && reply is not ErrorReply)
+        {
+            Return(RequestHistory.ResultOf(reply));
         }
     }
 
-    private void RecordCommand(ReadOnlyMemory<byte> command, ServerReply reply)
+    private void End(RequestOutcome outcome, ReadOnlyMemory<byte> result)
     {
-        lock (_gate)
-        {
-            if (RequestHistory.OutcomeOf(reply) != RequestOutcome.Unknown)
-            {
-                _unknownCommands.Remove(command);
-            }
-
-            if (reply is CommandReply applied)
-            {
-                _commands.Add(applied.Index);
-            }
-        }
+        ClientRequest ended = new(Call.IsQuery, Call.Payload) { Outcome = outcome, Result = result };
+        Volatile.Write(ref _entry, Entry with { Operation = ended, Returned = run.Operations.Now() });
     }
 }

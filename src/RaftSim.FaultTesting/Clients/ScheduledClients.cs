@@ -12,11 +12,14 @@ internal sealed class ScheduledClients(ScheduleRun run)
     /// </summary>
     public const int IntervalMilliseconds = 19;
 
+    private static readonly ErrorReply _outcomeUnknown = new(ServerErrorKind.OutcomeUnknown, "outcome unknown");
+
     private readonly ConcurrentQueue<Operation> _operations = new();
     private long _logicalClock;
     private int _clients;
     private int _calls;
     private int _running;
+    private int _unknownOutcomes;
     private string? _failure;
 
     /// <summary>The first failure of client code; <see langword="null"/> if there is none.</summary>
@@ -25,15 +28,23 @@ internal sealed class ScheduledClients(ScheduleRun run)
     /// <summary>The number of operations that the clients have called.</summary>
     public int Calls => Volatile.Read(ref _calls);
 
-    /// <summary>Whether all clients have completed their operations.</summary>
+    /// <summary>The operations of clients and jobs, in the order of their calls.</summary>
+    public IEnumerable<Operation> All => _operations;
+
+    /// <summary>How often the sender of a command was told that its outcome is unknown.</summary>
+    public int UnknownOutcomes => Volatile.Read(ref _unknownOutcomes);
+
+    /// <summary>Whether all clients have completed their operations, and all delayed commands have arrived.</summary>
     public bool AreDone => Volatile.Read(ref _running) == 0;
+
+    public int NextClientNumber() => Interlocked.Increment(ref _clients);
 
     /// <summary>Starts a client with its commands, queries and waits.</summary>
     /// <param name="steps">The steps.</param>
     /// <param name="done">Called when the last one has completed.</param>
     public void Start(IReadOnlyList<FaultStep> steps, Action? done = null)
     {
-        int number = Interlocked.Increment(ref _clients);
+        int number = NextClientNumber();
         ClientCodeHost? code = run.Cluster.Setup.Client is { } function ? new(run, number, function) : null;
         Interlocked.Increment(ref _running);
         Continue(0, run.Cluster.Elapsed);
@@ -46,7 +57,7 @@ internal sealed class ScheduledClients(ScheduleRun run)
                 Interlocked.Decrement(ref _running);
                 done?.Invoke();
             }
-            else if (steps[next].Request is not { } request)
+            else if (steps[next].Request is null)
             {
                 Continue(next + 1, due + TimeSpan.FromMilliseconds(steps[next].Milliseconds));
             }
@@ -57,16 +68,64 @@ internal sealed class ScheduledClients(ScheduleRun run)
             else
             {
                 Interlocked.Increment(ref _calls);
-                Call(
-                    number.ToString(CultureInfo.InvariantCulture), run.Resolve(steps[next].Server), request, code,
-                    () => Continue(next + 1, due + TimeSpan.FromMilliseconds(IntervalMilliseconds)));
+                Call(number, steps[next], code, () => Continue(next + 1, due + TimeSpan.FromMilliseconds(IntervalMilliseconds)));
             }
         }
     }
 
     /// <summary>Sends the command of a leader job.</summary>
-    public void SendForJob(int server, byte[] command) =>
-        Call($"job on s{server}", server, new ProposeRequest(command), code: null, static () => { });
+    public void SendForJob(int server, byte[] command)
+    {
+        ProposeRequest request = new(command);
+        Send(server, request, BeginForJob(server, request, fault: null), static _ => { });
+    }
+
+    public Operation BeginForJob(int server, ServerRequest command, RequestFault? fault) =>
+        Begin($"job on s{server}", command, OperationSource.LeaderJob, fault, step: null);
+
+    /// <summary>Sends a request, with the fault that its operation has for it.</summary>
+    public void Send(int server, ServerRequest request, Operation? operation, Action<ServerReply> responded)
+    {
+        Action<ServerReply>? record = operation?.RecordRequest(request);
+        RequestFault? fault = operation?.TakeFault(request);
+        switch (fault?.Kind)
+        {
+            case RequestFaultKind.LoseResponse:
+                Deliver(reply => Respond(reply is ErrorReply ? reply : _outcomeUnknown));
+                break;
+            case RequestFaultKind.DelayResponse:
+                Deliver(reply => run.Cluster.After(fault.Milliseconds, () => Respond(reply)));
+                break;
+            case RequestFaultKind.DelayRequest:
+                DeliverAfter(fault.Milliseconds, static _ => { });
+                run.Cluster.After(0, () => Respond(_outcomeUnknown));
+                break;
+            case RequestFaultKind.SlowRequest:
+                DeliverAfter(fault.Milliseconds, Respond);
+                break;
+            default:
+                Deliver(Respond);
+                break;
+        }
+
+        void Deliver(Action<ServerReply> replied) => run.History.SendAndRecord(server, request, record + replied);
+
+        void DeliverAfter(int milliseconds, Action<ServerReply> replied)
+        {
+            Interlocked.Increment(ref _running);
+            run.Cluster.After(milliseconds, () => Deliver(replied + (_ => Interlocked.Decrement(ref _running))));
+        }
+
+        void Respond(ServerReply reply)
+        {
+            if (request is ProposeRequest && RequestHistory.OutcomeOf(reply) == RequestOutcome.Unknown)
+            {
+                Interlocked.Increment(ref _unknownOutcomes);
+            }
+
+            responded(reply);
+        }
+    }
 
     /// <summary>Fails the run.</summary>
     public void Fail(string failure) => Interlocked.CompareExchange(ref _failure, failure, null);
@@ -77,8 +136,9 @@ internal sealed class ScheduledClients(ScheduleRun run)
     /// <summary>Returns the operations that may have taken effect, in the order of their calls.</summary>
     public HistoryEntry[] History()
     {
-        UnacknowledgedCommands unacknowledged =
-            new(run.Cluster.AppliedLog, _operations.SelectMany(static operation => operation.Commands).ToHashSet());
+        HashSet<LogIndex> acknowledged =
+            [.. _operations.SelectMany(static operation => operation.GetApplied()).Select(static reply => reply.Index)];
+        UnacknowledgedCommands unacknowledged = new(run.Cluster.AppliedLog, acknowledged);
         return
         [
             .. _operations.Select(operation => operation.ToEntry(unacknowledged)).OfType<HistoryEntry>()
@@ -86,27 +146,26 @@ internal sealed class ScheduledClients(ScheduleRun run)
         ];
     }
 
-    private void Call(string client, int server, ServerRequest request, ClientCodeHost? code, Action done)
+    private Operation Begin(string client, ServerRequest request, OperationSource source, RequestFault? fault, FaultStep? step)
     {
-        ClientRequest call = ClientRequest.Of(request)!;
-        Operation operation = new(client, call, Now());
+        HistoryEntry called = new(client, ClientRequest.Of(request)!, Now(), Returned: null, Position: null) { Step = step };
+        Operation operation = new(run, called, source, fault);
         _operations.Enqueue(operation);
-        if (code is not null)
+        return operation;
+    }
+
+    private void Call(int client, FaultStep step, ClientCodeHost? code, Action done)
+    {
+        string name = client.ToString(CultureInfo.InvariantCulture);
+        int server = run.Resolve(step.Server);
+        ServerRequest request = step.Request!;
+        if (code is null)
         {
-            code.Run(operation, call, server, done);
-            return;
+            Send(server, request, Begin(name, request, OperationSource.Schedule, step.Fault, step), _ => done());
         }
-
-        Action<ServerReply> record = operation.RecordRequest(request);
-        run.History.SendAndRecord(server, request, reply =>
+        else
         {
-            record(reply);
-            if (reply is not ErrorReply)
-            {
-                operation.Return(RequestHistory.ResultOf(reply), Now());
-            }
-
-            done();
-        });
+            code.Run(Begin(name, request, OperationSource.ClientCode, step.Fault, step), server, done);
+        }
     }
 }

@@ -53,8 +53,7 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
     /// <summary>Returns the queries by which states are compared.</summary>
     public Func<byte[][]> SampleQueries { get; set; } = static () => [];
 
-    /// <summary>Receives the events of all servers, on any thread.</summary>
-    public Action<ServerEvent>? EventObserver { get; set; }
+    public ClusterEvents Events { get; } = new();
 
     /// <summary>The number of servers that have ever started.</summary>
     public abstract int Count { get; }
@@ -72,6 +71,12 @@ internal abstract class ClusterDriver(ClusterSetup setup) : IAsyncDisposable
 
     /// <summary>Sends a request through a server, running or not. There is exactly one response.</summary>
     public abstract void Send(int server, ServerRequest request, Action<ServerReply> responded);
+
+    /// <summary>Returns the fencing token of a server's leadership session; <see langword="null"/> if it has none.</summary>
+    public abstract ulong? FencingTokenOf(int server);
+
+    /// <summary>Ends that session, because a job has thrown. If the server still leads, it gets a new one.</summary>
+    public abstract void EndLeadershipSession(int server);
 
     public abstract ServerAddress AddressOf(int server);
 

@@ -17,13 +17,24 @@ internal sealed record ClusterSetup(
     /// <inheritdoc cref="FaultTest{TMachine}.LeaderJob"/>
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
-    /// <inheritdoc cref="FaultTest{TMachine}.Client"/>
-    public Func<FaultClient, string, Task<string>>? Client { get; init; }
+    public IReadOnlyList<JobCode> Jobs { get; init; } = [];
+
+    public bool HasLeaderJob => LeaderJob is not null || Jobs.Count > 0;
+
+    public ClientCode? Client { get; init; }
+
+    public PayloadCodec Codec { get; init; } = new();
 
     /// <summary>The maximum number of servers that the schedule can start.</summary>
     public int Capacity { get; init; } = Math.Min(
         LocalCluster.ServersMax,
         Schedule.Servers + Schedule.Steps.Count(static step => step.Kind is FaultStepKind.Join or FaultStepKind.Replace));
+
+    /// <summary>Creates the version of the state machine that all servers have after healing.</summary>
+    public IStateMachine CreateNewest() => (CreateUpgraded ?? CreateStateMachine)();
+
+    /// <summary>Returns the command of <see cref="LeaderJob"/>; an empty array for none.</summary>
+    public byte[] JobCommandFor(ulong fencingToken) => LeaderJob?.Invoke(fencingToken) ?? [];
 
     /// <summary>Configures a server, so that elections, snapshots and pruning all happen within seconds.</summary>
     public RaftServerOptions ApplyTo(RaftServerOptions options, int server)

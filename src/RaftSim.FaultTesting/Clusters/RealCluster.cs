@@ -29,6 +29,7 @@ internal class RealCluster : ClusterDriver
     private readonly ServerObserver[] _observers;
     private readonly ConcurrentDictionary<string, int> _numbers = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<int, bool> _upgraded = new();
+    private readonly ConcurrentDictionary<int, Tenure> _tenures = new();
     private readonly long _startedAt = TimeProvider.System.GetTimestamp();
     private readonly ConcurrentDictionary<Term, ServerAddress> _leaders = new();
     private readonly ResultComparison _results;
@@ -47,8 +48,8 @@ internal class RealCluster : ClusterDriver
         _transport = transport;
         _engine = engine;
         _addresses = [.. Enumerable.Range(0, setup.Capacity).Select(static _ => LoopbackAddresses.Next())];
-        _results = new(ReplicaFactory.Of(setup.CreateStateMachine, setup.CreateUpgraded, _replicaDirectories));
-        _observers = [.. Enumerable.Range(0, setup.Capacity).Select(server => new ServerObserver(server, _results))];
+        _results = new(ReplicaFactory.Of(setup.CreateStateMachine, setup.CreateUpgraded, _replicaDirectories), setup.Codec);
+        _observers = [.. Enumerable.Range(0, setup.Capacity).Select(server => new ServerObserver(server, _results, Events))];
         Network = new(setup.Schedule.Seed) { Sent = RecordHeartbeat };
         Prng prng = new(setup.Schedule.Seed);
         bool copiesOnWrite = ulong.IsOddInteger(setup.Schedule.Seed);
@@ -80,10 +81,10 @@ internal class RealCluster : ClusterDriver
             Servers = Setup.Schedule.Servers,
             DataFolder = _directory.Path,
             StateMachine = name => CreateStateMachine(NumberOf(name)),
-            LeaderJob = Setup.LeaderJob is null ? null : RunJobAsync,
+            LeaderJob = Setup.HasLeaderJob ? RunJobAsync : null,
             Configure = options => Configure(options, _created++),
         });
-        _ = _cluster.Subscribe((_, raised) => EventObserver?.Invoke(raised));
+        _ = _cluster.Subscribe((_, raised) => Events.Record(raised));
         await _cluster.StartAsync();
     }
 
@@ -114,6 +115,11 @@ internal class RealCluster : ClusterDriver
             responded(response.Result);
         });
     }
+
+    public override ulong? FencingTokenOf(int server) =>
+        _tenures.TryGetValue(server, out Tenure? tenure) && tenure.IsCurrent ? tenure.FencingNumber : null;
+
+    public override void EndLeadershipSession(int server) => _tenures.TryRemove(server, out _);
 
     public override ServerAddress AddressOf(int server) => _addresses[server];
 
@@ -305,12 +311,19 @@ internal class RealCluster : ClusterDriver
 
     private async Task RunJobAsync(Tenure tenure, CancellationToken cancellation)
     {
+        int server = NumberOf(tenure.Server);
+        _tenures[server] = tenure;
         using PeriodicTimer timer = new(_jobInterval, TimeProvider.System);
         while (await timer.WaitForNextTickAsync(cancellation))
         {
-            if (Setup.LeaderJob!(tenure.FencingNumber) is { Length: > 0 } command)
+            if (!_tenures.ContainsKey(server))
             {
-                SendForJob(NumberOf(tenure.Server), command);
+                throw new OperationCanceledException("a job of the test has thrown");
+            }
+
+            if (Setup.JobCommandFor(tenure.FencingNumber) is { Length: > 0 } command)
+            {
+                SendForJob(server, command);
             }
         }
     }

@@ -34,7 +34,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
         {
             StateMachine = Setup.CreateStateMachine,
             UpgradedStateMachine = Setup.CreateUpgraded,
-            LeaderJob = Setup.LeaderJob,
+            LeaderJob = Setup.HasLeaderJob ? Setup.JobCommandFor : null,
             SampleQueries = SampleQueries,
             Newcomers = Setup.Capacity - Setup.Schedule.Servers,
             NewcomersJoin = true,
@@ -46,6 +46,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
             },
         });
         _world.Checkers.Jobs?.Send = SendForJob;
+        _world.Checkers.Results?.Formatter = Setup.Codec;
         return Task.CompletedTask;
     }
 
@@ -56,6 +57,10 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     public override void Send(int server, ServerRequest request, Action<ServerReply> responded) =>
         World.Calls.CallAsClient(server, request, responded);
+
+    public override ulong? FencingTokenOf(int server) => World.Checkers.Jobs!.FencingTokenOf(server);
+
+    public override void EndLeadershipSession(int server) => World.Checkers.Jobs!.EndRun(server);
 
     public override ServerAddress AddressOf(int server) => World.AddressOf(server);
 
@@ -177,6 +182,8 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     {
         public string Name => "events";
 
-        public void Raised(int server, in ServerEvent raised) => cluster.EventObserver?.Invoke(raised);
+        public void Raised(int server, in ServerEvent raised) => cluster.Events.Record(raised);
+
+        public void Restored(int server, int incarnation, LogIndex through) => cluster.Events.RecordRestore();
     }
 }

@@ -7,7 +7,11 @@ namespace RaftSim.Testing;
 /// <param name="Returned">When it returned; <see langword="null"/> if its outcome is unknown.</param>
 /// <param name="Position">Where it probably took effect in the log; <see langword="null"/> if it probably did not.</param>
 internal sealed record HistoryEntry(
-    string Client, ClientRequest Operation, HistoryTime Called, HistoryTime? Returned, LinearizationPoint? Position);
+    string Client, ClientRequest Operation, HistoryTime Called, HistoryTime? Returned, LinearizationPoint? Position)
+{
+    /// <summary>Its step in the schedule; <see langword="null"/> for the command of a job.</summary>
+    public FaultStep? Step { get; init; }
+}
 
 /// <summary>The moment of a call or a return.</summary>
 /// <param name="Order">Orders all moments of a run.</param>

@@ -1,4 +1,3 @@
-using RaftSim.Simulation;
 using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Testing;
@@ -17,7 +16,7 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
     /// <summary>Returns what the model expects of an operation; <see langword="null"/> if it cannot tell.</summary>
     public Func<TState, ClientRequest, string?> ExpectedResult { get; init; } = static (_, _) => null;
 
-    internal override void Check(IReadOnlyList<HistoryEntry> history)
+    internal override void Check(IReadOnlyList<HistoryEntry> history, IPayloadFormatter formatter)
     {
         foreach (IGrouping<string, HistoryEntry> key in history
             .Where(entry => Includes(entry.Operation)).GroupBy(entry => model.ObjectOf(entry.Operation), StringComparer.Ordinal))
@@ -30,13 +29,18 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
             }
 
             string subject = key.Key.Length == 0 ? "the history" : $"the history of the key \"{key.Key}\"";
+            Lazy<HistoryEntry[]> shortest = new(() => Shorten(entries));
             throw verdict.IsDecided
-                ? new CheckFailedException(() => DescribeViolation(subject, Shorten(entries)))
+                ? new CheckFailedException(() => DescribeViolation(subject, shortest.Value, formatter)) { History = shortest }
                 : new CheckFailedException(
                     $"undecided: the search gave up on whether {subject} is linearizable, with {entries.Length} operations. "
-                    + $"Give the model keys, or a state with value equality. {mismatch}");
+                    + $"Give the model keys, or a state with value equality. {mismatch(formatter)}");
         }
     }
+
+    // An operation that is reported as not applied appears only in the table.
+    private static IEnumerable<HistoryEntry> WithoutFailed(HistoryEntry[] history) =>
+        history.Where(static entry => entry.Operation.Outcome != RequestOutcome.Failed);
 
     // The history as it was at a moment: later calls are missing, and later returns are unknown.
     private static HistoryEntry[] Before(HistoryEntry[] history, long order) =>
@@ -47,15 +51,17 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
                 : entry with { Returned = null, Operation = new(entry.Operation.IsQuery, entry.Operation.Payload) }),
     ];
 
-    private string DescribeViolation(string subject, HistoryEntry[] history) =>
+    private string DescribeViolation(string subject, HistoryEntry[] history, IPayloadFormatter formatter) =>
         $"{subject} is not linearizable: the model gives these results in no order that the times allow."
-        + $"{HistoryTable.Of(history)}\n{FindMismatchInLogOrder(history)} Possible causes: the state machine or the model "
-        + "computes a wrong result; or client code reads stale state, acts on an earlier read, or retries outside a session";
+        + $"{HistoryTable.Of(history, formatter)}\n{FindMismatchInLogOrder(history)!(formatter)} Possible causes: the state "
+        + $"machine or the model computes a wrong result; or client code {HistoryTable.ClientCauses}";
 
     private HistoryVerdict SearchLinearization(HistoryEntry[] history) => HistorySearch.Judge(
         model,
-        Array.ConvertAll<HistoryEntry, RecordedOperation<ClientRequest>>(
-            history, static entry => new(entry.Operation, entry.Called.Order, entry.Returned?.Order)));
+        [
+            .. WithoutFailed(history).Select(static entry =>
+                new RecordedOperation<ClientRequest>(entry.Operation, entry.Called.Order, entry.Returned?.Order)),
+        ]);
 
     private bool IsIllegal(HistoryEntry[] history) =>
         FindMismatchInLogOrder(history) is not null && SearchLinearization(history) is { IsDecided: true, IsLinearizable: false };
@@ -92,26 +98,27 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
         return shortest;
     }
 
-    // Returns null if the order of the log is a linearization.
-    private string? FindMismatchInLogOrder(HistoryEntry[] history)
+    // Returns null if the order of the log is a linearization, and otherwise what describes the mismatch.
+    private Func<IPayloadFormatter, string>? FindMismatchInLogOrder(HistoryEntry[] history)
     {
         TState state = model.Initial;
         long latestCall = 0;
-        foreach (HistoryEntry entry in history.Where(static one => one.Position is not null || one.Returned is not null)
+        foreach (HistoryEntry entry in WithoutFailed(history)
+            .Where(static one => one.Position is not null || one.Returned is not null)
             .OrderBy(static one => (one.Position?.Index, one.Position?.IsQuery, one.Called.Order)))
         {
             ClientRequest operation = entry.Operation;
             latestCall = Math.Max(latestCall, entry.Called.Order);
             if (entry.Returned?.Order < latestCall)
             {
-                return "An operation has used a state that was older than its call.";
+                return static _ => "An operation has used a state that was older than its call.";
             }
 
             if (!model.TryApply(state, operation, out TState next))
             {
-                string expected = ExpectedResult(state, operation) is { } result ? $"\"{result}\"" : "another result";
-                return $"In the order of the log, the model expects {expected} for {ByteFormatter.Of(operation.Payload.Span)} of "
-                    + $"client {entry.Client}, which got {ByteFormatter.Of(operation.Result.Span)}.";
+                string expected = ExpectedResult(state, operation) ?? "another result";
+                return formatter =>
+                    $"In the order of the log, the model expects {HistoryTable.DescribeMismatch(entry, expected, formatter)}.";
             }
 
             state = next;

@@ -28,7 +28,8 @@ internal sealed class TextModel<TState>(
             || string.Equals(expected, TextOf(operation.Result), StringComparison.Ordinal);
     }
 
-    public string? ExpectedResult(TState state, ClientRequest operation) => Apply(state, operation).Result;
+    public string? ExpectedResult(TState state, ClientRequest operation) =>
+        Apply(state, operation).Result is { } result ? $"\"{result}\"" : null;
 
     private static string TextOf(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
 

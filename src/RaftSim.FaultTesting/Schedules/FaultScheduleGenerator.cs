@@ -12,13 +12,6 @@ public sealed class FaultScheduleGenerator
     // Shorter than an election timeout, longer than one, and long enough for autopilot to prune a server.
     private static readonly Gen<int> _milliseconds = Gen.Elements(50, 100, 200, 200, 700, 1_500);
 
-    // From inside the header of one message to after several messages.
-    private static readonly Gen<int> _cutBytes = Gen.OneOf(Gen.Choose(0, 500), Gen.Choose(0, 5_000));
-
-    // A leader resumes after its successor has begun to work, and still believes that it leads.
-    private static readonly FaultStep[] _deposedLeader =
-        [FaultStep.Wait(200), FaultStep.Pause(FaultStep.Leader, 1_500), FaultStep.Wait(1_500)];
-
     private bool _hasExplicitKinds;
 
     /// <summary>The number of servers at the start. Default: 3, and sometimes 5.</summary>
@@ -60,12 +53,12 @@ public sealed class FaultScheduleGenerator
     /// <summary>
     /// Returns the generator with its shrinker. Throws <see cref="InvalidOperationException"/> for invalid settings.
     /// </summary>
-    public Arbitrary<FaultSchedule> ToArbitrary() => Arb.From(ToGenerator(static _ => true), ScheduleShrinker.CandidatesOf);
+    public Arbitrary<FaultSchedule> ToArbitrary() => Arb.From(ToGenerator(new()), ScheduleShrinker.CandidatesOf);
 
     /// <summary>Returns the generator for the kinds of step that can apply in a test.</summary>
-    internal Gen<FaultSchedule> ToGenerator(Func<FaultStepKind, bool> canApply, bool hangsDisks = false)
+    internal Gen<FaultSchedule> ToGenerator(ScheduleScope scope)
     {
-        if (Validate(canApply) is { } error)
+        if (Validate(scope) is { } error)
         {
             throw new InvalidOperationException(error);
         }
@@ -74,12 +67,10 @@ public sealed class FaultScheduleGenerator
             from servers in Servers
             from seed in Gen.Choose(1, 999_999)
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
-            from steps in Gen.Frequency(WeightedSteps(servers, canApply).Concat(hangsDisks ? HungDisks(servers) : []))
+            from steps in Gen.Frequency(WeightedSteps(servers, scope).Concat(scope.IsRealTime ? HungDisks(servers) : []))
                 .ArrayOf(count)
-            from start in Gen.Frequency(
-                (5, Gen.Constant<FaultStep[]>([])), (2, MissedChanges(servers)), (1, Gen.Constant(_deposedLeader)),
-                (1, ReusedAddress(servers)))
-            from last in HealMajority(servers)
+            from start in Openings.For(servers, scope, Clients(servers, scope))
+            from last in scope.Settles ? AnyServer(servers).Select(FaultStep.Crash) : HealMajority(servers)
             let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
             select new FaultSchedule(servers, (ulong)seed, EndWith(last, fits ? [.. start, .. steps[start.Length..]] : steps));
     }
@@ -87,36 +78,12 @@ public sealed class FaultScheduleGenerator
     private static int DefaultWeightOf(FaultStepKind kind) => kind switch
     {
         FaultStepKind.Clients => 12,
-        FaultStepKind.Command or FaultStepKind.Upgrade => 6,
+        FaultStepKind.Command or FaultStepKind.Upgrade or FaultStepKind.DelayJob => 6,
         FaultStepKind.Wait => 5,
         FaultStepKind.Query or FaultStepKind.Restart or FaultStepKind.Heal => 3,
         FaultStepKind.Crash or FaultStepKind.Pause or FaultStepKind.Partition => 2,
         _ => 1,
     };
-
-    // A server misses two membership changes. Its first messages afterwards are cut off, and then it can reach only one other
-    // server. Independent steps almost never come in this order.
-    private static Gen<FaultStep[]> MissedChanges(int servers) =>
-        from lagging in Gen.Choose(0, servers - 1)
-        from other in Gen.Choose(0, servers - 1)
-        from second in Gen.Elements(FaultStep.Join(), FaultStep.Leave(other))
-        from bytes in _cutBytes
-        select new[]
-        {
-            FaultStep.Partition(lagging), FaultStep.Join(), FaultStep.Wait(700), second, FaultStep.Wait(700),
-            FaultStep.CutStream(FaultStep.Leader, lagging, bytes), FaultStep.Heal(), FaultStep.Partition(lagging, other),
-            FaultStep.RefuseConnections(other, lagging), FaultStep.Wait(1_500),
-        };
-
-    // A server misses a replacement, and then reaches only the removed server. Fewer than five could not commit the removal.
-    private static Gen<FaultStep[]> ReusedAddress(int servers) =>
-        from removed in Gen.Choose(0, servers - 1)
-        from lagging in Gen.Choose(0, servers - 1)
-        select new[]
-        {
-            servers < 5 ? FaultStep.Wait(50) : FaultStep.Partition(lagging), FaultStep.Replace(removed), FaultStep.Wait(700),
-            FaultStep.Join(), FaultStep.Heal(), FaultStep.Partition(lagging, removed), FaultStep.Wait(1_500),
-        };
 
     private static Gen<FaultStep> HealMajority(int servers) =>
         Gen.Shuffle(Enumerable.Range(0, servers + 1).ToArray()).Select(FaultStep.HealMajority);
@@ -140,14 +107,14 @@ public sealed class FaultScheduleGenerator
     private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0
         && (_hasExplicitKinds || weight != DefaultWeightOf(kind) || FaultsIn(kind).All(IsAllowed));
 
-    private string? Validate(Func<FaultStepKind, bool> canApply)
+    private string? Validate(ScheduleScope scope)
     {
         if (Weights.FirstOrDefault(static weight => weight.Value < 0) is { Value: < 0 } negative)
         {
             return $"{nameof(Weights)}[{negative.Key}] {negative.Value}: must not be negative";
         }
 
-        if (!WeightedSteps(1, canApply).Any())
+        if (!WeightedSteps(1, scope).Any())
         {
             return $"{nameof(Weights)}: must allow a step; commands and queries also need their generators";
         }
@@ -155,10 +122,10 @@ public sealed class FaultScheduleGenerator
         return StepsMax < 1 ? $"{nameof(StepsMax)} {StepsMax}: must be positive" : null;
     }
 
-    private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, Func<FaultStepKind, bool> canApply) =>
-        from pair in Weights.Where(weight => canApply(weight.Key) && IsAllowed(weight.Key))
+    private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, ScheduleScope scope) =>
+        from pair in Weights.Where(weight => scope.CanApply(weight.Key) && IsAllowed(weight.Key))
             .OrderBy(static weight => weight.Key)
-            .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers)!)).Concat(CustomSteps)
+            .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers, scope)!)).Concat(CustomSteps)
         where pair is { Weight: > 0, Steps: not null }
         select pair;
 
@@ -170,14 +137,15 @@ public sealed class FaultScheduleGenerator
     }
 
     // The weights of commands and queries also give their shares among the operations of clients, unless Only omits both.
-    private Gen<FaultStep>? Clients(int servers)
+    private Gen<FaultStep>? Clients(int servers, ScheduleScope scope)
     {
         FaultStepKind[] kinds = [FaultStepKind.Command, FaultStepKind.Query];
         bool hasShares = !_hasExplicitKinds || kinds.Any(IsAllowed);
         (int Weight, Gen<FaultStep> Steps)[] operations =
         [
             .. kinds.Where(kind => !hasShares || IsAllowed(kind))
-                .Select(kind => (Weight: hasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers)!))
+                .Select(kind =>
+                    (Weight: hasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers, scope)!))
                 .Where(static share => share.Steps is not null),
         ];
         return operations.Length == 0 ? null :
@@ -187,7 +155,30 @@ public sealed class FaultScheduleGenerator
             select FaultStep.Clients(steps);
     }
 
-    private Gen<FaultStep>? StepsOf(FaultStepKind kind, int servers)
+    // Faults of the cluster seldom hit a command between its commit and its response. Only client code can react to that.
+    private Gen<FaultStep>? WithFaults(Gen<FaultStep>? commands, ScheduleScope scope)
+    {
+        if (commands is null || !scope.HasClientCode || !IsAllowed(FaultStepKind.Loss))
+        {
+            return commands;
+        }
+
+        return
+            from command in commands
+            from perMille in Gen.Choose(0, 999)
+            from skip in Gen.Elements(0, 0, 0, 1)
+            from milliseconds in Gen.Elements(50, 250, 1_200, 3_200)
+            select perMille switch
+            {
+                < 60 => command.LoseResponse(skip),
+                < 90 => command.DelayResponse(milliseconds, skip),
+                < 130 => command.DelayRequest(milliseconds / 4, skip),
+                < 132 when !scope.IsRealTime => command.DelayResponse(31_000),
+                _ => command,
+            };
+    }
+
+    private Gen<FaultStep>? StepsOf(FaultStepKind kind, int servers, ScheduleScope scope)
     {
         // One extra server number, so that steps can also target a server that has joined.
         Gen<int> numbered = Gen.Choose(0, servers);
@@ -195,9 +186,10 @@ public sealed class FaultScheduleGenerator
         return kind switch
         {
             FaultStepKind.Wait => _milliseconds.Select(FaultStep.Wait),
-            FaultStepKind.Command => Commands?.Zip(any, static (command, server) => FaultStep.Command(command).Via(server)),
-            FaultStepKind.Query => Queries?.Zip(any, static (query, server) => FaultStep.Query(query).Via(server)),
-            FaultStepKind.Clients => Clients(servers),
+            FaultStepKind.Command => WithFaults(Requests(Commands, isQuery: false), scope),
+            FaultStepKind.Query => Requests(Queries, isQuery: true),
+            FaultStepKind.Clients => Clients(servers, scope),
+            FaultStepKind.DelayJob => Gen.Elements(30, 60, 150).Select(FaultStep.DelayJob),
             FaultStepKind.CrashDuringWrite => any.Select(FaultStep.CrashDuringWrite),
             FaultStepKind.PowerLoss => Gen.Constant(FaultStep.PowerLoss()),
             FaultStepKind.FailDisk => any.Select(FaultStep.FailDisk),
@@ -222,7 +214,7 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.CutStream =>
                 from sender in any
                 from receiver in numbered
-                from bytes in _cutBytes
+                from bytes in Openings.CutBytes
                 select FaultStep.CutStream(sender, receiver, bytes),
             FaultStepKind.RefuseConnections => any.Zip(numbered, FaultStep.RefuseConnections),
             FaultStepKind.ResetConnections => Gen.Constant(FaultStep.ResetConnections()),
@@ -235,5 +227,8 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.TransferLeadership => numbered.Select(FaultStep.TransferLeadership),
             _ => Gen.Elements(true, true, false).Zip(Gen.Choose(0, servers), FaultStep.Autopilot),
         };
+
+        Gen<FaultStep>? Requests(Gen<byte[]>? payloads, bool isQuery) =>
+            payloads?.Zip(any, (payload, server) => FaultStep.ForRequest(payload, isQuery, scope.Codec).Via(server));
     }
 }

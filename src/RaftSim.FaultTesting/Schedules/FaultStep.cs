@@ -1,7 +1,5 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
-using System.Text.Unicode;
 using RaftSim.Server;
 
 namespace RaftSim.Testing;
@@ -10,46 +8,38 @@ namespace RaftSim.Testing;
 /// One step of a <see cref="FaultSchedule"/>. Servers are numbered from 0, and a number that is too high wraps around. A step
 /// that cannot apply, such as crashing a crashed server, does nothing, so every subsequence of a schedule is valid.
 /// </summary>
-public sealed class FaultStep
+public sealed partial class FaultStep
 {
     /// <summary>In place of a server's number: the current leader, or else the first running one.</summary>
     public const int Leader = -1;
 
     internal const int SyncMillisecondsMax = 60_000;
 
-    private readonly string _code;
-
-    private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
-        : this($"FaultStep.{kind}({string.Join(", ", arguments)})", run) => Kind = kind;
-
-    private FaultStep(string code, FaultStepKind kind, ServerRequest request)
-    {
-        _code = code;
-        Kind = kind;
-        Request = request;
-        Run = run => run.SendAsync(this);
-    }
+    // Most steps are never printed.
+    private readonly Func<string> _code;
 
     /// <summary>Creates a step that only this repository's tests have. It counts as a wait.</summary>
     internal FaultStep(string code, Func<ScheduleRun, Task> run)
+        : this(FaultStepKind.Wait, run, () => code)
+    {
+    }
+
+    private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, params string[] arguments)
+        : this(kind, run, () => $"FaultStep.{kind}({string.Join(", ", arguments)})")
+    {
+    }
+
+    private FaultStep(FaultStepKind kind, Func<ScheduleRun, Task> run, Func<string> code)
     {
         _code = code;
+        Kind = kind;
         Run = run;
     }
 
     /// <summary>The kind of the step.</summary>
-    public FaultStepKind Kind { get; private init; }
+    public FaultStepKind Kind { get; }
 
     internal Func<ScheduleRun, Task> Run { get; }
-
-    /// <summary>The command or query; <see langword="null"/> for other steps.</summary>
-    internal ServerRequest? Request { get; private init; }
-
-    /// <summary>The same request without <see cref="Via"/>; <see langword="null"/> if the step has no route.</summary>
-    internal FaultStep? ViaLeader { get; private init; }
-
-    /// <summary>The server through which the request is sent.</summary>
-    internal int Server { get; private init; } = Leader;
 
     /// <summary>The length of a wait.</summary>
     internal int Milliseconds { get; private init; }
@@ -58,47 +48,11 @@ public sealed class FaultStep
     internal FaultStep[][]? Operations { get; private init; }
 
     /// <summary>The code of the step in one line.</summary>
-    internal string Summary => Operations is null ? _code : $"FaultStep.{Kind}(…)";
+    internal string Summary => Operations is null ? ToString() : $"FaultStep.{Kind}(…)";
 
     /// <summary>Waits for a time.</summary>
     public static FaultStep Wait(int milliseconds) =>
         new(FaultStepKind.Wait, run => run.WaitAsync(milliseconds), Print(milliseconds)) { Milliseconds = milliseconds };
-
-    /// <summary>
-    /// Starts concurrent clients, which continue during the next steps. Each makes one call every 19 ms, or later if the previous
-    /// one has not returned.
-    /// </summary>
-    /// <param name="clients">The steps of each client: commands, queries and waits.</param>
-    public static FaultStep Clients(params FaultStep[][] clients)
-    {
-        ArgumentNullException.ThrowIfNull(clients);
-        FaultStep[][] copies = [.. clients.Select(static steps => steps.ToArray())];
-        if (copies.SelectMany(static steps => steps).FirstOrDefault(
-            static step => step is { Request: null, Kind: not FaultStepKind.Wait }) is { } other)
-        {
-            throw new ArgumentException($"{other.Summary}: a client has only commands, queries and waits", nameof(clients));
-        }
-
-        string code = string.Join(',', copies.Select(static steps => $"\n        [{string.Join(", ", steps.AsEnumerable())}]"));
-        return new(FaultStepKind.Clients, Do(run => Array.ForEach(copies, steps => run.Operations.Start(steps))), code)
-        {
-            Operations = copies,
-        };
-    }
-
-    /// <summary>
-    /// Sends a command to the state machine through the leader, and waits up to 300 ms for its response. It is not retried.
-    /// </summary>
-    public static FaultStep Command(byte[] command) => ForRequest(FaultStepKind.Command, new ProposeRequest(command), command);
-
-    /// <summary>Sends a command in UTF-8.</summary>
-    public static FaultStep Command(string command) => Command(Encoding.UTF8.GetBytes(command));
-
-    /// <summary>Sends a linearizable query to the state machine, in the same way as a command.</summary>
-    public static FaultStep Query(byte[] query) => ForRequest(FaultStepKind.Query, new QueryRequest(query), query);
-
-    /// <summary>Sends a query in UTF-8.</summary>
-    public static FaultStep Query(string query) => Query(Encoding.UTF8.GetBytes(query));
 
     /// <summary>Crashes a server. Its unsynced writes may be lost or torn.</summary>
     public static FaultStep Crash(int server) =>
@@ -233,21 +187,8 @@ public sealed class FaultStep
             run.Cluster.InitialAutopilot with { CleanupDeadServers = cleanupDeadServers, MinQuorum = (ulong)minQuorum }, null)),
         $"cleanupDeadServers: {(cleanupDeadServers ? "true" : "false")}", $"minQuorum: {Print(minQuorum)}");
 
-    /// <summary>Returns this command or query, sent through a given server.</summary>
-    public FaultStep Via(int server)
-    {
-        FaultStep plain = ViaLeader ?? this;
-        ServerRequest request = Request ?? throw new InvalidOperationException($"{this}: only a command or query has a route");
-        return server == Leader
-            ? plain
-            : new($"{plain}.Via({PrintServer(server)})", Kind, request) { ViaLeader = plain, Server = server };
-    }
-
     /// <summary>Returns the C# expression that creates this step.</summary>
-    public override string ToString() => _code;
-
-    private static FaultStep ForRequest(FaultStepKind kind, ServerRequest request, byte[] payload) =>
-        new($"FaultStep.{kind}({PrintPayload(payload)})", kind, request);
+    public override string ToString() => Server == Leader ? $"{_code()}{Fault}" : $"{_code()}.Via({Print(Server)}){Fault}";
 
     // A server has no link to itself.
     private static Func<ScheduleRun, Task> OnLink(int from, int to, Action<ClusterDriver, int, int> action) => Do(run =>
@@ -273,13 +214,4 @@ public sealed class FaultStep
     }
 
     private static string PrintServer(int server) => server == Leader ? $"FaultStep.{nameof(Leader)}" : Print(server);
-
-    private static string PrintPayload(byte[] payload)
-    {
-        ArgumentNullException.ThrowIfNull(payload);
-        string text = Encoding.UTF8.GetString(payload);
-        return Utf8.IsValid(payload) && text.All(static one => one == ' ' || !(char.IsControl(one) || char.IsWhiteSpace(one)))
-            ? $"\"{text.Replace("\\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\""
-            : $"Convert.FromHexString(\"{Convert.ToHexString(payload)}\")";
-    }
 }

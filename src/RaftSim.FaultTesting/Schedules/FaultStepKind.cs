@@ -89,4 +89,7 @@ public enum FaultStepKind
 
     /// <inheritdoc cref="FaultStep.PauseCluster"/>
     PauseCluster,
+
+    /// <inheritdoc cref="FaultStep.DelayJob"/>
+    DelayJob,
 }

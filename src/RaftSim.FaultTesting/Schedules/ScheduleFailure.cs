@@ -5,12 +5,18 @@ namespace RaftSim.Testing;
 /// <summary>The failure of one run of a schedule.</summary>
 /// <param name="Target">Where it ran.</param>
 /// <param name="Schedule">The schedule.</param>
-/// <param name="Steps">The number of steps that had begun; <see langword="null"/> if it failed after healing.</param>
+/// <param name="Steps">The number of steps that had begun; <see langword="null"/> if it failed after them.</param>
 /// <param name="Cause">The exception.</param>
 internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedule, int? Steps, Exception Cause)
 {
     /// <summary>Whether it ran on the simulator.</summary>
     public bool IsExact { get; init; }
+
+    /// <summary>The operations that had begun.</summary>
+    public IEnumerable<Operation> Operations { get; init; } = [];
+
+    /// <summary>Whether healing had begun.</summary>
+    public bool IsHealed { get; init; }
 
     /// <summary>The schedule without the steps that never ran.</summary>
     public FaultSchedule Reached => new(Schedule.Servers, Schedule.Seed, Schedule.Steps.Take(Steps ?? int.MaxValue));
@@ -24,7 +30,7 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
             : Cause;
         string when = Steps switch
         {
-            null => "after healing",
+            null => IsHealed ? "after healing" : "after settling",
             0 => "at the start",
             int step => $"at step {step}, {Schedule.Steps[step - 1].Summary}",
         };

@@ -30,6 +30,7 @@ internal sealed class ScheduleRun
         History = new(cluster);
         Clients = new(cluster, History);
         Operations = new(this);
+        Jobs = [.. cluster.Setup.Jobs.Select(job => new LeaderJobHost(this, job))];
         cluster.SampleQueries = History.Queries;
         cluster.SendForJob = (server, command) =>
         {
@@ -47,6 +48,14 @@ internal sealed class ScheduleRun
     public BackgroundClients Clients { get; }
 
     public ScheduledClients Operations { get; }
+
+    public List<LeaderJobHost> Jobs { get; }
+
+    /// <summary>Called by <see cref="End"/>, perhaps repeatedly.</summary>
+    public Action? Ended { get; set; }
+
+    /// <summary>Whether a check of the user has looked at the requests, and thus at their refusals.</summary>
+    public bool WereRequestsInspected { get; set; }
 
     /// <summary>Whether no client may send further requests.</summary>
     public bool HasEnded => _hasEnded;
@@ -95,6 +104,7 @@ internal sealed class ScheduleRun
     {
         _hasEnded = true;
         Clients.Stop();
+        Ended?.Invoke();
     }
 
     /// <summary>Resolves a step's server number against the current cluster.</summary>
@@ -105,6 +115,7 @@ internal sealed class ScheduleRun
     /// <summary>Advances time by one tick. Throws if a check has failed.</summary>
     public async Task TickAsync()
     {
+        Jobs.ForEach(static job => job.Poll());
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
         CheckFailedException.ThrowIf(History.Violation);

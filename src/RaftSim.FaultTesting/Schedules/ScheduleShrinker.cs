@@ -37,6 +37,7 @@ internal static class ScheduleShrinker
     /// <param name="runsMax">The most runs.</param>
     public static ScheduleFailure Shrink(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run, int runsMax)
     {
+        failure = ShrinkToHistory(failure, run);
         int next = 0;
         bool hasShrunk = false;
         while (runsMax > 0)
@@ -69,6 +70,24 @@ internal static class ScheduleShrinker
         return failure with { Schedule = failure.Reached };
     }
 
+    /// <summary>Returns sequential requests, of which two are made concurrent.</summary>
+    public static FaultStep[] Race(FaultStep[] steps, int first, int second) =>
+    [
+        .. steps[..first], FaultStep.Clients([steps[first]], [steps[second]]), .. steps[(first + 1)..second],
+        .. steps[(second + 1)..],
+    ];
+
+    /// <summary>Returns the milliseconds that a client needs for steps.</summary>
+    public static int LengthOf(FaultStep[] steps) =>
+        steps.Sum(static step => step.Request is null ? step.Milliseconds : ScheduledClients.IntervalMilliseconds);
+
+    private static ScheduleFailure ShrinkToHistory(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run)
+    {
+        FaultSchedule schedule = failure.Schedule;
+        return HistorySchedules.Of(failure).Select(steps => run(new(schedule.Servers, schedule.Seed, steps)))
+            .OfType<ScheduleFailure>().FirstOrDefault(failure);
+    }
+
     // Halves, then quarters, and so on.
     private static IEnumerable<Range> RangesOf(int count)
     {
@@ -94,7 +113,7 @@ internal static class ScheduleShrinker
     {
         if (step.Operations is not { } clients)
         {
-            return step.ViaLeader is { } plain ? [[plain]] : [];
+            return step.SimplerRequests().Select(static simpler => (FaultStep[])[simpler]);
         }
 
         FaultStep[] sequential = [.. clients.SelectMany(static steps => steps).Where(static one => one.Request is not null)];
@@ -118,16 +137,8 @@ internal static class ScheduleShrinker
             from first in Enumerable.Range(0, second)
             where timed[first].Client != timed[second].Client
                 && timed[second].Time - timed[first].Time <= ScheduledClients.IntervalMilliseconds
-            let steps = Array.ConvertAll(timed, static one => one.Step)
-            select (FaultStep[])
-            [
-                .. steps[..first], FaultStep.Clients([steps[first]], [steps[second]]), .. steps[(first + 1)..second],
-                .. steps[(second + 1)..],
-            ];
+            select Race(Array.ConvertAll(timed, static one => one.Step), first, second);
     }
-
-    private static int LengthOf(FaultStep[] steps) =>
-        steps.Sum(static step => step.Request is null ? step.Milliseconds : ScheduledClients.IntervalMilliseconds);
 
     private static IEnumerable<FaultStep[][]> Simplify(FaultStep[][] clients)
     {
@@ -153,9 +164,12 @@ internal static class ScheduleShrinker
             }
         }
 
-        foreach ((int at, FaultStep step) in steps.Index().Where(static one => one.Item.ViaLeader is not null))
+        foreach ((int at, FaultStep step) in steps.Index())
         {
-            yield return Replace(steps, at..(at + 1), step.ViaLeader!);
+            foreach (FaultStep simpler in step.SimplerRequests())
+            {
+                yield return Replace(steps, at..(at + 1), simpler);
+            }
         }
     }
 }

@@ -53,7 +53,7 @@ public sealed class FaultyDiskTests : IDisposable
     {
         FaultScheduleGenerator generator = new() { Weights = { [FaultStepKind.SlowSync] = weight } };
 
-        FaultSchedule[] schedules = generator.ToGenerator(static _ => true, hangsDisks: true).Sample(50, new Rnd(1, 7), 10);
+        FaultSchedule[] schedules = generator.ToGenerator(new() { IsRealTime = true }).Sample(50, new Rnd(1, 7), 10);
 
         Assert.Equal(isGenerated, schedules.Any(static one => $"{one}".Contains(", 60000)", StringComparison.Ordinal)));
     }

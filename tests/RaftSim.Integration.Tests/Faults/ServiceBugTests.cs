@@ -1,6 +1,6 @@
-using System.Text;
 using FsCheck.Fluent;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Server;
 using RaftSim.ServiceBugs;
 using RaftSim.Testing;
 
@@ -19,15 +19,16 @@ public sealed class ServiceBugTests
     // A command fails while there is no leader, so each has several chances. They are steps of the schedule, because a
     // concurrent client could lose them all while healing restarts the servers for their upgrade.
     [Theory]
-    [InlineData(Engines.Builtin, nameof(Bug.CultureParsing), "deposit 1.5", "in the current culture")]
-    [InlineData(Engines.DotNext, nameof(Bug.SnapshotOmitsField), "lease a 0", "the snapshot lacks a part of the state")]
-    [InlineData(Engines.DotNext, nameof(Bug.GuidInApply), "lease a 0", "random numbers")]
-    public async Task A_reference_replica_finds_a_bug(string engine, string bug, string command, string cause)
+    [InlineData(Engines.Builtin, nameof(Bug.CultureParsing), "in the current culture")]
+    [InlineData(Engines.DotNext, nameof(Bug.SnapshotOmitsField), "the snapshot lacks a part of the state")]
+    [InlineData(Engines.DotNext, nameof(Bug.GuidInApply), "random numbers")]
+    public async Task A_reference_replica_finds_a_bug(string engine, string bug, string cause)
     {
-        FaultSchedule schedule = new(3, 1, Enumerable.Repeat(FaultStep.Command(command), 20));
+        FaultTest<Store> test = StoreTest.Of(Enum.Parse<Bug>(bug), TargetOf(engine));
+        StoreCommand command = bug is nameof(Bug.CultureParsing) ? new Deposit("1.5") : new Lease("a", 0);
+        FaultSchedule schedule = new(3, 1, Enumerable.Repeat(test.Command(command), 20));
 
-        FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(
-            () => StoreTest.Of(Enum.Parse<Bug>(bug), TargetOf(engine)).RunAsync(schedule));
+        FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(schedule));
 
         Assert.True(failure.Message.Contains(cause, StringComparison.Ordinal), failure.Message);
     }
@@ -40,7 +41,8 @@ public sealed class ServiceBugTests
         // Sequential commands have the same results on the simulator. After a race, real nodes would shrink for minutes.
         FaultTest<Store> test = StoreTest.Of(Bug.WrongResult, TargetOf(engine));
         test.Schedules.Only(FaultStepKind.Command);
-        test.Schedules.Commands = Gen.Elements("push 1", "push 2", "push 3", "pop", "pop").Select(Encoding.UTF8.GetBytes);
+        test.Schedules.Commands = Gen.Elements<StoreCommand>(new Push("1"), new Push("2"), new Push("3"), new Pop(), new Pop())
+            .Select(RaftSerializer.Json(StoreJson.Default).ToBytes);
 
         Search search = await TestBed.OnThreadAsync(() => Search.Run(test, schedules: 30, seed: 1));
 

@@ -78,6 +78,16 @@ public sealed class ScheduleTests
         FaultStep.TransferLeadership(0), FaultStep.Wait(200), FaultStep.Partition(1, 2), FaultStep.Join(), FaultStep.Wait(1_500),
     ]));
 
+    // s2 is pruned before it learns of s3, which is the only member in the end. So s2 cannot return.
+    [Fact]
+    public Task A_pruned_server_that_knows_no_member_is_not_awaited() => new FaultTest
+    {
+        AfterHealing = static cluster => Assert.Equal([3], cluster.Leader!.Voters),
+    }.RunAsync(new FaultSchedule(servers: 3, seed: 495951,
+    [
+        FaultStep.Crash(2), FaultStep.Join(), FaultStep.Leave(FaultStep.Leader), FaultStep.Wait(1500), FaultStep.Leave(1),
+    ]));
+
     [Fact]
     public void A_schedule_replays_exactly()
     {

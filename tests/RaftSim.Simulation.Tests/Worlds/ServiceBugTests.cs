@@ -16,21 +16,26 @@ public sealed class ServiceBugTests
     [InlineData(nameof(Bug.SnapshotSharesState), "applied before it is read")]
     [InlineData(nameof(Bug.LoadKeepsOldState), "keeps a part of the previous state")]
     [InlineData(nameof(Bug.RestoreClearsEarly), "changes the state before Commit")]
-    [InlineData(nameof(Bug.ThrowsInRareState), "threw when it applied the command \"push ")]
+    [InlineData(nameof(Bug.ThrowsInRareState), "the job is already at the head")]
     [InlineData(nameof(Bug.DictionaryOrder), "order of a Dictionary")]
     [InlineData(nameof(Bug.QueryMutates), "earlier queries")]
     [InlineData(nameof(Bug.CultureParsing), "in the current culture")]
     [InlineData(nameof(Bug.VersionSkew), "which its state machine refuses")]
     [InlineData(nameof(Bug.JobWithoutFencing), "the model expects \"stale\"")]
+    [InlineData(nameof(Bug.JobActsOnEarlierRead), "the model expects \"kept\" for Purge(")]
+    [InlineData(nameof(Bug.JobIgnoresCancellation), "after it was cancelled")]
     [InlineData(nameof(Bug.WrongResult), Illegal)]
     [InlineData(nameof(Bug.CheckThenAct), Illegal)]
     [InlineData(nameof(Bug.StaleRead), Illegal)]
     [InlineData(nameof(Bug.BlindRetry), Illegal)]
+    [InlineData(nameof(Bug.RetryAfterTimeout), ".DelayResponse(")]
+    [InlineData(nameof(Bug.RetryAfterCheck), Illegal)]
+    [InlineData(nameof(Bug.UnknownAsFailure), "reported as not applied")]
     public async Task A_bug_is_found_shrunk_and_replayed(string name, string cause)
     {
         Bug bug = Enum.Parse<Bug>(name);
 
-        Search search = Search.Run(bug, FaultTarget.Simulator, schedules: 100, seed: 1);
+        Search search = Search.Run(bug, FaultTarget.Simulator, StoreTest.MaxTest, seed: 1);
 
         Assert.Contains(cause, search.Failure?.Message, StringComparison.Ordinal);
         Assert.InRange(search.Steps, 1, 10);
@@ -39,11 +44,32 @@ public sealed class ServiceBugTests
         await StoreTest.Of(Bug.None, FaultTarget.Simulator).RunAsync(search.Failure!.Schedule);
     }
 
-    [Fact]
-    public void The_correct_service_passes() => FaultSeeds.Check(static seed =>
+    [Theory]
+    [InlineData(nameof(Bug.CheckThenAct))]
+    [InlineData(nameof(Bug.StaleRead))]
+    [InlineData(nameof(Bug.BlindRetry))]
+    [LongData(nameof(Bug.RetryAfterTimeout))]
+    [LongData(nameof(Bug.RetryAfterCheck))]
+    [LongData(nameof(Bug.UnknownAsFailure))]
+    public void A_bug_of_the_client_is_found_without_a_model(string bug)
     {
-        Search search = Search.Run(Bug.None, FaultTarget.Simulator, Repeats.Of(quick: 30, full: 1_000), seed);
+        FaultTest<Store> test = StoreTest.WithDefaultModel(Enum.Parse<Bug>(bug), FaultTarget.Simulator);
 
-        Assert.True(search.Failure is null, search.Failure?.Message);
-    });
+        Search search = Search.Run(test, StoreTest.MaxTest, seed: 1);
+
+        Assert.Contains("with the state machine as its model", search.Failure?.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_correct_service_passes(bool hasModel)
+    {
+        FaultTarget target = FaultTarget.Simulator;
+        FaultTest<Store> test = hasModel ? StoreTest.Of(Bug.None, target) : StoreTest.WithDefaultModel(Bug.None, target);
+
+        test.ToProperty().Explore(Repeats.Of(quick: StoreTest.MaxTest, full: 1_000));
+
+        Assert.Empty(test.Coverage.NeverApplied);
+    }
 }

@@ -1,0 +1,75 @@
+using System.Reflection;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftSim.Server;
+
+namespace RaftSim.Testing;
+
+// A payload that is malformed, or that only an upgraded version knows, is treated as bytes.
+internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSerializer serializer) : PayloadCodec
+{
+    private const int LengthMax = 200;
+
+    public RaftSerializer Serializer => serializer;
+
+    public override IEnumerable<string> DeclaredKinds =>
+        typeof(TCommand).GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static derived => derived.DerivedType.Name);
+
+    public override string FormatRequest(ReadOnlyMemory<byte> request, bool isQuery) =>
+        Format(() => ReadRequest(request, isQuery)) ?? base.FormatRequest(request, isQuery);
+
+    public override string FormatResult(ReadOnlyMemory<byte> result, bool isQuery) =>
+        Format(() => isQuery ? serializer.Read<TResult>(result) : serializer.Read<TAnswer>(result))
+        ?? base.FormatResult(result, isQuery);
+
+    public override string PrintStep(byte[] payload, bool isQuery)
+    {
+        FaultStepKind method = isQuery ? FaultStepKind.Query : FaultStepKind.Command;
+        return Try(() => $"test.{method}({CSharpPrinter.Code.Print(ReadRequest(payload, isQuery))})")
+            ?? base.PrintStep(payload, isQuery);
+    }
+
+    public override string KindOf(ReadOnlyMemory<byte> command) =>
+        Try(() => ReadRequest(command, isQuery: false)?.GetType().Name) ?? base.KindOf(command);
+
+    /// <summary>Returns whether an operation has one of the types.</summary>
+    public bool CanRead(ClientRequest operation) => Try(() => ReadRequest(operation.Payload, operation.IsQuery)) is not null;
+
+    // Client code returns a result that was deserialized, and equal dictionaries may differ in their order.
+    public override bool HasResult(ClientRequest operation, ReadOnlyMemory<byte> result) =>
+        operation.Outcome == RequestOutcome.Succeeded
+        && (base.HasResult(operation, result)
+            || (operation.IsQuery ? AreEqual<TResult>(operation.Result, result) : AreEqual<TAnswer>(operation.Result, result)));
+
+    private static string? Format(Func<object?> read)
+    {
+        string? text = Try(() => CSharpPrinter.Report.Print(read()));
+        return text?.Length > LengthMax ? $"{text[..LengthMax]}…" : text;
+    }
+
+    // A custom serializer may throw anything.
+    private static T? Try<T>(Func<T?> function)
+        where T : class
+    {
+        try
+        {
+            return function();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+
+    private bool AreEqual<T>(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
+    {
+        byte[] first = serializer.ToBytes(serializer.Read<T>(one));
+        byte[] second = serializer.ToBytes(serializer.Read<T>(other));
+        return serializer is JsonRaftSerializer
+            ? JsonElement.DeepEquals(JsonElement.Parse(first), JsonElement.Parse(second))
+            : first.AsSpan().SequenceEqual(second);
+    }
+
+    private object? ReadRequest(ReadOnlyMemory<byte> request, bool isQuery) =>
+        isQuery ? serializer.ReadRequest<TQuery>(request) : serializer.ReadRequest<TCommand>(request);
+}

@@ -1,0 +1,63 @@
+using FsCheck;
+using RaftSim.Server;
+using RaftSim.Simulation;
+using RaftSim.Simulation.Checkers;
+
+namespace RaftSim.Testing;
+
+/// <summary>What <see cref="TypedFaultTestExtensions"/> has added to a test.</summary>
+internal sealed class TypedParts
+{
+    public PayloadCodec Codec { get; set; } = new();
+
+    public List<Gen<byte[]>> Commands { get; } = [];
+
+    public List<Gen<byte[]>> Queries { get; } = [];
+
+    /// <summary>Each describes how a state machine violates it, or returns <see langword="null"/>.</summary>
+    public List<Func<IStateMachine, string?>> Invariants { get; } = [];
+
+    public List<Action<IStateMachine, IReadOnlyList<AppliedResult>>> FinalChecks { get; } = [];
+
+    public List<SequentialModel> Models { get; } = [];
+
+    public bool AllowsDefaultModel { get; set; } = true;
+
+    public ClientCode? Client { get; set; }
+
+    public List<JobCode> Jobs { get; } = [];
+
+    /// <summary>
+    /// Checks the invariants after every entry, and then runs the final checks. One replica suffices, because the servers were
+    /// compared with such replicas.
+    /// </summary>
+    public void CheckStates(ClusterSetup setup, IReadOnlyList<AppliedResult> log)
+    {
+        if (Invariants.Count == 0 && FinalChecks.Count == 0)
+        {
+            return;
+        }
+
+        MachineReplica replica = new(setup.CreateNewest());
+        RequireInvariants(replica.Machine, static () => "in the initial state");
+        foreach (AppliedResult applied in log)
+        {
+            replica.Apply(applied.Entry);
+            RequireInvariants(replica.Machine, () =>
+                $"after {(applied.IsCommand ? Codec.FormatRequest(applied.Entry.Payload, isQuery: false) : "Wake")}");
+        }
+
+        FinalChecks.ForEach(check => check(replica.Machine, log));
+    }
+
+    private void RequireInvariants(IStateMachine machine, Func<string> when)
+    {
+        foreach (Func<IStateMachine, string?> invariant in Invariants)
+        {
+            if (invariant(machine) is { } violation)
+            {
+                throw new CheckFailedException($"{when()}, {violation}");
+            }
+        }
+    }
+}
