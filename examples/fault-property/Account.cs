@@ -1,24 +1,31 @@
-using System.Buffers;
-using System.Text;
+using System.Text.Json.Serialization;
 using RaftSim.Server;
 
-/// <summary>A bank account. A command is an amount in text: positive for a deposit, negative for a withdrawal.</summary>
-public sealed class Account : SimpleStateMachine
-{
-    public long Balance { get; private set; }
+[JsonDerivedType(typeof(Deposit), "deposit"), JsonDerivedType(typeof(Withdraw), "withdraw")]
+public abstract record Transfer(int Amount);
+public sealed record Deposit(int Amount) : Transfer(Amount);
+public sealed record Withdraw(int Amount) : Transfer(Amount);
+public sealed record GetBalance;
 
-    public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
+[JsonSerializable(typeof(Transfer)), JsonSerializable(typeof(GetBalance)), JsonSerializable(typeof(long))]
+public sealed partial class AccountJson : JsonSerializerContext;
+
+/// <summary>A bank account. Its state and all its results are the balance.</summary>
+public sealed class Account() : TypedStateMachine<long, Transfer, long, GetBalance, long>(AccountJson.Default, 0)
+{
+    protected override long Apply(Transfer transfer, in AppliedEntry entry)
     {
-        long amount = long.Parse(entry.Payload.Span);
-        if (Balance + amount >= 0)
+        if (transfer is Deposit)
         {
-            Balance += amount;
+            State += transfer.Amount;
+        }
+        else if (State >= transfer.Amount)
+        {
+            State -= transfer.Amount;
         }
 
-        result.Write(Encoding.UTF8.GetBytes($"{Balance}"));
+        return State;
     }
 
-    protected override void Save(IBufferWriter<byte> state) => state.Write(BitConverter.GetBytes(Balance));
-
-    protected override void Load(ReadOnlyMemory<byte> state) => Balance = BitConverter.ToInt64(state.Span);
+    protected override long Query(GetBalance query) => State;
 }

@@ -1,17 +1,16 @@
-using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
+using RaftSim.Runtime;
 using RaftSim.Testing;
-using Xunit;
 
 public sealed class AccountTests
 {
-    [Property(MaxTest = 10)]
-    public Property The_balance_is_never_negative() => new FaultTest<Account>(() => new Account())
-    {
-        Target = FaultTarget.Simulator,
-        Schedules = { Commands = Gen.Elements("5", "20", "-7").Select(Encoding.UTF8.GetBytes) },
-        AfterEachStep = cluster => Assert.All(cluster.StateMachines, account => Assert.True(account.Balance >= 0)),
-    }.ToProperty();
+    public static FaultTest<Account> NewTest() => new FaultTest<Account>(() => new Account()) { Target = FaultTarget.Simulator }
+        .WithCommands(Gen.Choose(1, 10).Select(amount => new Deposit(amount)))
+        .WithCommands(Gen.Constant(new Withdraw(7)))
+        .WithQueries(Gen.Constant(new GetBalance()));
+
+    [Property(MaxTest = 20)]
+    public Property The_balance_is_never_negative() => NewTest().WithInvariant(balance => balance >= 0).ToProperty();
 }

@@ -19,6 +19,18 @@ public sealed class SnippetTests
     [MemberData(nameof(PagesForUsers))]
     public void Code_for_users_names_nothing_hidden(string page) => Assert.Empty(new PageCode(page).HiddenNames());
 
+    [Theory]
+    [InlineData("docs/LIBRARY.md", """session.ApplyAsync(new Put("sea", "green"))""", """session.ApplyAsync("sea")""")]
+    [InlineData("docs/FAULT_TESTS.md", "Gen.Constant(new Withdraw(7))", "Gen.Constant(7)")]
+    public void A_command_of_another_type_does_not_compile(string page, string right, string wrong) =>
+        Assert.NotEmpty(new PageCode(page, code => code.Replace(right, wrong, StringComparison.Ordinal)).Errors());
+
+    [Theory]
+    [InlineData("Account.cs")]
+    [InlineData("AccountTests.cs")]
+    public void The_guide_shows_the_tested_example(string file) => Assert.Contains(
+        Golden.Read($"examples/fault-property/{file}"), Golden.Read("docs/FAULT_TESTS.md"), StringComparison.Ordinal);
+
     private static IEnumerable<string> WithCode() =>
         PageBlock.Pages.Where(static page => PageCode.Texts(page, "csharp").Count > 0);
 }
