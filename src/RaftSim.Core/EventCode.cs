@@ -278,6 +278,12 @@ public enum ReasonCode : byte
 
     /// <summary>Divergence: the server's state differs from that of a majority of the voters.</summary>
     StateDiffers,
+
+    /// <summary>The server has been silent for less than the prune delay.</summary>
+    PruneDelay,
+
+    /// <summary>The server has a higher priority than the leader.</summary>
+    LeaderPriority,
 }
 
 /// <summary>

@@ -31,6 +31,7 @@ internal static class RollingPlan
         Duration removal = TimeToRemove(cluster);
         Duration promotion = TimeToPromote(cluster);
         string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
+        bool hasPruneDelay = cluster.Product == Product.RaftSim && cluster.Timing.PruneDelay > Duration.Zero;
         List<TimedLine> lines = [.. whatIf.Lines];
         Duration now = WhatIfInput.FirstEventTime;
         foreach (int server in Enumerable.Range(0, whatIf.InitialSize).Where(server => !cluster.At(server).IsDead))
@@ -45,6 +46,10 @@ internal static class RollingPlan
                 string zone = cluster.ZoneOf(server, whatIf.InitialSize);
                 Step($"add 1{version}{(zone.Length > 0 ? $" zone {zone}" : "")}", promotion);
                 Step($"stop {cluster.NameOf(server)}", removal);
+                if (hasPruneDelay)
+                {
+                    Step("remove-dead", removal);
+                }
             }
         }
 
@@ -57,7 +62,8 @@ internal static class RollingPlan
         };
         string change = plan is Reboot
             ? $"reboot each server for {downtime ?? removal}, with {promotion} between two of them"
-            : $"replace each server: add a new one, stop the old one {promotion} later, and wait for {removal}";
+            : $"replace each server: add a new one, stop the old one {promotion} later, and "
+                + (hasPruneDelay ? "remove it yourself, because of PruneDelay" : $"wait for {removal}");
         return whatIf.Modify(WhatIfOptions.Rolling, change, template, lines);
 
         void Step(string text, Duration wait)
@@ -69,6 +75,7 @@ internal static class RollingPlan
 
     /// <summary>
     /// An upper bound on the time that autopilot needs to remove a dead server, if allowed: 30s for RaftSim's defaults.
+    /// A prune delay is left out: it may be days, and procedures should not wait for it.
     /// </summary>
     public static Duration TimeToRemove(ScenarioCluster cluster) => cluster.Product == Product.RaftSim
         ? (cluster.Timing.FailureTimeout ?? Duration.Seconds(5)) + ((cluster.Timing.ElectionTimeout ?? Duration.Seconds(1)) * 5)

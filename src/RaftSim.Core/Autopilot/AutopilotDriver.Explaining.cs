@@ -4,6 +4,8 @@ namespace RaftSim.Autopilot;
 // reports the outcome.
 public sealed partial class AutopilotDriver
 {
+    private const string NextRound = "the next round";
+
     /// <summary>
     /// Explains how autopilot sees every server now, and what it would do if the next round were now and all its
     /// actions succeeded. Events are not included, because the caller that takes them has them already.
@@ -42,7 +44,7 @@ public sealed partial class AutopilotDriver
         State = server.State,
         Health = server.Health,
         HealthReason = AutopilotEngine.ExplainHealth(inputs, server),
-        Outlook = result.Of(server.Server.Id) is { Length: > 0 } line ? line : "nothing to do",
+        Outlook = result.Of(server.Server.Id) is { Length: > 0 } line ? line : ServerExplanation.NothingToDo,
         AwaitsPromotion = result.PendingPromotions.Contains(server.Server.Id),
     };
 
@@ -65,7 +67,7 @@ public sealed partial class AutopilotDriver
         }
 
         ReconcilePlan changes = AutopilotEngine.Reconcile(inputs, state, _promoter);
-        AutopilotInputs changed = DryRun(changes, inputs, state, result);
+        AutopilotInputs changed = DryRun(changes, inputs, state, result, NextRound);
         result.Error = changes.Error;
         ExplainRemovals(changed, result);
         ExplainPromotions(inputs, state, result);
@@ -76,7 +78,9 @@ public sealed partial class AutopilotDriver
     private void ExplainRemovals(AutopilotInputs inputs, DryRunResult result)
     {
         AutopilotState? state = RefreshState(inputs);
-        DryRun(OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter)), inputs, state, result);
+        ReconcilePlan plan = OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter));
+        plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => inputs.FindDelayedRemoval(refusal.Server) is null)] };
+        ExplainDelayedRemovals(DryRun(plan, inputs, state, result, NextRound), result);
         if (state is null || !inputs.ReconciliationEnabled || inputs.Config is not { } config)
         {
             return;
@@ -93,6 +97,23 @@ public sealed partial class AutopilotDriver
             {
                 result.Add(id, $"kept {AutopilotEngine.NameOf(server.Server)}: {reason}");
             }
+        }
+    }
+
+    // Plans the round at the end of each delay, so that no removal is announced which MinQuorum or a zone will prevent.
+    private void ExplainDelayedRemovals(AutopilotInputs inputs, DryRunResult result)
+    {
+        foreach (DelayedRemoval next in inputs.DelayedRemovals.OrderBy(static removal => removal.Remaining))
+        {
+            inputs = inputs with { DelayedRemovals = [.. inputs.DelayedRemovals.Where(removal => removal != next)] };
+            AutopilotState? state = RefreshState(inputs);
+            ReconcilePlan round = AutopilotEngine.PruneDeadServers(inputs, state, _promoter);
+            ReconcilePlan plan = new()
+            {
+                Actions = [.. round.Actions.Where(action => action.Server == next.Server)],
+                Refusals = [.. round.Refusals.Where(refusal => refusal.Server == next.Server)],
+            };
+            inputs = DryRun(plan, inputs, state, result, $"{Countdown(next.Remaining)}, unless it returns");
         }
     }
 
@@ -126,7 +147,8 @@ public sealed partial class AutopilotDriver
 
     // Applies a plan hypothetically and returns the resulting view. The policy has just made the plan and is not consulted again
     // before each action, because it would examine the whole cluster each time. The voters are recounted, though.
-    private AutopilotInputs DryRun(ReconcilePlan plan, AutopilotInputs inputs, AutopilotState? state, DryRunResult result)
+    private AutopilotInputs DryRun(
+        ReconcilePlan plan, AutopilotInputs inputs, AutopilotState? state, DryRunResult result, string dueIn)
     {
         foreach (AutopilotRefusal refusal in plan.Refusals)
         {
@@ -153,7 +175,7 @@ public sealed partial class AutopilotDriver
                 continue;
             }
 
-            result.Add(action.Server, $"will {toDo} in the next round: {action.Reason}");
+            result.Add(action.Server, $"will {toDo} in {dueIn}: {action.Reason}");
             if (action.Kind != AutopilotActionKind.TransferLeadership)
             {
                 RaftSuffrage? suffrage = action.Kind switch
@@ -203,6 +225,9 @@ public sealed partial class AutopilotDriver
     // Clamps the result, because a long interval may exceed the range of the clock.
     private static WallTime After(Duration span, WallTime time) =>
         new((long)Int128.Min((Int128)time.UnixNanos + span.Nanos, long.MaxValue));
+
+    /// <summary>Rounds a remaining time up to whole seconds.</summary>
+    internal static Duration Countdown(Duration remaining) => WholeSeconds(remaining - new Duration(1)) + Duration.Seconds(1);
 
     // Rounds down to whole seconds, which is precise enough for a reader.
     private static Duration WholeSeconds(Duration span) => Duration.Seconds(span.Nanos / Duration.Seconds(1).Nanos);

@@ -32,6 +32,9 @@ public sealed record AutopilotExplanation
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerExplanation
 {
+    /// <summary>The <see cref="Outlook"/> of a server for which autopilot has no plans.</summary>
+    internal const string NothingToDo = "nothing to do";
+
     /// <summary>The Raft id.</summary>
     public required ServerId Id { get; init; }
 

@@ -48,9 +48,14 @@ public sealed record AutopilotInputs
     /// <summary>The local server's <see cref="ServerStats.IsDiskStalled"/>.</summary>
     internal bool IsDiskStalled { get; init; }
 
+    /// <summary>The failed servers that must not be pruned yet. Default: none.</summary>
+    internal IReadOnlyList<DelayedRemoval> DelayedRemovals { get; init; } = [];
+
     /// <summary>The stats fetched in this round, ordered by server id.</summary>
     public IReadOnlyList<KeyValuePair<ServerId, ServerStats>> FetchedStats { get; init; } = [];
 
     /// <summary>Whether promotions, demotions, transfers and pruning are allowed. Default: true.</summary>
     public bool ReconciliationEnabled { get; init; } = true;
+
+    internal DelayedRemoval? FindDelayedRemoval(ServerId server) => DelayedRemovals.FirstOrDefault(one => one.Server == server);
 }

@@ -29,7 +29,7 @@ public sealed class AutopilotPromoter : IPromoter
         UpgradePlan upgrade = new(view);
         var refusals = new List<AutopilotRefusal>([.. upgrade.Refusals, .. VersionTagWarnings(inputs.Config, state)]);
         var reasons = new List<AutopilotReason>();
-        List<PolicyServer> demotions = Demotions(view, upgrade, reasons, refusals);
+        List<PolicyServer> demotions = Demotions(inputs, view, upgrade, reasons, refusals);
         ServerId leader = Successor(view, upgrade, demotions, reasons);
         foreach (SuffrageChange change in upgrade.Plan.Promotions)
         {
@@ -84,15 +84,35 @@ public sealed class AutopilotPromoter : IPromoter
     /// <remarks>
     /// The last server of a zone is exempt from removal even if it is dead. It keeps the zone known, and as long as the zone is
     /// known, a server of another zone votes in its place. Removing it is left to an operator, because only an operator knows
-    /// whether the zone is decommissioned.
+    /// whether the zone is decommissioned. Other servers are exempt until their prune delay has passed.
     /// </remarks>
     public DeadServers FilterRemovals(AutopilotInputs inputs, AutopilotState? state, DeadServers dead)
     {
         ArgumentNullException.ThrowIfNull(inputs);
         ArgumentNullException.ThrowIfNull(dead);
-        if (inputs.Config is not { EnableRedundancyZones: true } config || state is null)
+        IEnumerable<AutopilotReason> delayed = inputs.DelayedRemovals.Select(
+            static removal => new AutopilotReason(removal.Server, removal.Reason) { Code = ReasonCode.PruneDelay });
+        AutopilotReason[] exempt = [.. LastOfZones(inputs, state, dead).UnionBy(delayed, static reason => reason.Server)];
+        if (exempt.Length == 0)
         {
             return dead;
+        }
+
+        return new(Removable(dead.StaleNonVoters), Removable(dead.StaleVoters), Removable(dead.FailedNonVoters),
+            Removable(dead.FailedVoters))
+        {
+            Spared = exempt,
+        };
+
+        ServerId[] Removable(IReadOnlyList<ServerId> servers) =>
+            [.. servers.Except(exempt.Select(static reason => reason.Server))];
+    }
+
+    private static AutopilotReason[] LastOfZones(AutopilotInputs inputs, AutopilotState? state, DeadServers dead)
+    {
+        if (inputs.Config is not { EnableRedundancyZones: true } config || state is null)
+        {
+            return [];
         }
 
         var deadIds = new SortedSet<ServerId>(
@@ -111,7 +131,7 @@ public sealed class AutopilotPromoter : IPromoter
             }
         }
 
-        AutopilotReason[] exempt =
+        return
         [
             .. lastOfZone.Where(static zone => zone.Value is not null).Select(static zone => new AutopilotReason(
                 zone.Value!.Server.Id, $"it is the last server of zone {zone.Key}, and removing it would drop the zone")
@@ -119,21 +139,13 @@ public sealed class AutopilotPromoter : IPromoter
                     Code = ReasonCode.LastOfZone,
                 }),
         ];
-        deadIds.ExceptWith(exempt.Select(static reason => reason.Server));
-        return new(Removable(dead.StaleNonVoters), Removable(dead.StaleVoters), Removable(dead.FailedNonVoters),
-            Removable(dead.FailedVoters))
-        {
-            Spared = exempt,
-        };
-
-        IReadOnlyList<ServerId> Removable(IReadOnlyList<ServerId> servers) =>
-            exempt.Length == 0 ? servers : [.. servers.Where(deadIds.Contains)];
     }
 
     // Demotes unhealthy servers first. No step then leaves less failure tolerance than there was before it or will be after all
     // changes, whichever is lower. ActionRecheck protects the majority.
     private static List<PolicyServer> Demotions(
-        PolicyView view, UpgradePlan upgrade, List<AutopilotReason> reasons, List<AutopilotRefusal> refusals)
+        AutopilotInputs inputs, PolicyView view, UpgradePlan upgrade, List<AutopilotReason> reasons,
+        List<AutopilotRefusal> refusals)
     {
         IEnumerable<SuffrageChange> candidates = view.Servers
             .Where(static server => server.IsReplica && server.IsVoter)
@@ -155,6 +167,15 @@ public sealed class AutopilotPromoter : IPromoter
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.AnotherFirst,
                     $"did not demote {server.Name}: {next.Name} must become stable and be promoted first"));
+                continue;
+            }
+
+            // A failover does not wait. Without a standby to take the vote, this would shrink the cluster as pruning does.
+            if (change.Reason.Code == ReasonCode.ZoneIsLost && inputs.FindDelayedRemoval(server.Id) is { } delayed
+                && voters <= view.ZoneCount)
+            {
+                refusals.Add(new(
+                    server.Id, EventAction.Demote, ReasonCode.PruneDelay, $"did not demote {server.Name}: {delayed.Reason}"));
                 continue;
             }
 

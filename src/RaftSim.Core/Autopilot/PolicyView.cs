@@ -64,6 +64,9 @@ internal sealed class PolicyView
     /// <summary>The servers that may vote: all except read replicas.</summary>
     public IEnumerable<PolicyServer> Eligible => Servers.Where(static server => !server.IsReplica);
 
+    /// <summary>The number of zones, where each voter without a zone counts as one.</summary>
+    public int ZoneCount => ByZone(Eligible).Count() + Eligible.Count(static server => server is { IsVoter: true, Zone: "" });
+
     /// <summary>
     /// Groups the servers that have a zone by that zone, in ordinal order of the names. Each group keeps the given order.
     /// </summary>

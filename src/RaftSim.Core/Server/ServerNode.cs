@@ -112,7 +112,7 @@ public sealed class ServerNode
         _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
         _leadership = new Leadership(
-            _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery);
+            _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery, _probe);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);
         _leaderSessions = new LeadershipSessions(_self, ids, _applier, _leadership.Proposer);
         _skips = new SkipAgreement(
@@ -124,7 +124,7 @@ public sealed class ServerNode
         _followerReads = new FollowerReads(_self, ids, _members, _outbox, clients.Pending, _applier, _queries);
         RequestTable table = new(
             _self, clients, _reports, _applier, _snapshots.Exports, compatibility, _discovery, _leadership, _reads, _queries,
-            new StopChecks(_self, _reports, _probe));
+            new StopChecks(_reports, _probe));
         _requests = new RequestRouter(
             _self, _events, ids, _outbox, clients, leave, _log, _applier, inDoubt, compatibility, _reads, table,
             _followerReads);
@@ -253,6 +253,8 @@ public sealed class ServerNode
     /// <summary>Lets the simulator set the initial autopilot state.</summary>
     internal LeaderAutopilot Autopilot => _leadership.Autopilot;
 
+    internal LeaderPreference Preference => _leadership.Preference;
+
     /// <summary>Whether an operator's restore is in progress, as far as this server has applied the log.</summary>
     internal bool IsRestoring => _applier.Restores.Current is not null;
 
@@ -348,6 +350,9 @@ public sealed class ServerNode
             case ServerMessageKind.Announcement:
                 HandleAnnouncement(envelope, (Announcement)body!, now);
                 break;
+            case ServerMessageKind.StatsRequest when body is StatsRequest { Availability: { ChosenForTerm.Value: > 0 } query }:
+                _leadership.Preference.Hold(query.ChosenForTerm, now);
+                break;
             case ServerMessageKind.StatsRequest when body is StatsRequest { Round: 0 } probe:
                 _probe.Respond(envelope, probe, now);
                 break;
@@ -431,7 +436,11 @@ public sealed class ServerNode
                 _requests.OnLeadershipChanged(_leadership.Term, now);
             }
 
-            _shutdown.TransferIfStopping(now);
+            if (_shutdown.NeedsTransfer)
+            {
+                _shutdown.Transfer(_leadership.Preference.ChooseSuccessor(_leadership.Autopilot.State, now), now);
+            }
+
             _leadership.Transfers.Advance(now);
             while (!_self.IsFailed && _self.Raft.TryTakeReady(out Ready ready))
             {

@@ -7,7 +7,10 @@ internal static class AvailabilityMap
 {
     public static Proto.AvailabilityQuery To(AvailabilityQuery query)
     {
-        Proto.AvailabilityQuery result = new() { SentAt = query.SentAt.Nanos, ProbesDisk = query.ProbesDisk };
+        Proto.AvailabilityQuery result = new()
+        {
+            SentAt = query.SentAt.Nanos, ProbesDisk = query.ProbesDisk, ChosenForTerm = query.ChosenForTerm.Value,
+        };
         UpgradeMap.Add(result.Peers, query.Peers);
         UpgradeMap.Add(result.Reserved, query.Reserved);
         return result;
@@ -16,6 +19,7 @@ internal static class AvailabilityMap
     public static AvailabilityQuery From(Proto.AvailabilityQuery query) => new(new MonoTime(query.SentAt))
     {
         ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers), Reserved = UpgradeMap.Ids(query.Reserved),
+        ChosenForTerm = new(query.ChosenForTerm),
     };
 
     public static Proto.AvailabilityReport To(AvailabilityReport report)

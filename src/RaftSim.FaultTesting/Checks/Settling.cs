@@ -13,6 +13,9 @@ internal sealed class Settling(ScheduleRun run)
     private const int ElectionsMax = 10;
     private const int QuietRounds = 3;
 
+    // A longer prune delay is taken to mean that the dead servers should stay.
+    private static readonly Duration _pruneDelayMax = Duration.Seconds(10);
+
     private readonly ClusterDriver _cluster = run.Cluster;
     private readonly RaftServerOptions _options = run.Cluster.Setup.ApplyTo(new(), 0);
     private SettledCluster? _settled;
@@ -40,14 +43,14 @@ internal sealed class Settling(ScheduleRun run)
         }
 
         NodeState before = _cluster.StateOf(leader);
-        if (await GetAccurateHealthAsync() is null
+        if (await GetAccurateHealthAsync() is not { } first
             || await run.RequestAsync(leader, new GetAutopilotConfigRequest(Stale: false)) is not AutopilotConfigReply settings)
         {
             return false;
         }
 
         Duration rounds = (_options.AutopilotStateInterval + _options.AutopilotReconcileInterval) * QuietRounds;
-        await run.WaitUntilAsync(HasChanged, MillisecondsOf(rounds + settings.Config.ServerStabilizationTime));
+        await run.WaitUntilAsync(HasChanged, MillisecondsOf(rounds + settings.Config.ServerStabilizationTime + DelayOf(first)));
         if (!await run.IsServingAsync(leader) || await GetAccurateHealthAsync() is not { } health)
         {
             return false;
@@ -61,6 +64,26 @@ internal sealed class Settling(ScheduleRun run)
             NodeState now = _cluster.StateOf(leader);
             return _cluster.Leader != leader || now.Term != before.Term || now.ConfigurationIndex != before.ConfigurationIndex;
         }
+    }
+
+    // For how long autopilot may postpone a change on purpose.
+    private Duration DelayOf(AutopilotState health)
+    {
+        Duration delay = Duration.Zero;
+        Duration pruneDelay = health.Servers.Max(static one => ServerTraits.PruneDelayOf(one.Server.Meta));
+        if (!health.Healthy && pruneDelay <= _pruneDelayMax)
+        {
+            delay += pruneDelay;
+        }
+
+        AutopilotServerState? best = health.Servers.Where(static one => one is { HasVotingRights: true, Health.Healthy: true })
+            .MaxBy(static one => (ServerTraits.PriorityOf(one.Server.Meta), one.State == RaftState.Leader));
+        if (best?.State != RaftState.Leader)
+        {
+            delay += _options.AutopilotReconcileInterval * (LeaderPreference.HoldIntervals + TransferBackoff.BackoffMax);
+        }
+
+        return delay;
     }
 
     // Returns null until the running servers are healthy members, and the others have failed.

@@ -92,6 +92,21 @@ internal sealed class Operation(ScheduleRun run, HistoryEntry called, OperationS
         }
     }
 
+    /// <summary>
+    /// Moves the call of a job's delayed command to now, as if the job had been paused before it. Otherwise the model could order
+    /// the command before those of the job's successor, which would hide a missing fencing check.
+    /// </summary>
+    public void RecordLateDelivery()
+    {
+        lock (_gate)
+        {
+            if (source == OperationSource.LeaderJob && _attempts.Count == 1)
+            {
+                Volatile.Write(ref _entry, Entry with { Called = run.Operations.Now() });
+            }
+        }
+    }
+
     /// <summary>Records its result.</summary>
     public void Return(ReadOnlyMemory<byte> result) => End(RequestOutcome.Succeeded, result);
 

@@ -113,7 +113,11 @@ internal sealed class ScheduledClients(ScheduleRun run)
         void DeliverAfter(int milliseconds, Action<ServerReply> replied)
         {
             Interlocked.Increment(ref _running);
-            run.Cluster.After(milliseconds, () => Deliver(replied + (_ => Interlocked.Decrement(ref _running))));
+            run.Cluster.After(milliseconds, () =>
+            {
+                operation!.RecordLateDelivery();
+                Deliver(replied + (_ => Interlocked.Decrement(ref _running)));
+            });
         }
 
         void Respond(ServerReply reply)

@@ -107,8 +107,19 @@ public sealed class RaftServerOptions
     public bool NonVotingServer { get; set; }
 
     /// <summary>
-    /// The server's tags. <see cref="RedundancyZone"/>, <see cref="UpgradeVersion"/> and <see cref="NonVotingServer"/> override
-    /// those that autopilot reads.
+    /// The server's priority for leadership, from -1000 to 1000. Autopilot transfers leadership to the available voter with the
+    /// highest one. Default: 0.
+    /// </summary>
+    public int LeaderPriority { get; set; }
+
+    /// <summary>
+    /// How long a failed server must be silent before autopilot prunes it, up to 720 hours. The longest delay of any member
+    /// applies. Default: 0, with which only <see cref="FailureTimeout"/> counts.
+    /// </summary>
+    public Duration PruneDelay { get; set; }
+
+    /// <summary>
+    /// The server's tags. Typed settings, such as <see cref="RedundancyZone"/>, override those that autopilot reads.
     /// </summary>
     public IDictionary<string, string> Meta { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
@@ -349,11 +360,7 @@ public sealed class RaftServerOptions
             problems.Add($"Ephemeral true: must not be set together with DataFolder \"{DataFolder}\"");
         }
 
-        if (UpgradeVersion is { Length: > 0 } && !Autopilot.UpgradeVersion.IsCustom(UpgradeVersion))
-        {
-            problems.Add($"UpgradeVersion \"{UpgradeVersion}\": {ServerTags.VersionRule}");
-        }
-
+        problems.AddRange(ServerTags.Problems(this));
         if (Bind is null)
         {
             problems.Add($"Bind null: {IPEndPointConverter.Rule}");

@@ -1,3 +1,4 @@
+using System.Globalization;
 using RaftSim.Autopilot;
 
 namespace RaftSim.Runtime;
@@ -19,7 +20,28 @@ internal static class ServerTags
             ["APVERSION", "VERSION", "UPGRADE", "UPGRADEVERSION"]),
         (ServerTraits.NonVoterTag, nameof(RaftServerOptions.NonVotingServer),
             ["NONVOTER", "APNONVOTER", "NONVOTING", "NONVOTINGSERVER", "READREPLICA", "REPLICA", "VOTER"]),
+        (ServerTraits.PriorityTag, nameof(RaftServerOptions.LeaderPriority), ["APPRIORITY", "LEADERPRIORITY"]),
+        (ServerTraits.PruneDelayTag, nameof(RaftServerOptions.PruneDelay), ["APPRUNEDELAY", "PRUNEDELAY"]),
     ];
+
+    /// <summary>Returns one line for each invalid setting that becomes a tag.</summary>
+    public static IEnumerable<string> Problems(RaftServerOptions options)
+    {
+        if (options.UpgradeVersion is { Length: > 0 } version && !UpgradeVersion.IsCustom(version))
+        {
+            yield return $"UpgradeVersion \"{version}\": {VersionRule}";
+        }
+
+        if (!ServerTraits.IsPriority(options.LeaderPriority))
+        {
+            yield return FormattableString.Invariant($"LeaderPriority {options.LeaderPriority}: {ServerTraits.PriorityRule}");
+        }
+
+        if (!ServerTraits.IsPruneDelay(options.PruneDelay))
+        {
+            yield return $"PruneDelay {options.PruneDelay}: {ServerTraits.PruneDelayRule}";
+        }
+    }
 
     /// <summary>Returns the tags that the server announces.</summary>
     public static SortedDictionary<string, string> Of(RaftServerOptions options)
@@ -33,6 +55,16 @@ internal static class ServerTags
         if (options.UpgradeVersion is { Length: > 0 } version)
         {
             tags[ServerTraits.VersionTag] = version;
+        }
+
+        if (options.LeaderPriority != 0)
+        {
+            tags[ServerTraits.PriorityTag] = options.LeaderPriority.ToString(CultureInfo.InvariantCulture);
+        }
+
+        if (options.PruneDelay != Duration.Zero)
+        {
+            tags[ServerTraits.PruneDelayTag] = options.PruneDelay.ToString();
         }
 
         // Leaders up to 0.4.0 accept only this value.
@@ -71,6 +103,8 @@ internal static class ServerTags
                     _ when !string.Equals(value, announced[tag], StringComparison.Ordinal) => $"{setting} overrides it",
                     ServerTraits.NonVoterTag when value is not "0" && !bool.TryParse(value, out _) => "must be true or false",
                     ServerTraits.VersionTag when !UpgradeVersion.IsCustom(value) => VersionRule,
+                    ServerTraits.PriorityTag when ServerTraits.ParsePriority(value) is null => ServerTraits.PriorityRule,
+                    ServerTraits.PruneDelayTag when ServerTraits.ParsePruneDelay(value) is null => ServerTraits.PruneDelayRule,
                     _ => null,
                 };
             }

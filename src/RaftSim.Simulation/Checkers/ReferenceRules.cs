@@ -14,6 +14,8 @@ internal static class ReferenceRules
 {
     private const string ZoneTag = "ap_zone";
     private const string VersionTag = "ap_version";
+    private const string PriorityTag = "ap_priority";
+    private const string PruneDelayTag = "ap_prune_delay";
     private const string ReadReplicaTag = "nonvoter";
     private const int CustomNumbersMax = 3;
 
@@ -72,6 +74,12 @@ internal static class ReferenceRules
 
     /// <summary>Returns the version tag of a server, valid or not; <see langword="null"/> if it has none.</summary>
     public static string? CustomVersionOf(IReadOnlyDictionary<string, string> tags) => TagOf(tags, VersionTag);
+
+    public static int PriorityOf(IReadOnlyDictionary<string, string> tags) =>
+        int.TryParse(TagOf(tags, PriorityTag), CultureInfo.InvariantCulture, out int priority) ? priority : 0;
+
+    public static Duration PruneDelayOf(IReadOnlyDictionary<string, string> tags) =>
+        TagOf(tags, PruneDelayTag) is { } text && Duration.TryParse(text, out Duration delay, out _) ? delay : Duration.Zero;
 
     /// <summary>
     /// Returns the version that decides upgrades: with custom upgrades a tag of one to three numbers, otherwise the

@@ -72,6 +72,7 @@ internal sealed class Liveness(SimWorld world)
         RequireVersionsReported();
         Require(AllCaughtUp, _catchUpBound, "not every server has all committed entries");
         RequireStableVoters();
+        RequirePreferredLeader();
         _alarms.Check();
         Transfer();
         RequireReplies();
@@ -133,6 +134,30 @@ internal sealed class Liveness(SimWorld world)
             world.Fail(Name,
                 $"the set of voters became correct {StabilityTries} times, but changed again each time: {Describe(world)}");
         }
+    }
+
+    // A hold or a backoff lasts up to 32 rounds, and each leader on the way may have one.
+    private void RequirePreferredLeader()
+    {
+        if (world.Servers[0].Options is { ReconciliationEnabled: true } options && !IsLeaderPreferred())
+        {
+            Duration wait = (options.AutopilotReconcileInterval * 32) + _statusBound + StabilizationOf(world);
+            Require(IsLeaderPreferred, wait * world.ServerCount, "the voter with the highest priority does not lead");
+        }
+    }
+
+    // An upgrade may keep leadership from a voter of another version.
+    private bool IsLeaderPreferred()
+    {
+        if (Servers.DistinctBy(PriorityOf).Count() == 1)
+        {
+            return true;
+        }
+
+        return world.Leader is int leader && world.Node(leader).AutopilotState is { Upgrade: { } upgrade } && !Servers.Any(
+            server => PriorityOf(server) > PriorityOf(leader) && upgrade.Target.Voters.Contains(world.Status(server).Self));
+
+        int PriorityOf(int server) => ReferenceRules.PriorityOf(world.At(server).Options.Meta);
     }
 
     // Requires that leadership moves to the requested server in one election while the leader is overloaded. Retried transfer

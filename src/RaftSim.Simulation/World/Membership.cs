@@ -15,7 +15,8 @@ internal sealed class Membership(SimWorld world)
 
     /// <summary>Whether servers have zones or other tags, start with several versions, or join later.</summary>
     public bool IsHeterogeneous => world.Options.Newcomers > 0 || _hasMixedVersions
-        || Array.Exists(world.Servers, server => server.Options.Meta.Count > 0);
+        || Array.Exists(world.Servers, server => server.Options.Meta.Keys.Any(
+            static tag => tag is not (ServerTraits.PriorityTag or ServerTraits.PruneDelayTag)));
 
     /// <summary>The smallest number of voters that autopilot may leave because of zones and upgrades.</summary>
     public int MinVoters => _minVoters;

@@ -33,13 +33,15 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         ServerOutbox outbox = new(Self, members, this);
         GracefulLeave departure = new(Self, events);
         ClientRequests callers = new(events, outbox, departure);
-        DurableLog log = new(Self, events, new Shutdown(Self, events, callers, departure), identities, this);
+        Shutdown shutdown = new(Self, events, callers, departure);
+        DurableLog log = new(Self, events, shutdown, identities, this);
         _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Compatibility compatibility = new(Self, members, callers, _applier.State);
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
         StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier);
         Leadership = new Leadership(
-            Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery);
+            Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery,
+            new AvailabilityProbe(Self, members, outbox, log, shutdown, reports));
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
 
         RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters);

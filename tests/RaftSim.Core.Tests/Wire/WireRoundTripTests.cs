@@ -36,7 +36,10 @@ public sealed class WireRoundTripTests
     [Fact]
     public void The_messages_of_a_stop_check_round_trip()
     {
-        AvailabilityQuery query = new(new MonoTime(1)) { ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")] };
+        AvailabilityQuery query = new(new MonoTime(1))
+        {
+            ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")], ChosenForTerm = new(7),
+        };
         AvailabilityReport report = new(new(2), new(3))
         {
             Stopping = [new("c")], Sync = new(new(4), new(5)), RoundTrips = [new(new("d"), new(new(6), new(7)))],

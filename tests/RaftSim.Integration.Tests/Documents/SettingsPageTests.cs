@@ -43,6 +43,8 @@ public sealed class SettingsPageTests
         [KnownSettings.Id] = [nameof(RaftServerOptions.Id)],
         [KnownSettings.RedundancyZone] = [nameof(RaftServerOptions.RedundancyZone)],
         [KnownSettings.RedundancyZones] = [nameof(RaftServerOptions.RedundancyZone)],
+        [KnownSettings.LeaderPriority] = [nameof(RaftServerOptions.LeaderPriority)],
+        [KnownSettings.LeaderPriorities] = [nameof(RaftServerOptions.LeaderPriority)],
         [KnownSettings.UpgradeVersion] = [nameof(RaftServerOptions.UpgradeVersion)],
         [KnownSettings.UpgradeVersions] = [nameof(RaftServerOptions.UpgradeVersion)],
         [KnownSettings.NonVotingServer] = [nameof(RaftServerOptions.NonVotingServer)],

@@ -1,3 +1,4 @@
+using System.Globalization;
 using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Integration.Tests.Hosting;
@@ -30,6 +31,41 @@ public abstract class GuaranteeTests(FaultTarget target)
                 Assert.Equal(Math.Clamp(minQuorum, running, cluster.Servers.Count), cluster.Voters.Count);
             },
         }.ToProperty());
+
+    [FaultProperty]
+    public Property No_server_is_pruned_before_its_delay() => new FaultTest
+    {
+        Target = target,
+        Schedules = FaultsWithoutOperators(),
+        Configure = Settings(options => options.PruneDelay = TimeSpan.FromHours(1)),
+        AfterEachStep = cluster =>
+            AssertEach(cluster.Servers, server => Assert.Equal(cluster.Servers.Count, server.Voters.Count)),
+        AfterSettling = cluster =>
+        {
+            int quorum = (cluster.Servers.Count / 2) + 1;
+            Assert.Equal(cluster.Servers.Count, cluster.Voters.Count);
+            Assert.Equal(cluster.Servers.Count(server => server.IsRunning) - quorum, cluster.FailureTolerance);
+        },
+    }.ToProperty();
+
+    [Fact]
+    public Task A_dead_server_is_pruned_after_its_delay() => new FaultTest
+    {
+        Target = target,
+        Configure = Settings(options => options.PruneDelay = TimeSpan.FromSeconds(3)),
+        AfterSettling = cluster => Assert.Equal(2, cluster.Voters.Count),
+    }.RunAsync(new FaultSchedule(servers: 3, seed: 1, [FaultStep.Crash(0)]));
+
+    // The servers are named s0, s1 and so on. A cluster whose leadership keeps moving does not settle.
+    [FaultProperty]
+    public Property The_running_voter_with_the_highest_priority_leads() => new FaultTest
+    {
+        Target = target,
+        Schedules = FaultsWithoutOperators(),
+        Configure = Settings(options => options.LeaderPriority = int.Parse(options.Name[1..], CultureInfo.InvariantCulture)),
+        AfterSettling = cluster =>
+            Assert.Equal(cluster.Voters.Where(voter => voter.IsRunning).Max(voter => voter.Number), cluster.Leader.Number),
+    }.ToProperty();
 
     [FaultProperty]
     public Property Exactly_as_many_servers_may_fail_as_autopilot_reports() => new FaultTest

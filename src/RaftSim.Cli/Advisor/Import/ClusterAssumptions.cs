@@ -44,6 +44,15 @@ internal static class ClusterAssumptions
         yield return If(
             nonVoters.Length > 0 && report.Leader?.HealthyFor < report.Autopilot.ServerStabilizationTime,
             "The leader is new, and may give votes sooner than the simulated one.");
+        yield return If(report.PruneDelay > Duration.Zero, DescribeServers(
+            report.Servers.Where(static server => server.IsFailedOrLeft),
+            "is assumed to have most of its PruneDelay left.",
+            "are assumed to have most of their PruneDelay left."));
+        yield return If(
+            up.Any(server => server.IsVoter && PriorityOf(server) > PriorityOf(report.Leader ?? server)),
+            "A voter has a higher priority than the leader. No operator's transfer or backoff is assumed to hold it back.");
+
+        static int PriorityOf(ReportedServer server) => ServerTraits.ParsePriority(server.LeaderPriority) ?? 0;
     }
 
     // Zones and upgrades are the reasons for which autopilot defers a promotion.

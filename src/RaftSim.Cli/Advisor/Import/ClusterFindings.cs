@@ -70,6 +70,7 @@ internal static class ClusterFindings
         yield return List("Versions", static server => server.Version, 2);
         yield return List("Upgrade versions", static server => server.UpgradeVersion, 1);
         yield return List("Zones", static server => server.Zone, 1);
+        yield return List("Leader priorities", static server => server.LeaderPriority, 1);
 
         string List(string title, Func<ReportedServer, string> trait, int minGroups) =>
             Groups(report, trait).ToArray() is var groups && groups.Length >= minGroups
@@ -89,6 +90,7 @@ internal static class ClusterFindings
                 .Except(ScenarioSettings.Format(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
         ];
         yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {ReportText.Join(changed)}.";
+        yield return report.PruneDelay > Duration.Zero ? $"A failed server is kept for at least {report.PruneDelay}." : "";
         yield return report.Timing.Length > 0 ? $"{report.QueriedServer!.Name} has "
             + $"{ReportText.Join(report.Timing.Split(' '))}." : "";
     }

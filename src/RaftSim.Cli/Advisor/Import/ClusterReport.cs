@@ -57,6 +57,10 @@ internal sealed class ClusterReport
     /// <summary>The queried server's timing, in the syntax of a <c>timing</c> line; empty if it is not known.</summary>
     public string Timing { get; }
 
+    /// <summary>The longest prune delay of any server, which is the one that applies.</summary>
+    public Duration PruneDelay =>
+        Servers.Max(static server => ServerTraits.ParsePruneDelay(server.Tag(ServerTraits.PruneDelayTag))) ?? Duration.Zero;
+
     /// <summary>The autopilot settings.</summary>
     public AutopilotConfig Autopilot { get; }
 

@@ -63,6 +63,10 @@ internal sealed record ReportedServer
     /// <summary>Its custom upgrade version; empty for none.</summary>
     public string UpgradeVersion => Tag(ServerTraits.VersionTag);
 
+    /// <summary>Its priority for leadership; empty for the default.</summary>
+    public string LeaderPriority =>
+        ServerTraits.ParsePriority(Tag(ServerTraits.PriorityTag)) is null or 0 ? "" : Tag(ServerTraits.PriorityTag);
+
     /// <summary>Whether it runs Nomad Enterprise.</summary>
     public bool IsEnterprise => Version.Contains("+ent", StringComparison.Ordinal);
 

@@ -75,6 +75,11 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             yield return $"timing {report.Timing}";
         }
 
+        if (report.PruneDelay > Duration.Zero)
+        {
+            yield return $"timing PruneDelay={report.PruneDelay}";
+        }
+
         yield return $"autopilot {ScenarioSettings.Format(report.Autopilot)}";
     }
 
@@ -89,6 +94,7 @@ internal sealed record WhatIfCluster(SimScenario Cluster, IReadOnlyList<string> 
             (version.Length > 0, $"version {version} {server.Name}"),
             (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {server.Name}"),
             (server.Zone.Length > 0, $"zone {server.Zone} {server.Name}"),
+            (server.LeaderPriority.Length > 0, $"leader-priority {server.LeaderPriority} {server.Name}"),
             (report.IsReplica(server), $"replica {server.Name}"),
             (!server.IsVoter && !report.IsReplica(server), $"waiting {server.Name} healthy {healthy}"),
             (server.IsFailedOrLeft, $"down {server.Name}"),

@@ -41,7 +41,8 @@ internal static class WhatIfOptions
     public static Option<string[]> Timing { get; } = new("--timing")
     {
         Description = "A timing setting of every server; can be repeated. RaftSim: ElectionTimeout, HeartbeatInterval, "
-            + "FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval. Nomad: raft_multiplier, leave_on_terminate, "
+            + "FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval, PruneDelay. "
+            + "Nomad: raft_multiplier, leave_on_terminate, "
             + "retry_join (servers in order, such as s0,s1,s2), retry_interval.",
         HelpName = "NAME=VALUE",
     };

@@ -49,6 +49,10 @@ public static class KnownSettings
         + "API enables custom upgrades",
         "their build version");
 
+    /// <summary>The priorities for leadership in a cluster.</summary>
+    public static Setting LeaderPriorities { get; } = new("leader-priorities", Cluster, Setting.List,
+        "N,…: priorities, assigned to the servers round-robin; the available voter with the highest one leads", "0");
+
     /// <summary>Whether a cluster generates its own certificates.</summary>
     public static Setting ClusterTls { get; } = Flag("tls", Cluster,
         "Use TLS on all ports, with certificates generated for this cluster", false);
@@ -96,6 +100,10 @@ public static class KnownSettings
     public static Setting UpgradeVersion { get; } = new("upgrade-version", Server, "X.Y.Z",
         "The server's upgrade version; used when --enable-custom-upgrades or the API enables custom upgrades",
         "its build version");
+
+    /// <summary>The priority of a server for leadership.</summary>
+    public static Setting LeaderPriority { get; } = new("leader-priority", Server, "N",
+        "The server's priority, from -1000 to 1000; the available voter with the highest one leads", "0");
 
     /// <summary>Whether the server never votes.</summary>
     public static Setting NonVotingServer { get; } = Flag("non-voting-server", Server,
@@ -204,19 +212,21 @@ public static class KnownSettings
         Of(nameof(RaftServerOptions.AutopilotStateInterval), AutopilotLoop),
         Of(nameof(RaftServerOptions.AutopilotReconcileInterval), AutopilotLoop),
         Of(nameof(RaftServerOptions.ReconciliationEnabled), AutopilotLoop, name: "autopilot-reconciliation"),
+        Of(typeof(RaftServerOptions).GetProperty(nameof(RaftServerOptions.PruneDelay))!, _defaults, AutopilotLoop,
+            "How long a failed server must be silent before it is pruned; the longest delay of any server applies"),
     ];
 
     /// <summary>The settings of the command <c>cluster</c>.</summary>
     public static IReadOnlyList<Setting> OfCluster { get; } =
     [
-        Servers, BasePort, ClusterDataDir, RedundancyZones, UpgradeVersions, NonVotingServers, ClusterTls,
+        Servers, BasePort, ClusterDataDir, RedundancyZones, UpgradeVersions, NonVotingServers, LeaderPriorities, ClusterTls,
         .. Common.Select(WithSharedHostDefaults),
     ];
 
     /// <summary>The settings of the command <c>server</c>.</summary>
     public static IReadOnlyList<Setting> OfServer { get; } =
     [
-        Name, DataDir, Http, Rpc, Peers, Join, Advertise, Id, RedundancyZone, UpgradeVersion, NonVotingServer,
+        Name, DataDir, Http, Rpc, Peers, Join, Advertise, Id, RedundancyZone, UpgradeVersion, NonVotingServer, LeaderPriority,
         .. Common.Select(WithStandaloneDefaults),
     ];
 

@@ -102,6 +102,7 @@ internal static class ServerSettings
         options.RedundancyZone = RoundRobin(Zones(values, KnownSettings.RedundancyZones, servers), position);
         options.UpgradeVersion = RoundRobin(Versions(values, KnownSettings.UpgradeVersions, servers), position);
         options.NonVotingServer = position >= servers - replicas && position < servers;
+        options.LeaderPriority = Priority(values, KnownSettings.LeaderPriorities, servers, position);
     }
 
     private static void ApplyTags(SettingValues values, RaftServerOptions options)
@@ -109,6 +110,14 @@ internal static class ServerSettings
         options.RedundancyZone = Zones(values, KnownSettings.RedundancyZone, 1).SingleOrDefault();
         options.UpgradeVersion = Versions(values, KnownSettings.UpgradeVersion, 1).SingleOrDefault();
         options.NonVotingServer = values.Flag(KnownSettings.NonVotingServer);
+        options.LeaderPriority = Priority(values, KnownSettings.LeaderPriority, servers: 1, position: 0);
+    }
+
+    private static int Priority(SettingValues values, Setting setting, int servers, int position)
+    {
+        string[] priorities = Items(
+            values, setting, servers, static text => ServerTraits.ParsePriority(text) is not null, ServerTraits.PriorityRule);
+        return ServerTraits.ParsePriority(RoundRobin(priorities, position)) ?? 0;
     }
 
     private static string? RoundRobin(string[] items, int position) => items.Length > 0 ? items[position % items.Length] : null;

@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -10,7 +11,20 @@ namespace RaftSim.Server;
 internal sealed class AvailabilityProbe(
     ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, Shutdown shutdown, StatusReports reports)
 {
+    // In election timeouts. A check takes two round trips and a sync, and new connections may be needed. It waits longer for a
+    // state machine, which is always behind under load.
+    private const int ResponseTimeouts = 2;
+    private const int ApplyTimeouts = 5;
+
+    // A waiting request is continued only every 50 ms.
+    private static readonly Duration _timeoutMin = Duration.Milliseconds(200);
+
     public StopReservations Reservations { get; } = new();
+
+    /// <inheritdoc cref="Shutdown.IsAnnounced"/>
+    public bool IsStopping => shutdown.IsAnnounced;
+
+    private Duration Timeout => self.Options.ElectionTimeout > _timeoutMin ? self.Options.ElectionTimeout : _timeoutMin;
 
     /// <summary>Sends a query to a server, which may be this one.</summary>
     public void Send(ServerId server, AvailabilityQuery query)
@@ -50,6 +64,40 @@ internal sealed class AvailabilityProbe(
         }
     }
 
+    /// <summary>Evaluates the responses to the queries of a check that began at a time, with that commit index.</summary>
+    public ClusterAvailability Observe(
+        (ServerId Id, Suffrage Suffrage)[] configured, LogIndex commit, AutopilotState? health, MonoTime startedAt, MonoTime now)
+    {
+        SortedDictionary<ServerId, ProbeResponse> responses = [];
+        SortedSet<ServerId> stopping = Reservations.AllAt(now);
+        foreach ((ServerId id, _) in configured)
+        {
+            // A server that stops during the check no longer counts. This is real time, because it relies on a response.
+            if (LatestResponseOf(id, now) is { } response && response.SentAt >= startedAt && now - response.SentAt <= Timeout)
+            {
+                responses[id] = response;
+                stopping.UnionWith(response.Reply.Availability?.Stopping ?? []);
+            }
+        }
+
+        SortedDictionary<ServerId, ServerAvailability> servers = [];
+        foreach ((ServerId id, _) in configured)
+        {
+            servers[id] = new(responses.GetValueOrDefault(id), startedAt, commit, Timeout)
+            {
+                IsStopping = stopping.Contains(id),
+                IsHealthy = health?.Find(id) is { Health.Healthy: true },
+            };
+        }
+
+        ServerId[] voters = [.. from server in configured where server.Suffrage == Suffrage.Voter select server.Id];
+        return new(servers, voters, self.Options.ElectionTimeout);
+    }
+
+    /// <summary>Whether a check has waited long enough for what is still missing.</summary>
+    public bool HasExpired(ClusterAvailability servers, MonoTime startedAt, MonoTime now) =>
+        self.Listening.Elapsed(startedAt, now) >= Timeout * (servers.IsAnyApplying ? ApplyTimeouts : ResponseTimeouts);
+
     /// <summary>Returns the latest response of a server, which may be this one.</summary>
     public ProbeResponse? LatestResponseOf(ServerId id, MonoTime now)
     {
@@ -83,7 +131,7 @@ internal sealed class AvailabilityProbe(
     private StatsReply Describe(StatsRequest request, MonoTime now)
     {
         SortedSet<ServerId> stopping = Reservations.AllAt(now);
-        if (shutdown.IsAnnounced)
+        if (IsStopping)
         {
             stopping.Add(self.Id);
         }

@@ -12,6 +12,9 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
 
     /// <summary>The sender's <see cref="StopReservations"/>.</summary>
     public IReadOnlyList<ServerId> Reserved { get; init; } = [];
+
+    /// <summary>The term for which an operator has chosen the receiver as the leader; 0 for none.</summary>
+    public Term ChosenForTerm { get; init; }
 }
 
 /// <summary>What a server reports for <see cref="ServerAvailability"/>, beyond its stats.</summary>

@@ -1,3 +1,5 @@
+using RaftSim.Autopilot;
+
 namespace RaftSim.Server;
 
 /// <summary>The availability of all servers, and of the links between the voters, as one check has found it so far.</summary>
@@ -8,6 +10,29 @@ internal sealed class ClusterAvailability(
     SortedDictionary<ServerId, ServerAvailability> servers, IReadOnlyList<ServerId> voters, Duration electionTimeout)
 {
     public ServerAvailability this[ServerId server] => servers[server];
+
+    /// <summary>Whether a server lacks nothing but the progress of its state machine.</summary>
+    public bool IsAnyApplying => servers.Values.Any(static server => server is { CanCommit: true, CanApply: false });
+
+    /// <summary>
+    /// Returns why a voter would serve the cluster worse than its leader, as a predicate; <see langword="null"/> if it would not.
+    /// As the leader, it would mark the voters that it cannot reach as failed.
+    /// </summary>
+    public string? ProblemAsLeader(ServerId candidate)
+    {
+        if (servers[candidate].Problem is { } problem)
+        {
+            return problem;
+        }
+
+        if (voters.Any(voter => (servers[voter].Responds || servers[voter].IsHealthy) && !AreConnected(candidate, voter)))
+        {
+            return "does not reach every voter that the leader reaches";
+        }
+
+        int votes = voters.Count(voter => servers[voter].CanCommit && CanElectEachOther(candidate, voter));
+        return votes < AutopilotEngine.Quorum(voters.Count) ? "could not win an election in time" : null;
+    }
 
     /// <summary>Whether a round trip between two voters has completed.</summary>
     public bool AreConnected(ServerId one, ServerId other) => RoundTripBetween(one, other) is not null;

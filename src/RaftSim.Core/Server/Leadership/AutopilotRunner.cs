@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// <summary>Runs the leader's autopilot: polls server stats, raises its events and executes its actions.</summary>
 internal sealed class AutopilotRunner(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, StatusReports reports,
-    LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals)
+    LeaderAutopilot autopilot, ConfigurationChanges changes, Removals removals, LeaderPreference preference)
 {
     // The id of the action in progress; 0 for none. Its index is 0 for a leadership transfer.
     private ulong _actionId;
@@ -19,12 +19,14 @@ internal sealed class AutopilotRunner(
 
     private readonly LeaderStepDown _stepDown = new(self, events, members);
 
-    public MonoTime NextDeadline => autopilot.Driver.IsRunning ? autopilot.Driver.NextDeadline : MonoTime.Never;
+    public MonoTime NextDeadline =>
+        autopilot.Driver.IsRunning ? MonoTime.Min(autopilot.Driver.NextDeadline, preference.NextDeadline) : MonoTime.Never;
 
     /// <summary>Stops autopilot, because the term has ended.</summary>
     public void Stop()
     {
         autopilot.Stop();
+        preference.Reset();
         _actionId = 0;
         _admissionIndex = LogIndex.Zero;
     }
@@ -43,6 +45,7 @@ internal sealed class AutopilotRunner(
         CompleteActionIfDone(now);
         PruneAfterAdmission(now);
         bool acted = false;
+        bool isDue = now >= NextDeadline;
         if (now >= autopilot.Driver.NextDeadline)
         {
             ReportLivenessChanges(now);
@@ -62,10 +65,7 @@ internal sealed class AutopilotRunner(
         {
             foreach (AutopilotEvent autopilotEvent in ready.Events)
             {
-                ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
-                    ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
-                events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server, autopilotEvent.Reason);
-                autopilot.RecordEvent(autopilotEvent, now);
+                Raise(autopilotEvent, now);
             }
 
             if (ready.StatsFrom.Count > 0)
@@ -85,11 +85,37 @@ internal sealed class AutopilotRunner(
             }
         }
 
+        if (isDue)
+        {
+            acted |= TryTransferByPriority(now);
+        }
+
         return acted;
     }
 
     private static ConfigurationChange SuffrageChange(ConfigurationChangeKind kind, AutopilotAction action) =>
         new(kind, action.Server) { MayReturn = true };
+
+    private void Raise(AutopilotEvent autopilotEvent, MonoTime now)
+    {
+        ServerEventKind kind = autopilotEvent.Kind == AutopilotEventKind.Health
+            ? ServerEventKind.HealthChanged : ServerEventKind.Autopilot;
+        events.Raise(kind, autopilotEvent.Code, autopilotEvent.Text, autopilotEvent.Server, autopilotEvent.Reason);
+        autopilot.RecordEvent(autopilotEvent, now);
+    }
+
+    // Membership changes and other transfers come first.
+    private bool TryTransferByPriority(MonoTime now)
+    {
+        bool isBusy = _actionId != 0 || self.Raft.ConfigurationIndex > self.Raft.Commit || !self.Raft.TransferTarget.IsNone;
+        if (preference.Advance(isBusy ? null : autopilot.ActiveState, now) is not { } transfer)
+        {
+            return false;
+        }
+
+        Raise(transfer, now);
+        return true;
+    }
 
     private void RequestStats(ServerId id, ulong round)
     {

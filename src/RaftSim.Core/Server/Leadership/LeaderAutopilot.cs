@@ -8,7 +8,8 @@ namespace RaftSim.Server;
 /// its actions.
 /// </summary>
 internal sealed class LeaderAutopilot(
-    ThisServer self, IdGenerator identities, MemberDirectory members, StatusReports reports, ClusterState state)
+    ThisServer self, IdGenerator identities, MemberDirectory members, StatusReports reports, ClusterState state,
+    LeaderPreference preference)
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
@@ -40,6 +41,9 @@ internal sealed class LeaderAutopilot(
     /// replicas of its own state instead.
     /// </summary>
     public bool IsPassive => IsPaused || Divergence.IsDetected || State?.Find(self.Id) is { Stats.Divergence.IsDetected: true };
+
+    /// <summary>The latest state, unless autopilot makes no changes.</summary>
+    public AutopilotState? ActiveState => self.Options.ReconciliationEnabled && !IsPassive ? State : null;
 
     /// <summary>Describes each setting that is enabled but has no effect without non-voters.</summary>
     public IReadOnlyList<string> IgnoredSettings
@@ -99,6 +103,7 @@ internal sealed class LeaderAutopilot(
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
         inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout, IsDiskStalled = _isDiskStalled };
+        inputs = inputs with { DelayedRemovals = FindDelayedRemovals(now) };
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
 
@@ -150,6 +155,7 @@ internal sealed class LeaderAutopilot(
     public AutopilotExplanationReply Explain(MonoTime now)
     {
         AutopilotExplanation explanation = Driver.Explain(GatherInputs(now), now);
+        explanation = preference.Explain(explanation, ActiveState, now);
         explanation = explanation with
         {
             Problem = ProblemOf(explanation),
@@ -159,6 +165,29 @@ internal sealed class LeaderAutopilot(
             Events = _history.Events,
         };
         return new(explanation) { Commits = Commits.At(now) };
+    }
+
+    // The longest delay of any server applies, and silence counts from the start of the term. So no new leader prunes earlier.
+    private List<DelayedRemoval> FindDelayedRemovals(MonoTime now)
+    {
+        List<DelayedRemoval> removals = [];
+        Duration? delay = null;
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (members.IsAlive(server, now))
+            {
+                continue;
+            }
+
+            delay ??= members.AllTags(now).Max(ServerTraits.PruneDelayOf);
+            Duration remaining = delay.Value - members.Detector.SilenceOf(server, now);
+            if (remaining > Duration.Zero)
+            {
+                removals.Add(new(server.Id, delay.Value, remaining));
+            }
+        }
+
+        return removals;
     }
 
     private string ProblemOf(AutopilotExplanation explanation)

@@ -21,19 +21,20 @@ internal sealed class Leadership
 
     public Leadership(
         ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox,
-            ClientRequests clients,
-        StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery)
+        ClientRequests clients, StatusReports reports, Applier applier, Compatibility compatibility, Discovery discovery,
+        AvailabilityProbe probe)
     {
         _self = self;
         _members = members;
         _applier = applier;
         _state = applier.State;
-        Autopilot = new LeaderAutopilot(self, identities, members, reports, _state);
+        Preference = new LeaderPreference(self, members, _state, probe);
+        Autopilot = new LeaderAutopilot(self, identities, members, reports, _state, Preference);
         _configuration = new ConfigurationChanges(self, events, members, Autopilot);
         Removals = new Removals(self, members, clients, _configuration);
         CommandGate gate = new(self, members, _state);
-        _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals);
-        Transfers = new LeadershipTransfers(self, members, clients);
+        _runner = new AutopilotRunner(self, events, members, outbox, reports, Autopilot, _configuration, Removals, Preference);
+        Transfers = new LeadershipTransfers(self, members, clients, Autopilot, Preference);
         _clock = new LeaderClock(self, _state, compatibility);
         Proposer = new Proposer(self, clients, _state, compatibility, _clock, gate);
         _versions = new CommonVersionRecorder(self, identities, members, _state, Proposer);
@@ -46,6 +47,8 @@ internal sealed class Leadership
     }
 
     public LeaderAutopilot Autopilot { get; }
+
+    public LeaderPreference Preference { get; }
 
     public Removals Removals { get; }
 

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 /// <summary>
 /// Transfers leadership at a client's request. Source: Nomad, operator/raft/transfer-leadership: three attempts.
 /// </summary>
-internal sealed class LeadershipTransfers(ThisServer self, MemberDirectory members, ClientRequests clients)
+internal sealed class LeadershipTransfers(
+    ThisServer self, MemberDirectory members, ClientRequests clients, LeaderAutopilot autopilot, LeaderPreference preference)
 {
     private const int AttemptsMax = 3;
 
@@ -17,7 +18,7 @@ internal sealed class LeadershipTransfers(ThisServer self, MemberDirectory membe
     /// <summary>Starts a transfer, leaves the request waiting, or refuses it.</summary>
     public void Begin(PendingRequest pending, TransferLeadershipRequest request, MonoTime now)
     {
-        ServerId? target = null;
+        ServerId? target = preference.ChooseSuccessor(autopilot.State, now);
         if (request.Id is not null || request.Address is not null)
         {
             if (!ServerLookup.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer named))
@@ -44,8 +45,10 @@ internal sealed class LeadershipTransfers(ThisServer self, MemberDirectory membe
                 _transfer = pending;
                 _target = outcome.Server;
                 _attempts = 1;
+                preference.AnnounceChoice(_target, new Term(outcome.Term.Value + 1), now);
                 break;
             case ProposeResult.NoChange:
+                preference.AnnounceChoice(self.Id, self.Raft.Term, now);
                 clients.Complete(pending, TransferredTo(self.Id));
                 break;
             case ProposeResult.NotLeader or ProposeResult.TransferInProgress:
@@ -82,6 +85,8 @@ internal sealed class LeadershipTransfers(ThisServer self, MemberDirectory membe
         }
         else if (!stillLeads && !raft.Leader.IsNone)
         {
+            // The first announcement may have been lost, or the election may have taken several terms.
+            preference.AnnounceChoice(_target, raft.Term, now);
             _transfer = null;
             clients.Complete(pending, raft.Leader == _target
                 ? TransferredTo(raft.Leader)

@@ -12,7 +12,7 @@ namespace RaftSim.Server;
 // 2. It has failed, and autopilot cleans up (RemoveDead). A server has failed when it has not responded to the leader for the
 //    failure timeout. With CleanupDeadServers, the next round removes failed non-voters, then failed voters while MinQuorum
 //    voters remain, and fewer than half of the voters in one round. Redundancy zones and upgrades may exempt a server.
-//    AutopilotEngine.PruneDeadServers computes this.
+//    AutopilotEngine.PruneDeadServers computes this. Only this case waits for the prune delay.
 // 3. It has failed, and a server with its id, address or name requests admission (TryReplace).
 // 4. It has failed, and another member has moved to its address (TryEvictAddressOwner).
 //

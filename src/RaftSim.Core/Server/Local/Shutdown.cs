@@ -24,6 +24,9 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     /// <summary>Whether the server is stopping or about to, so that no other stop may count on it.</summary>
     public bool IsAnnounced => _isAnnounced || IsStopping || leave.IsInProgress;
 
+    /// <summary>Whether <see cref="Transfer"/> is due: once per term that this server leads while stopping.</summary>
+    public bool NeedsTransfer => IsStopping && self.Raft.Role == RaftRole.Leader && _transferTerm != self.Raft.Term;
+
     /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
     public bool IsPersisting { get; set; }
 
@@ -49,15 +52,10 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
         }
     }
 
-    /// <summary>Attempts a leadership transfer, once per term that this server leads while stopping.</summary>
-    public void TransferIfStopping(MonoTime now)
+    /// <summary>Attempts a leadership transfer. Without a successor, the consensus engine chooses one.</summary>
+    public void Transfer(ServerId? successor, MonoTime now)
     {
-        if (_stopDeadline == MonoTime.Never || self.Raft.Role != RaftRole.Leader || _transferTerm == self.Raft.Term)
-        {
-            return;
-        }
-
-        ProposeOutcome outcome = self.Raft.TransferLeadership(null, now);
+        ProposeOutcome outcome = self.Raft.TransferLeadership(successor, now);
         _transferTerm = self.Raft.Term;
         _hasSuccessor = outcome.Result is ProposeResult.Accepted or ProposeResult.TransferInProgress;
     }

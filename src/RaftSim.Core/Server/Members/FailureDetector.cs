@@ -37,10 +37,20 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     /// <summary>
     /// Whether a server in the Raft configuration is considered alive. A newly admitted one gets one timeout to respond.
     /// </summary>
-    public bool IsAlive(in ConfiguredServer server, MonoTime now) =>
-        server.Id == _self || IsRecent(_leadingSince, now)
-        || (members.Find(server.Id, server.Disk, Addresses?.AddressOf(server) ?? server.Address) is { } member
-            && (IsRecent(member.AnsweredAt, now) || IsRecent(member.AdmittedAt, now)));
+    public bool IsAlive(in ConfiguredServer server, MonoTime now) => server.Id == _self || SilenceOf(server, now) <= timeout;
+
+    /// <summary>Returns for how long a configured server has not responded, counting only this term.</summary>
+    internal Duration SilenceOf(in ConfiguredServer server, MonoTime now)
+    {
+        MonoTime since = _leadingSince;
+        if (members.Find(server.Id, server.Disk, Addresses?.AddressOf(server) ?? server.Address) is { } member)
+        {
+            since = MonoTime.Max(since, member.AnsweredAt ?? since);
+            since = MonoTime.Max(since, member.AdmittedAt ?? since);
+        }
+
+        return members.Listening.Elapsed(since, now);
+    }
 
     /// <summary>
     /// Whether a server outside the Raft configuration may join. A server that has responded before must have responded recently,
@@ -61,7 +71,7 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
     public bool IsHeard(Member member, MonoTime now)
     {
         ArgumentNullException.ThrowIfNull(member);
-        return IsRecent(member.HeardAt, now);
+        return members.Listening.Elapsed(member.HeardAt, now) <= timeout;
     }
 
     /// <summary>
@@ -75,6 +85,4 @@ public sealed class FailureDetector(MemberTable members, Duration timeout)
         bool hasChanged = isAlive ? _failed.Remove(server.Id) : _failed.Add(server.Id);
         return hasChanged ? isAlive : null;
     }
-
-    private bool IsRecent(MonoTime? time, MonoTime now) => members.Listening.Elapsed(time, now) <= timeout;
 }

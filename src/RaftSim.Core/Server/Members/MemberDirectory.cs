@@ -106,6 +106,12 @@ internal sealed class MemberDirectory
     /// <summary>Returns the member name of a configured server; empty if it is not known.</summary>
     public string NameOf(in ConfiguredServer server) => server.Id == _self.Id ? Names.Own : Names.Of(server);
 
+    /// <summary>Returns the tags of this server and of all configured ones, as announced or as listed by a leader.</summary>
+    public IEnumerable<IReadOnlyDictionary<string, string>> AllTags(MonoTime now) =>
+        from server in View.List(_self.Raft.Status, LeaderSince, recoveredThrough: default, now)
+        where server.Member.Id == _self.Id || _self.Raft.Configuration.Contains(server.Member.Id)
+        select server.Member.Meta;
+
     /// <summary>The human-readable name of a server: its node name, or its id if the name is not known.</summary>
     public string DisplayName(ServerId id)
     {

@@ -112,7 +112,10 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     {
         LeaderState leader = _leaders[current.Server];
         WallTime wall = contacts.ViewOf(current.Server).Wall;
-        ModelMember[] members = [.. MembersOf(current.State, current.Config, wall)];
+        int server = current.Server;
+        Configuration configuration = current.Status.Configuration;
+        ModelMember[] members =
+            [.. MembersOf(current.State, current.Config, wall).Select(one => WithPruneDelay(one, server, configuration))];
 
         // An uncommitted configuration change may be newer than the state.
         bool isPending = current.Status.ConfigurationIndex > current.Status.Commit;
@@ -135,6 +138,13 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             (_, true, false) => AutopilotStepKind.Demotion,
             _ => !isConfigChange && now.TransferTarget == subject.Id ? AutopilotStepKind.Transfer : AutopilotStepKind.None,
         };
+
+    private ModelMember WithPruneDelay(ModelMember member, int leader, Configuration configuration)
+    {
+        bool mayReturn = !member.IsAlive && configuration.TryFind(member.Id, out ConfiguredServer server)
+            && contacts.SilenceOf(leader, server) < contacts.PruneDelays().DefaultIfEmpty().Max();
+        return mayReturn ? member with { MayReturn = true } : member;
+    }
 
     private AutopilotState? StateOf(int leader) => contacts.StateOf(leader) ?? contacts.ViewOf(leader).State;
 
@@ -165,7 +175,8 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
             }
 
             bool isAlive = one.IsAlive && (contacts.IsAlive(leader, self, member) || contacts.HasResponded(leader, member));
-            return one with { IsVoter = before.IsVoter(one.Id), IsAlive = isAlive, IsHealthy = one.IsHealthy && isAlive };
+            one = one with { IsVoter = before.IsVoter(one.Id), IsAlive = isAlive, IsHealthy = one.IsHealthy && isAlive };
+            return WithPruneDelay(one, leader, before);
         }
     }
 

@@ -66,6 +66,11 @@ internal sealed class AutopilotSafety(
             return removed.Id == self ? "which is the leader" : "which was in contact";
         }
 
+        if (contacts.SilenceOf(observation.Server, removed) < contacts.PruneDelays().ElementAtOrDefault(observation.Server))
+        {
+            return "before its prune delay had passed";
+        }
+
         int left = observation.Now.Configuration.VoterCount;
         bool isVoter = removed.Suffrage == Suffrage.Voter;
         if (!SettingsAt(observation).Any(config => config.CleanupDeadServers && (!isVoter || (ulong)left >= config.MinQuorum)))

@@ -3,7 +3,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks the order of autopilot's steps: promotions come before demotions, except that one unhealthy voter of an odd number
 /// of voters is demoted first; unhealthy voters are demoted before healthy ones; and leadership is transferred last, to a
-/// server that remains a voter. Source: docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
+/// server that remains a voter. A voter with a higher priority may get it at any time.
+/// Source: docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
 internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
@@ -33,6 +34,7 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
                 AutopilotStepKind.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
                     ?? (subject.Zone.Length == 0 && view.IsOlder(subject)
                         && !subject.IsReadReplica ? UnhealthyOlder(view) : null),
+                _ when subject.Priority > view.Leader?.Priority && subject is { IsVoter: true, IsReadReplica: false } => null,
                 _ => TransferError(view, subject) ?? ExpectedChange.MissingVoter(view),
             };
             return error is null ? null : $"although {error}";

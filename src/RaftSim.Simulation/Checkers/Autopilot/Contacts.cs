@@ -41,6 +41,9 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     /// <summary>Returns whether a server has left its configured address. By default, no server has.</summary>
     public Func<ConfiguredServer, bool> HasMoved { get; init; } = static _ => false;
 
+    /// <summary>Returns each server's prune delay, by its number; empty if none has one.</summary>
+    public Func<IEnumerable<Duration>> PruneDelays { get; init; } = static () => [];
+
     /// <summary>Returns the current state of a running server.</summary>
     public LiveServerState ViewOf(int server) => viewOf(server);
 
@@ -120,6 +123,19 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
         return IsPresumedAlive(leader, self, server)
             || (_responses[leader].Find(view.Incarnation, (server.Disk, server.Address)) is { } last
                 && last.From == server.Id && view.ListenedSince(last.At) <= view.FailureTimeout);
+    }
+
+    /// <summary>Returns for how long a server has not responded to a leader, counting only the leader's term.</summary>
+    public Duration SilenceOf(int leader, in ConfiguredServer server)
+    {
+        LiveServerState view = viewOf(leader);
+        MonoTime since = _leading[leader]?.Since ?? default;
+        if (_responses[leader].Find(view.Incarnation, (server.Disk, server.Address)) is { } last && last.From == server.Id)
+        {
+            since = MonoTime.Max(since, last.At);
+        }
+
+        return view.ListenedSince(since);
     }
 
     /// <summary>

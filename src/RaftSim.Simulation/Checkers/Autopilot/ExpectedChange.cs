@@ -51,7 +51,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
         bool MustDemote(ModelMember one, ModelMember[] zone) =>
             one.IsReadReplica || Array.Exists(zone, static other => other.IsHealthyVoter)
             || (NeedsVoter(zone) && Array.Exists(zone, static other => other.IsPromotable))
-            || (zone.Length > 0 && ModelCluster.IsLost(zone) && !one.IsAlive && view.Config.CleanupDeadServers);
+            || (zone.Length > 0 && ModelCluster.IsLost(zone) && one.IsDead && view.Config.CleanupDeadServers);
     }
 
     // Whether a zone without a healthy voter must get one, whichever version autopilot prefers.
@@ -130,7 +130,7 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             && view.Voters.Count(static one => one.IsAlive) >= ReferenceRules.Majority(view.Voters.Length - 1);
         return view.Config.CleanupDeadServers && Array.Find(
             view.Members, one =>
-                !one.IsAlive && (mayRemoveVoter || !one.IsVoter) && (one.IsReadReplica || view.ZoneOf(one).Length != 1))
+                one.IsDead && (mayRemoveVoter || !one.IsVoter) && (one.IsReadReplica || view.ZoneOf(one).Length != 1))
             is { } dead
             ? $"{dead.Id} is dead and may be removed"
             : null;

@@ -20,10 +20,17 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
     /// <summary>Whether its health has been stable for long enough to be promoted.</summary>
     public bool IsStable { get; init; } = true;
 
+    /// <summary>Whether it has failed, and its prune delay may not have passed.</summary>
+    public bool MayReturn { get; init; }
+
+    public int Priority { get; init; }
+
     /// <summary>Whether another member runs a newer version. <see cref="ModelCluster"/> sets this.</summary>
     public bool IsOutdated { get; init; }
 
     public bool HasVersion => Version.Length > 0;
+
+    public bool IsDead => !IsAlive && !MayReturn;
 
     public bool IsHealthyVoter => IsVoter && IsHealthy;
 
@@ -35,7 +42,10 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
 
     /// <summary>Returns a healthy, stable non-voter.</summary>
     public static ModelMember Of(ServerId id, ServerMetadata metadata, AutopilotConfig config) =>
-        new(id, metadata.GetVersion(config), metadata.GetZone(config), metadata.IsReadReplica);
+        new(id, metadata.GetVersion(config), metadata.GetZone(config), metadata.IsReadReplica)
+        {
+            Priority = ReferenceRules.PriorityOf(metadata.Meta),
+        };
 }
 
 /// <summary>

@@ -189,7 +189,7 @@ internal sealed record ScenarioCluster
             : options with { Peers = [options.Peers[server]], Join = [.. voters.Select(static voter => voter.Address)] };
     }
 
-    /// <summary>Returns the tags from which autopilot reads a server's zone, upgrade version and non-voter flag.</summary>
+    /// <summary>Returns the tags of a server that autopilot reads.</summary>
     public IReadOnlyDictionary<string, string> TagsOf(int server, int initialCount)
     {
         ScenarioServer one = At(server);
@@ -197,6 +197,8 @@ internal sealed record ScenarioCluster
         AddTag(ServerTraits.ZoneTag, ZoneOf(server, initialCount));
         AddTag(ServerTraits.VersionTag, one.UpgradeVersion);
         AddTag(ServerTraits.NonVoterTag, one.IsReplica ? "1" : "");
+        AddTag(ServerTraits.PriorityTag, one.LeaderPriority != 0 ? FormattableString.Invariant($"{one.LeaderPriority}") : "");
+        AddTag(ServerTraits.PruneDelayTag, Timing.PruneDelay > Duration.Zero ? $"{Timing.PruneDelay}" : "");
         return new ReadOnlyDictionary<string, string>(tags);
 
         void AddTag(string name, string value)
@@ -239,6 +241,8 @@ internal sealed record ScenarioCluster
                 (server.Zone.Length > 0, $"zone {server.Zone} {name}"),
                 (server.Version.Length > 0, $"version {server.Version} {name}"),
                 (server.UpgradeVersion.Length > 0, $"upgrade-version {server.UpgradeVersion} {name}"),
+                (server.LeaderPriority != 0 && Product == Product.RaftSim,
+                    FormattableString.Invariant($"leader-priority {server.LeaderPriority} {name}")),
                 (server.IsReplica, $"replica {name}"),
                 (server.IsDown, $"down {name}"),
                 (server.HasJustFailed, $"just-died {name}"),

@@ -8,7 +8,7 @@ internal sealed class ScenarioLine
         "seed", "servers", "swarm", "zones", "zone", "calm", "faults", "requests", "every", "none", "for", "planned",
         "require", "at", "only", "nothing", "settled", "name", "version", "upgrade-version", "replica", "down",
         "autopilot", "expect", "never", "within", "below", "any", "any-zone", "all", "leader", "follower", "new", "no",
-        "in-place", "vote", "removed", "newer", "product", "timing", "leads", "waiting", "just-died",
+        "in-place", "vote", "removed", "newer", "product", "timing", "leads", "waiting", "just-died", "leader-priority",
     ];
 
     private readonly int[] _columns;

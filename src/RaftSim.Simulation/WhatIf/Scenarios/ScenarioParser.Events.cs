@@ -11,11 +11,12 @@ internal sealed partial class ScenarioParser
 
     private static bool IsClusterLine(string[] words) => words is
         ["zone" or "name", _, _, ..] or ["leads", _]
-        or ["version" or "upgrade-version" or "replica" or "down" or "just-died" or "waiting" or "autopilot" or "timing", _, ..];
+        or ["version" or "upgrade-version" or "replica" or "down" or "just-died" or "waiting" or "autopilot" or "timing", _, ..]
+        or ["leader-priority", _, _, ..];
 
     private LineError? RequireModelled(ScenarioLine line)
     {
-        bool needsWorld = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require"
+        bool needsWorld = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require" or "leader-priority"
             || (line.Words[0] is "faults" && Scenario.Faults.ToString() is not "none");
         return needsWorld && Scenario.Cluster.Product is not Product.RaftSim and var product
             ? $"{line.Words[0]} is not modelled for {product.Title()}: it needs product raftsim"
@@ -114,14 +115,9 @@ internal sealed partial class ScenarioParser
     {
         bool hasValue = words[0] is not ("replica" or "down" or "just-died" or "waiting" or "leads");
         string value = hasValue ? words[1] : "";
-        if (words[0] is "version" && !UpgradeVersion.Parse(value).IsValid)
+        if (ProblemOf(words[0], value) is { } problem)
         {
-            return new($"'{value}' must be a version, such as 1.9.0", value);
-        }
-
-        if (words[0] is "upgrade-version" && !UpgradeVersion.IsCustom(value))
-        {
-            return new($"'{value}' must be a version of up to three numbers, such as 1.2", value);
+            return new($"'{value}' {problem}", value);
         }
 
         bool isTaken = ServerResolver.IsReserved(value)
@@ -168,6 +164,7 @@ internal sealed partial class ScenarioParser
             "zone" => server with { Zone = value },
             "version" => server with { Version = value },
             "upgrade-version" => server with { UpgradeVersion = value },
+            "leader-priority" => server with { LeaderPriority = ServerTraits.ParsePriority(value)!.Value },
             "name" => server with { Name = value },
             "replica" => server with { IsReplica = true },
             "waiting" => server with { NonVoterHealthyFor = healthyFor },
@@ -175,6 +172,14 @@ internal sealed partial class ScenarioParser
             _ => server with { IsDown = true },
         };
     }
+
+    private static string? ProblemOf(string keyword, string value) => keyword switch
+    {
+        "version" when !UpgradeVersion.Parse(value).IsValid => "must be a version, such as 1.9.0",
+        "upgrade-version" when !UpgradeVersion.IsCustom(value) => "must be a version of up to three numbers, such as 1.2",
+        "leader-priority" when ServerTraits.ParsePriority(value) is null => ServerTraits.PriorityRule,
+        _ => null,
+    };
 
     private bool IsName(string value) => Scenario.Cluster.Servers.Any(
         server => string.Equals(server.Name, value, StringComparison.OrdinalIgnoreCase));

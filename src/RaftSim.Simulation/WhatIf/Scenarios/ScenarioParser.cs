@@ -19,7 +19,7 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         "faults LIST", "swarm", "zones N", "calm TRAITS", "requests every TIME", "requests none",
         "for TIME", "planned TIME", "require BOUND", "settled", "zone ZONE WHO...", "version V [WHO...]",
         "upgrade-version V [WHO...]", "name NAME WHO", "replica WHO...", "down WHO...", "autopilot SETTING=VALUE...",
-        "expect CONDITION", "never CONDITION [for TIME]", "at TIME VERB ...", "only DECISION",
+        "leader-priority N WHO...", "expect CONDITION", "never CONDITION [for TIME]", "at TIME VERB ...", "only DECISION",
     ];
 
     private static readonly string[] _firstWords =

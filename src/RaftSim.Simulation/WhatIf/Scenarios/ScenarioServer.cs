@@ -15,6 +15,9 @@ internal sealed record ScenarioServer
     /// <summary>The custom upgrade version; empty for none.</summary>
     public string UpgradeVersion { get; init; } = "";
 
+    /// <summary>Its priority for leadership.</summary>
+    public int LeaderPriority { get; init; }
+
     /// <summary>Whether it is a read replica.</summary>
     public bool IsReplica { get; init; }
 

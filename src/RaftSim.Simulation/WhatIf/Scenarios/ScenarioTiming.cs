@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Autopilot;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Scenarios;
@@ -26,7 +27,7 @@ internal sealed record ScenarioTiming
     private static readonly string[] _raftSimNames =
     [
         nameof(ElectionTimeout), nameof(HeartbeatInterval), nameof(FailureTimeout), nameof(AutopilotStateInterval),
-        nameof(AutopilotReconcileInterval),
+        nameof(AutopilotReconcileInterval), nameof(PruneDelay),
     ];
 
     private static readonly string[] _nomadNames = ["raft_multiplier", "leave_on_terminate", "retry_join", "retry_interval"];
@@ -48,6 +49,9 @@ internal sealed record ScenarioTiming
 
     /// <summary>RaftSim's <see cref="ServerOptions.AutopilotReconcileInterval"/>.</summary>
     public Duration? AutopilotReconcileInterval { get; init; }
+
+    /// <summary>How long RaftSim keeps a failed server.</summary>
+    public Duration? PruneDelay { get; init; }
 
     /// <summary>Nomad's <c>raft_multiplier</c>, which scales Raft's timeouts.</summary>
     public int? RaftMultiplier { get; init; }
@@ -94,6 +98,7 @@ internal sealed record ScenarioTiming
             && factor is >= 1 and <= MultiplierMax;
         bool isTime = Duration.TryParse(parts[1].ToLowerInvariant(), out Duration time, out _)
             && time >= _timeMin && time <= _timeMax;
+        Duration? delay = ServerTraits.ParsePruneDelay(parts[1].ToLowerInvariant());
         string timeRule = $"must be a time from {_timeMin} to 1h, such as 500ms";
         (ScenarioTiming changed, bool isValid, string rule) = name switch
         {
@@ -102,6 +107,7 @@ internal sealed record ScenarioTiming
             nameof(FailureTimeout) => (timing with { FailureTimeout = time }, isTime, timeRule),
             nameof(AutopilotStateInterval) => (timing with { AutopilotStateInterval = time }, isTime, timeRule),
             nameof(AutopilotReconcileInterval) => (timing with { AutopilotReconcileInterval = time }, isTime, timeRule),
+            nameof(PruneDelay) => (timing with { PruneDelay = delay }, delay is not null, ServerTraits.PruneDelayRule),
             "retry_interval" => (timing with { RetryInterval = time }, isTime, timeRule),
             "retry_join" =>
                 (timing with { RetryJoin = parts[1] }, !parts[1].Split(',').Contains(""), "must list servers with commas"),
@@ -129,7 +135,7 @@ internal sealed record ScenarioTiming
     public string Format(Product product)
     {
         Duration?[] times =
-            [ElectionTimeout, HeartbeatInterval, FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval];
+            [ElectionTimeout, HeartbeatInterval, FailureTimeout, AutopilotStateInterval, AutopilotReconcileInterval, PruneDelay];
         string?[] nomadValues =
         [
             RaftMultiplier?.ToString(CultureInfo.InvariantCulture), LeaveOnTerminate?.ToString().ToLowerInvariant(), RetryJoin,

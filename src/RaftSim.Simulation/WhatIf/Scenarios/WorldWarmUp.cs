@@ -36,7 +36,7 @@ internal sealed class WorldWarmUp(WorldBackend backend)
         // If the scenario lists the non-voters explicitly, autopilot must not promote them yet.
         SuspendAutopilot(_cluster.ListsNonVoters);
         _world.RunUntil(() => HasReadyLeader, WaitTimeout);
-        MoveLeadership();
+        MoveLeadership(_cluster.Leader);
         bool hasDown = !_cluster.HasInitialState && KillDownServers();
         if (!hasDown)
         {
@@ -48,10 +48,11 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             AwaitSteadyState();
         }
 
+        AwaitPreferredLeader();
         if (_cluster.HasInitialState)
         {
             SuspendAutopilot(true);
-            MoveLeadership();
+            MoveLeadership(_cluster.Leader);
             KillDownServers();
             AwaitHealthCheck(server => _cluster.At(backend.NumberOf(server.Server.Id) ?? 0).IsDown
                 ? server.Server.NodeStatus != NodeStatus.Alive
@@ -71,6 +72,11 @@ internal sealed class WorldWarmUp(WorldBackend backend)
     public void ResumeAutopilot()
     {
         SuspendAutopilot(false);
+        foreach (int server in InitialServers.Where(_world.IsUp))
+        {
+            _world.Node(server).Preference.ForgetTransfers();
+        }
+
         if (backend.Leader is int leader && _cluster.ListsNonVoters)
         {
             SimServer leading = _world.At(leader);
@@ -113,13 +119,31 @@ internal sealed class WorldWarmUp(WorldBackend backend)
         return down.Length > 0;
     }
 
-    private void MoveLeadership()
+    private void MoveLeadership(int? target)
     {
-        if (_cluster.Leader is int wanted && backend.Leader is int leader && leader != wanted)
+        if (target is int wanted && backend.Leader is int leader && leader != wanted)
         {
             AwaitHealthCheck(static server => server.Health.Healthy);
             _world.Request(backend.Leader ?? leader, new TransferLeadershipRequest(null, backend.AddressOf(wanted).Value));
             _world.RunUntil(() => backend.Leader == wanted && HasReadyLeader, WaitTimeout);
+        }
+    }
+
+    // Leadership would get there by itself, but only after the stabilization time, which may be long.
+    private void AwaitPreferredLeader()
+    {
+        if (_cluster.Leader is not null || backend.Leader is not int leader)
+        {
+            return;
+        }
+
+        int best = InitialServers.Where(server => _world.IsUp(server) && !_cluster.At(server).IsDown)
+            .Where(server => _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self))
+            .Prepend(leader).MaxBy(server => _cluster.At(server).LeaderPriority);
+        if (best != leader)
+        {
+            MoveLeadership(best);
+            AwaitSteadyState();
         }
     }
 

@@ -48,4 +48,8 @@ internal static class SwarmKey
     public const ushort TrailingBytes = 93;
     public const ushort HasLoadPeaks = 94;
     public const ushort HasFewHeartbeats = 95;
+    public const ushort HasPriorities = 96;
+    public const ushort Priority = 97;
+    public const ushort HasPruneDelay = 98;
+    public const ushort PruneDelay = 99;
 }

@@ -53,7 +53,7 @@ internal static class SwarmWorlds
             WallSkewMax = hasSkew ? Duration.Seconds(6 * 3600) : Duration.Zero,
             Newcomers = shape.JoiningServers,
             NewcomersJoin = shape.JoinsByRequest,
-            Configure = (server, options) => shape.ApplyTo(server, Configure(options)),
+            Configure = (server, options) => DrawnPolicies.AddTo(shape.ApplyTo(server, Configure(options)), server, draw),
         };
         Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
         options = Has(SwarmTraits.Pace) ? WithLatencies(options, draw) : options;

@@ -63,7 +63,7 @@ internal sealed class WorldDescription(SimWorld world)
             string.Create(culture, $"{options.LogMemoryBytes} bytes of log in memory"),
             string.Create(culture, $"fault duration {FaultInjector.MeanDurationOf(world.Seed, world.Runner.Plan).Rounded()}"),
             DescribeGaps(),
-            string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}"),
+            string.Create(culture, $"MinQuorum {options.InitialAutopilot.MinQuorum}") + DescribePolicies(),
             FaultInjector.IgnoresSuspects(world.Seed, world.Runner.Plan)
                 ? "disk loss even while other servers seem dead"
                 : "disk loss only within safe limits",
@@ -74,6 +74,15 @@ internal sealed class WorldDescription(SimWorld world)
                 + $"(per 1000 requests: {world.Runner.Workload.ReadsPerMille} reads, "
                 + $"{world.Runner.Workload.SessionsPerMille} in sessions), session clients: "
                 + $"{world.Runner.Workload.SessionClients}"));
+    }
+
+    private string DescribePolicies()
+    {
+        int[] priorities = [.. world.Servers.Select(static server => ServerTraits.PriorityOf(server.Options.Meta))];
+        Duration delay = ServerTraits.PruneDelayOf(world.Servers[0].Options.Meta);
+        string listed = string.Join(' ', priorities.Select(static one => one.ToString(CultureInfo.InvariantCulture)));
+        return (priorities.Distinct().Count() > 1 ? $", leader priorities {listed}" : "")
+            + (delay > Duration.Zero ? $", PruneDelay {delay}" : "");
     }
 
     private string DescribeStateOnDisk() => world.Versions.Validator switch

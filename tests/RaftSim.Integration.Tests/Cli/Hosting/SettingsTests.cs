@@ -25,6 +25,7 @@ public sealed class SettingsTests : IDisposable
         nameof(RaftServerOptions.Join), nameof(RaftServerOptions.WaitToJoin), nameof(RaftServerOptions.Tls),
         nameof(RaftServerOptions.Certificates),
         nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),
+        nameof(RaftServerOptions.LeaderPriority),
         nameof(RaftServerOptions.NonVotingServer),
     ];
 

@@ -78,6 +78,12 @@ public sealed class CommandLineTests : IDisposable
         "cluster --ephemeral --base-port 0 --servers 3 --non-voting-servers 3",
         "error: --non-voting-servers \"3\": must be a number from 0 to 2")]
     [InlineData(
+        "server --ephemeral --http 127.0.0.1:0 --name a --leader-priority high",
+        "error: --leader-priority \"high\": must be a whole number from -1000 to 1000")]
+    [InlineData(
+        "server --ephemeral --http 127.0.0.1:0 --name a --prune-delay 721h",
+        "error: --prune-delay \"721h\": must be a duration from 0s to 720h")]
+    [InlineData(
         "server --ephemeral --http 127.0.0.1:0 --name a --upgrade-version beta",
         "error: --upgrade-version \"beta\": must be X, X.Y or X.Y.Z, such as 1.4.0")]
     [InlineData("server", "error: --name: must be given")]

@@ -25,6 +25,7 @@ public sealed class FileFuzzTests
         WhatIfExamples.Read("upgrade-by-new-servers"),
         "seed 7\nswarm\nzones 2\nfaults all\ncalm zones\nplanned 2m\nrequests every 50ms\nrequire commands p99 <= 200ms\n",
         "servers 5\nsettled\nname \"a b\" s2\nzone a s1\nversion 1.2.3\nupgrade-version 2 s1\nreplica s4\ndown s3\n",
+        "servers 3\nleader-priority -2 s1\ntiming PruneDelay=5m\n",
     ];
 
     [Fact]

@@ -16,6 +16,7 @@ public sealed class EngineSettingForwardingTests : IDisposable
         nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.DataFolder), nameof(RaftServerOptions.Transport),
         nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp), nameof(RaftServerOptions.Certificates),
         nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),
+        nameof(RaftServerOptions.LeaderPriority), nameof(RaftServerOptions.PruneDelay),
         nameof(RaftServerOptions.NonVotingServer),
     ];
 

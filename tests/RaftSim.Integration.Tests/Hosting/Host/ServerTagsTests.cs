@@ -13,6 +13,8 @@ public sealed class ServerTagsTests
 {
     [Theory]
     [InlineData("RedundancyZone=a UpgradeVersion=1.2 NonVotingServer=true", "ap_version=1.2 ap_zone=a nonvoter=1")]
+    [InlineData("LeaderPriority=-3 PruneDelay=10m", "ap_priority=-3 ap_prune_delay=10m0s")]
+    [InlineData("LeaderPriority=0 PruneDelay=0s", "")]
     [InlineData("RedundancyZone= UpgradeVersion= NonVotingServer=false", "")]
     [InlineData("Meta:ap_zone=a Meta:ap_version=2 Meta:nonvoter=1", "ap_version=2 ap_zone=a nonvoter=1")]
     [InlineData("Meta:nonvoter=True", "nonvoter=1")]

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Autopilot;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Restart;
@@ -14,6 +15,9 @@ namespace RaftSim.Cli.Commands.Restart;
 internal sealed record AgentInfo(
     string Name, string Region, string Id, string Version, ulong AppliedIndex, string? StartTime, TimeSpan HealthInterval)
 {
+    /// <summary>Its priority for leadership.</summary>
+    public int Priority { get; init; }
+
     /// <summary>Reads the body of <c>/v1/agent/self</c>.</summary>
     public static AgentInfo Read(JsonFields self)
     {
@@ -28,6 +32,9 @@ internal sealed record AgentInfo(
                 ? applied
                 : throw new FormatException("it has no applied_index"),
             config["RaftSim"][nameof(StartTime)] is { Exists: true } start ? start.Text : null,
-            config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2));
+            config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2))
+        {
+            Priority = ServerTraits.ParsePriority(member.Tag(ServerTraits.PriorityTag)) ?? 0,
+        };
     }
 }

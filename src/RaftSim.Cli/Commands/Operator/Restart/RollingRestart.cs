@@ -27,6 +27,7 @@ internal sealed class RollingRestart(
     private static readonly TimeSpan _logWaitAfter = TimeSpan.FromSeconds(5);
 
     private readonly List<string> _finished = [.. skipped.Distinct(StringComparer.Ordinal)];
+    private readonly Dictionary<string, int> _priorities = new(StringComparer.Ordinal);
     private TimeSpan _healthInterval;
 
     /// <summary>The timeout for each wait.</summary>
@@ -91,7 +92,8 @@ internal sealed class RollingRestart(
     // A server that has been restarted is preferred, because it has the new version.
     private RaftPeer? SuccessorOf(RestartServer server, ClusterObservation cluster) => IsLeader(server, cluster)
         ? cluster.Peers.Where(static peer => peer is { IsVoter: true, IsLeader: false })
-            .OrderByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal)).FirstOrDefault()
+            .OrderByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal))
+            .ThenByDescending(peer => _priorities.GetValueOrDefault(peer.Id)).FirstOrDefault()
         : null;
 
     private string NameOf(RaftPeer peer) =>
@@ -205,6 +207,7 @@ internal sealed class RollingRestart(
         {
             AgentInfo self = await server.SelfAsync(cancellation);
             RaftPeer peer = cluster.PeerOf(self);
+            _priorities[peer.Id] = self.Priority;
             _healthInterval = peer.IsLeader || _healthInterval == default ? self.HealthInterval : _healthInterval;
             if (self.AppliedIndex < cluster.LastIndex)
             {
