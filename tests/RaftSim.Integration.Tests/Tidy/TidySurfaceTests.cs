@@ -51,6 +51,7 @@ public sealed class TidySurfaceTests
         .. from list in Golden.Find("src", "PublicAPI.Shipped.txt")
            let shipped = Golden.Read("src/" + list).Split('\n').Select(static line => line.Split('<')[0]).ToArray()
            from type in Assembly.Load(list.Split('/')[0]).GetExportedTypes()
+           where !type.IsSpecialName // The compiler generates such types for extension blocks.
            select new PublicType(
                type.Name.Split('`')[0],
                type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State is EditorBrowsableState.Never,

@@ -129,6 +129,16 @@ public sealed class LeaderPriorityTests
         AssertStays(world, leader: 0, seconds: 400);
     }
 
+    [Fact]
+    public void A_printed_scenario_keeps_both_settings()
+    {
+        SimScenario printed = SimScenario.Parse("servers 3\nleader-priority -2 s1\ntiming prune-delay=5m");
+
+        SimScenario read = SimScenario.Parse(printed.ToString());
+
+        Assert.Equal((-2, Duration.Seconds(300)), (read.Cluster.At(1).LeaderPriority, read.Cluster.Timing.PruneDelay));
+    }
+
     private static SimWorld WithoutBest(ulong seed)
     {
         SimWorld world = Start(Three, seed);
