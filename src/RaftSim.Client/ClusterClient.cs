@@ -153,7 +153,11 @@ public sealed class ClusterClient : IDisposable
     {
         options ??= new();
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromMilliseconds(int.MaxValue));
-        timeout = timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout;
+        if (timeout == Timeout.InfiniteTimeSpan)
+        {
+            timeout = TimeSpan.MaxValue;
+        }
+
         ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.Zero);
         if (options.Ttl <= TimeSpan.Zero || options.Delay <= TimeSpan.Zero)
         {

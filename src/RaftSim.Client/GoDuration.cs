@@ -24,7 +24,10 @@ internal static class GoDuration
             nanos += decimal.TryParse(number, CultureInfo.InvariantCulture, out decimal count) && count < 1e15m
                 ? count * NanosOf(unit[..^rest.Length])
                 : null;
-            nanos = nanos > NanosMax ? NanosMax : nanos;
+            if (nanos > NanosMax)
+            {
+                nanos = NanosMax;
+            }
         }
 
         return nanos is { } total

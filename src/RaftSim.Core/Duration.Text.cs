@@ -124,7 +124,11 @@ public readonly partial record struct Duration
         }
 
         int length = rest.IndexOfAnyInRange('0', '9') is >= 0 and var digit ? digit : rest.Length;
-        length = rest[..length].IndexOf('.') is >= 0 and var dot ? dot : length;
+        if (rest[..length].IndexOf('.') is >= 0 and var dot)
+        {
+            length = dot;
+        }
+
         if (length == 0)
         {
             return $"time: missing unit in duration {Quote(text)}";

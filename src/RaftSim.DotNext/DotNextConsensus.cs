@@ -379,8 +379,16 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         _leadership?.Membership.Advance();
 
         // A new leader sends heartbeats immediately, because the other servers discover it through them.
-        _heartbeatAt = IsLeader && Leader != _start.Id ? _now : _heartbeatAt;
-        _lastLedAt = IsLeader ? _now : _lastLedAt;
+        if (IsLeader && Leader != _start.Id)
+        {
+            _heartbeatAt = _now;
+        }
+
+        if (IsLeader)
+        {
+            _lastLedAt = _now;
+        }
+
         Leader = IsLeader ? _start.Id : FindLeader(node);
     }
 

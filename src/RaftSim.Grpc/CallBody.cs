@@ -79,7 +79,10 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
         if (charge > _reserved)
         {
             _isOverBudget |= !memory.Messages.TryReserve(charge - _reserved);
-            _reserved = _isOverBudget ? _reserved : charge;
+            if (!_isOverBudget)
+            {
+                _reserved = charge;
+            }
         }
 
         body.AdvanceTo(consumed, examined);

@@ -27,7 +27,10 @@ public static class StateMachineEndpoints
         services.PostConfigure<KestrelServerOptions>(static kestrel =>
         {
             Http2Limits limits = kestrel.Limits.Http2;
-            limits.KeepAlivePingDelay = limits.KeepAlivePingDelay == TimeSpan.MaxValue ? _pingDelay : limits.KeepAlivePingDelay;
+            if (limits.KeepAlivePingDelay == TimeSpan.MaxValue)
+            {
+                limits.KeepAlivePingDelay = _pingDelay;
+            }
         });
         services.TryAddSingleton<CallMemory>();
         services.TryAddSingleton<CallGuard>();

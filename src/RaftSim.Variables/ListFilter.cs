@@ -49,7 +49,10 @@ internal sealed class ListFilter(ListRule[]? rules)
                 return Min(next, start + char.MaxValue);
             }
 
-            next = isShown && string.CompareOrdinal(start, hidden) > 0 ? Min(next, start) : next;
+            if (isShown && string.CompareOrdinal(start, hidden) > 0)
+            {
+                next = Min(next, start);
+            }
         }
 
         return next;

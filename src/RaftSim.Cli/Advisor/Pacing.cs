@@ -27,7 +27,11 @@ internal static class Pacing
         {
             now += group.Gap;
             now = TimedLine.Clamp(group.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
-            previous = group.HasAction ? now : previous;
+            if (group.HasAction)
+            {
+                previous = now;
+            }
+
             lines.AddRange(group.Lines.Select(line => line with { At = now }));
         }
 

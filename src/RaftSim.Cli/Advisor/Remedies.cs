@@ -45,7 +45,11 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         Duration baseWait = Duration.Seconds(whatIf.Product == Product.RaftSim ? 30 : 60);
         Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
         Duration[] times = [baseWait, baseWait * 2, baseWait * 4];
-        times = needed > times[^1] && needed <= _spacingMax ? [.. times, needed] : times;
+        if (needed > times[^1] && needed <= _spacingMax)
+        {
+            times = [.. times, needed];
+        }
+
         yield return Kind("more time between the steps", times, time => WaitRemedy(
             "before each step that takes servers out", time,
             arguments => arguments.With(WhatIfOptions.Spacing, time.ToString())));

@@ -59,7 +59,10 @@ internal sealed class ScenarioSource
         for (int i = 0; replaces is not null && i < _fileLineCount; i++)
         {
             string first = _lines[i].Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries).FirstOrDefault() ?? "";
-            _lines[i] = string.Equals(first, replaces, StringComparison.OrdinalIgnoreCase) ? "" : _lines[i];
+            if (string.Equals(first, replaces, StringComparison.OrdinalIgnoreCase))
+            {
+                _lines[i] = "";
+            }
         }
 
         _lines.Add(line);

@@ -83,7 +83,11 @@ internal static class ClusterReader
         bool isStale = raft.Status is 500;
         string query = isStale ? "?stale" : "";
         ClusterHealth? health = report?.TryRead(ClusterHealth.Read);
-        raft = isStale ? await GetAsync(RaftConfiguration.Path + query) : raft;
+        if (isStale)
+        {
+            raft = await GetAsync(RaftConfiguration.Path + query);
+        }
+
         ApiResponse self = await GetAsync(SelfPath);
         return new()
         {

@@ -68,8 +68,16 @@ internal sealed partial class HangUpDetector : IDisposable
         {
             long now = _time.GetTimestamp();
             int attachments = _countAttachments();
-            _lostAt = attachments < _attachments ? now : _lostAt;
-            _signalledAt = isSignalled ? now : _signalledAt;
+            if (attachments < _attachments)
+            {
+                _lostAt = now;
+            }
+
+            if (isSignalled)
+            {
+                _signalledAt = now;
+            }
+
             _attachments = attachments;
             if (_lostAt is not { } lost || _signalledAt is not { } signalled
                 || _time.GetElapsedTime(lost, signalled).Duration() > _correlationWindow)

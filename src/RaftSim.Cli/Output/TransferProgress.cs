@@ -26,7 +26,11 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
         lock (_gate)
         {
             TimeProvider time = terminal.Time;
-            _stage = string.Equals(stage, _stage.Name, StringComparison.Ordinal) ? _stage : (stage, time.GetTimestamp(), null);
+            if (!string.Equals(stage, _stage.Name, StringComparison.Ordinal))
+            {
+                _stage = (stage, time.GetTimestamp(), null);
+            }
+
             if (done <= QuietBytesMax || (done != total && _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval))
             {
                 return;

@@ -47,9 +47,11 @@ internal static class OptionFile
             : e.Message.Split([" Path: ", " LineNumber: "], StringSplitOptions.None)[0];
 
         // This .NET message quotes the rest of the file, which may contain secrets.
-        cause = e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal)
-            ? "A string must be in quotes."
-            : cause;
+        if (e.Message.Contains("is an invalid JSON literal", StringComparison.Ordinal))
+        {
+            cause = "A string must be in quotes.";
+        }
+
         return string.Create(CultureInfo.InvariantCulture, $"{cause} Line {line + 1}, column {column + 1}.");
     }
 }

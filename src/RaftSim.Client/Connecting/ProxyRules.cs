@@ -30,7 +30,11 @@ internal sealed class ProxyRules(Func<string, SourcedValue?> getEnv)
     {
         string port = $":{server.Port}";
         bool hasPort = entry.EndsWith(port, StringComparison.Ordinal) && (entry[0] is '[' || entry.AsSpan().Count(':') == 1);
-        entry = hasPort ? entry[..^port.Length] : entry;
+        if (hasPort)
+        {
+            entry = entry[..^port.Length];
+        }
+
         if (!IPAddress.TryParse(server.Host, out IPAddress? address))
         {
             return $".{server.IdnHost.TrimEnd('.')}".EndsWith($".{entry.Trim('*', '.')}", StringComparison.OrdinalIgnoreCase);

@@ -60,8 +60,11 @@ internal sealed class ServerPool : IDisposable
 
             // A slow server gets the whole timeout. If it hangs, the grace period is left for the next address.
             TimeSpan timeout = RetryPolicy.Min(policy.AttemptTimeout, TimeLeft());
-            timeout =
-                policy.TotalTimeout > TimeSpan.Zero && attempts < Count ? RetryPolicy.Min(timeout, policy.TotalTimeout) : timeout;
+            if (policy.TotalTimeout > TimeSpan.Zero && attempts < Count)
+            {
+                timeout = RetryPolicy.Min(timeout, policy.TotalTimeout);
+            }
+
             ApiResponse response =
                 await endpoint.ExchangeAsync(method, path, body, timeout, cancellation, policy.Class).ConfigureAwait(false);
             RecordResponse(response);
@@ -75,7 +78,11 @@ internal sealed class ServerPool : IDisposable
             bool isLocalFailover = Count == 1 && policy.TotalTimeout > TimeSpan.Zero
                 && await FailOverLocallyAsync(endpoint, TimeLeft(), cancellation).ConfigureAwait(false);
             FailOver(endpoint);
-            lastResponse = response.Status > 0 ? response : lastResponse;
+            if (response.Status > 0)
+            {
+                lastResponse = response;
+            }
+
             if (attempts > policy.RetriesMax || TimeLeft() <= _backoff
                 || (attempts >= Count && Options.Time.GetElapsedTime(start) >= RetryTimeFor(policy)))
             {
@@ -123,7 +130,10 @@ internal sealed class ServerPool : IDisposable
     {
         lock (_gate)
         {
-            _current = _current == failed ? _endpoints[(_endpoints.IndexOf(failed) + 1) % Count] : _current;
+            if (_current == failed)
+            {
+                _current = _endpoints[(_endpoints.IndexOf(failed) + 1) % Count];
+            }
         }
     }
 

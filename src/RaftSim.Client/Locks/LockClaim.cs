@@ -67,7 +67,11 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
                 : await AcquireKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
-            response = response.Status is 200 ? await RenewAsync(retries, cancellation).ConfigureAwait(false) : response;
+            if (response.Status is 200)
+            {
+                response = await RenewAsync(retries, cancellation).ConfigureAwait(false);
+            }
+
             Index = response.Status is 200 ? response.Read(VarData.Read).ModifyIndex : 0;
             isHeld = response.Status is 200 && IsValid;
             return response;
@@ -83,9 +87,11 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     {
         // lock-acquire would also acquire a lock that was lost and is free again.
         ApiResponse response = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
-        response =
-            response.Status is 200 ? await PutLockAsync(items, keepsItems: false, _retries, cancellation)
-                .ConfigureAwait(false) : response;
+        if (response.Status is 200)
+        {
+            response = await PutLockAsync(items, keepsItems: false, _retries, cancellation).ConfigureAwait(false);
+        }
+
         return IsLockLost(response) && !response.IsOutcomeUnknown
             ? throw new ClusterException(ClusterErrorKind.Conflict, $"the lock of \"{path}\" is lost: {response.ErrorMessage}")
             : response.Read(VarData.Read);

@@ -41,7 +41,11 @@ internal sealed class LockQueues
             if (node.List is { } turns)
             {
                 Waiters queue = _queues[key];
-                queue.Contended = node == turns.First && queue.Contended.Task.IsCompleted ? NewSignal() : queue.Contended;
+                if (node == turns.First && queue.Contended.Task.IsCompleted)
+                {
+                    queue.Contended = NewSignal();
+                }
+
                 turns.Remove(node);
                 if (turns.First is { } next)
                 {

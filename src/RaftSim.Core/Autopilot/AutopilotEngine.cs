@@ -80,7 +80,10 @@ public static partial class AutopilotEngine
         int voters = 0;
         foreach (RaftServer server in raftServers)
         {
-            voters += server.Suffrage == RaftSuffrage.Voter ? 1 : 0;
+            if (server.Suffrage == RaftSuffrage.Voter)
+            {
+                voters++;
+            }
         }
 
         return voters;
@@ -183,11 +186,18 @@ public static partial class AutopilotEngine
         foreach (AutopilotServerState server in servers)
         {
             healthy &= server.Health.Healthy;
-            leader = server.State == RaftState.Leader ? server.Server.Id : leader;
+            if (server.State == RaftState.Leader)
+            {
+                leader = server.Server.Id;
+            }
+
             if (server.HasVotingRights)
             {
                 voters.Add(server);
-                healthyVoters += server.Health.Healthy ? 1 : 0;
+                if (server.Health.Healthy)
+                {
+                    healthyVoters++;
+                }
             }
         }
 

@@ -126,7 +126,11 @@ public sealed class AutopilotPromoter : IPromoter
             if (zone.Length > 0 && !ServerTraits.IsReadReplica(server.Server))
             {
                 AutopilotServerState? best = lastOfZone.GetValueOrDefault(zone, server);
-                best = best is not null && AutopilotEngine.CompareVoters(server, best) < 0 ? server : best;
+                if (best is not null && AutopilotEngine.CompareVoters(server, best) < 0)
+                {
+                    best = server;
+                }
+
                 lastOfZone[zone] = deadIds.Contains(server.Server.Id) ? best : null;
             }
         }
@@ -192,7 +196,10 @@ public sealed class AutopilotPromoter : IPromoter
             demotions.Add(server);
             reasons.Add(ReasonOf(change));
             voters--;
-            healthy -= server.IsHealthy ? 1 : 0;
+            if (server.IsHealthy)
+            {
+                healthy--;
+            }
         }
 
         return demotions;

@@ -91,7 +91,10 @@ internal sealed class PolicyView
                 version = UpgradeVersion.Parse(text);
                 versions.Add(text, version);
                 bool isNewer = target is null || UpgradeVersion.Compare(version, target) > 0;
-                target = isNewer && text.Length > 0 ? version : target;
+                if (isNewer && text.Length > 0)
+                {
+                    target = version;
+                }
             }
 
             servers[i] = new(

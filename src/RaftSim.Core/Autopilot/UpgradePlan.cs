@@ -29,7 +29,11 @@ internal sealed class UpgradePlan
 
         _blockedReason = FindBlockedReason();
         _hasShortfall = UpgradeVoters.HasShortfall(view, _newer.Count(IsReady), couldTakeOver: _blockedReason.Length == 0);
-        _blockedReason = _hasShortfall ? "" : _blockedReason;
+        if (_hasShortfall)
+        {
+            _blockedReason = "";
+        }
+
         IEnumerable<PolicyServer> eligible = _hasShortfall ? view.Eligible : NewSide();
         PolicyServer[] pool = [.. _blockedReason.Length > 0 ? OldSide() : eligible];
         Plan = VoterPlan.Of(pool, view.Config);

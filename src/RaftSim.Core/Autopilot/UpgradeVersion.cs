@@ -34,7 +34,11 @@ public sealed class UpgradeVersion
         ArgumentNullException.ThrowIfNull(text);
         ReadOnlySpan<char> rest = text.StartsWith('v') ? text.AsSpan(1) : text;
         int build = rest.IndexOf('+');
-        rest = build < 0 ? rest : rest[..build];
+        if (build >= 0)
+        {
+            rest = rest[..build];
+        }
+
         int dash = rest.IndexOf('-');
         string[] preRelease = dash < 0 ? [] : rest[(dash + 1)..].ToString().Split('.');
         string[] parts = (dash < 0 ? rest : rest[..dash]).ToString().Split('.');

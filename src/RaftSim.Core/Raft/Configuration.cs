@@ -95,7 +95,10 @@ public sealed class Configuration
                 throw new ArgumentException($"{server.Id} at {server.Address} appears twice", nameof(servers));
             }
 
-            VoterCount += server.Suffrage == Suffrage.Voter ? 1 : 0;
+            if (server.Suffrage == Suffrage.Voter)
+            {
+                VoterCount++;
+            }
         }
 
         if (_servers.Length > LinearSearchMax)

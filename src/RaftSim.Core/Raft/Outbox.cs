@@ -108,7 +108,11 @@ internal sealed class Outbox
                 && item.Message.Term == message.Term && item.Message.AddedAt == message.AddedAt)
             {
                 bool isLater = (message.Index, message.Round).CompareTo((item.Message.Index, item.Message.Round)) > 0;
-                item.Message = isLater ? message : item.Message;
+                if (isLater)
+                {
+                    item.Message = message;
+                }
+
                 return true;
             }
         }

@@ -108,7 +108,11 @@ public sealed partial class RaftNode
     // §9.6: a pre-vote first checks whether an election could be won. This changes neither term nor vote.
     private void BecomePreCandidate()
     {
-        _leaderlessRound = _role == RaftRole.PreCandidate ? _leaderlessRound : (ulong)_now.Nanos;
+        if (_role != RaftRole.PreCandidate)
+        {
+            _leaderlessRound = (ulong)_now.Nanos;
+        }
+
         SetRole(RaftRole.PreCandidate);
         SetLeader(default);
         ResetElectionTimer();

@@ -84,7 +84,11 @@ public sealed class ServerNode
         options.Validate();
 
         // A program that has not set a limit may read every entry with RaftNode.EntryAt.
-        options = options.HasLogMemoryBytes ? options : options with { LogMemoryBytes = LogBudget.Unlimited.Bytes };
+        if (!options.HasLogMemoryBytes)
+        {
+            options = options with { LogMemoryBytes = LogBudget.Unlimited.Bytes };
+        }
+
         _engine = engine;
         _prng = prng;
 

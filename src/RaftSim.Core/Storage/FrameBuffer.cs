@@ -129,13 +129,31 @@ internal sealed class FrameBuffer
     private static int BodyLength(in LogBatch batch, out int entries)
     {
         long length = 1;
-        length += batch.Cluster is null ? 0 : 2 * sizeof(ulong);
-        length += batch.HardState is { } hard
-            ? sizeof(ulong) + sizeof(ushort) + Encoding.UTF8.GetByteCount(hard.Vote.ToString())
-            : 0;
-        length += batch.RestartAt is null ? 0 : 2 * sizeof(ulong);
-        length += batch.TruncateFrom is null ? 0 : sizeof(ulong);
-        length += batch.EngineState is { } state ? sizeof(int) + state.Length : 0;
+        if (batch.Cluster is not null)
+        {
+            length += 2 * sizeof(ulong);
+        }
+
+        if (batch.HardState is { } hard)
+        {
+            length += sizeof(ulong) + sizeof(ushort) + Encoding.UTF8.GetByteCount(hard.Vote.ToString());
+        }
+
+        if (batch.RestartAt is not null)
+        {
+            length += 2 * sizeof(ulong);
+        }
+
+        if (batch.TruncateFrom is not null)
+        {
+            length += sizeof(ulong);
+        }
+
+        if (batch.EngineState is { } state)
+        {
+            length += sizeof(int) + state.Length;
+        }
+
         entries = 0;
         foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
         {
@@ -146,7 +164,11 @@ internal sealed class FrameBuffer
             }
         }
 
-        length += entries == 0 ? 0 : sizeof(uint) + sizeof(ulong);
+        if (entries != 0)
+        {
+            length += sizeof(uint) + sizeof(ulong);
+        }
+
         if (length > Limits.LogFrameBytesMax - LogFormat.FrameHeaderBytes - LogFormat.FrameAlignment)
         {
             throw new ArgumentException(

@@ -37,7 +37,10 @@ internal readonly record struct LogCheckpoint(ClusterId Cluster, HardState HardS
         if (batch.TruncateFrom is { } from)
         {
             Invariant.Require(from > LogIndex.Zero && from <= last.Index.Next, "the truncation index must be in the log");
-            last = from > last.Index ? last : new(from.Previous, Term.Zero);
+            if (from <= last.Index)
+            {
+                last = new(from.Previous, Term.Zero);
+            }
         }
 
         foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)

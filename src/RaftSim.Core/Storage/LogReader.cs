@@ -70,7 +70,11 @@ public sealed class LogReader
         if (completion.Status != DiskStatus.Ok)
         {
             FileId file = _isInSnapshot ? _snapshotFile!.Value : default;
-            file = _isInSnapshot || _step == DiskOpKind.List ? file : _chain.File;
+            if (!_isInSnapshot && _step != DiskOpKind.List)
+            {
+                file = _chain.File;
+            }
+
             Finish(new(file, 0, $"{_step} failed: {completion.Status}: {completion.Detail ?? "no detail given"}"));
             return;
         }
@@ -216,7 +220,11 @@ public sealed class LogReader
     private void ReadSnapshotAt(long offset, int length)
     {
         _step = DiskOpKind.Read;
-        _bytes = _bytes.Length < length ? new byte[length] : _bytes;
+        if (_bytes.Length < length)
+        {
+            _bytes = new byte[length];
+        }
+
         _disk.Submit(
             new(++_operationId, _step, _snapshotFile!.Value, Offset: offset, Buffer: _bytes.AsMemory(0, length)));
     }

@@ -81,7 +81,11 @@ internal sealed class LogReplay(LogPaging? paging = null)
         string? error = header.Kind == FrameKind.Batch ? ApplyBatch(body) : null;
         if (error is null)
         {
-            LastBatchOrdinal = header.Kind == FrameKind.Batch ? header.Ordinal : LastBatchOrdinal;
+            if (header.Kind == FrameKind.Batch)
+            {
+                LastBatchOrdinal = header.Ordinal;
+            }
+
             NextOrdinal = header.Ordinal + 1;
             FrameBytes = LogFormat.FrameBytes(header.BodyLength);
         }

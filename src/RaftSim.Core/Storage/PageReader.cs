@@ -65,7 +65,11 @@ internal sealed class PageReader(long pageBytesMax)
         _entries.Clear();
 
         // Earlier releases wrote much larger frames.
-        _bytes = _bytes.Length > 2 * pageBytesMax ? [] : _bytes;
+        if (_bytes.Length > 2 * pageBytesMax)
+        {
+            _bytes = [];
+        }
+
         return null;
     }
 

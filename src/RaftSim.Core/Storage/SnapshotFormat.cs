@@ -98,7 +98,10 @@ public static class SnapshotFormat
         foreach (FileId file in files)
         {
             // The names sort in the order of the log positions, because their digits contain the index first and then the term.
-            latest = TryParseName(file, out _) && (latest is null || file.CompareTo(latest.Value) > 0) ? file : latest;
+            if (TryParseName(file, out _) && (latest is null || file.CompareTo(latest.Value) > 0))
+            {
+                latest = file;
+            }
         }
 
         return latest;

@@ -333,7 +333,11 @@ public sealed class SnapshotStore
             buffer.AsSpan(0, (int)length), context.Snapshot, context.Chunk, out int used, out bool isLast);
         if (error is null)
         {
-            CurrentChunks = isLast && context.Snapshot == Current ? context.Chunk + 1 : CurrentChunks;
+            if (isLast && context.Snapshot == Current)
+            {
+                CurrentChunks = context.Chunk + 1;
+            }
+
             _events.Enqueue(
                 new(SnapshotStoreEventKind.Read, context.Number, buffer.AsMemory(0, used), isLast));
             return;

@@ -37,7 +37,11 @@ internal static class ProtoItems
             }
             else
             {
-                count += field is null or { IsRepeated: true } ? 1 : 0;
+                if (field is null or { IsRepeated: true })
+                {
+                    count++;
+                }
+
                 reader.Skip();
             }
         }

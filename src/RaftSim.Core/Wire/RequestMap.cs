@@ -197,7 +197,11 @@ internal static class RequestMap
         CommandId command = From(forwarded.Command);
         ServerRequest request = Read(_requests, (int)forwarded.RequestCase, forwarded)
             ?? throw new WireFormatException("the request is missing or of an unknown kind");
-        request = forwarded.TraceParent.Length == 0 ? request : request with { TraceParent = forwarded.TraceParent };
+        if (forwarded.TraceParent.Length != 0)
+        {
+            request = request with { TraceParent = forwarded.TraceParent };
+        }
+
         return new(command, request) { Term = new(forwarded.Term) };
     }
 
@@ -206,7 +210,11 @@ internal static class RequestMap
         CommandId command = From(forwarded.Command);
         ServerReply reply = Read(_replies, (int)forwarded.ReplyCase, forwarded)
             ?? throw new WireFormatException("the reply is missing or of an unknown kind");
-        reply = forwarded.IndexShift == 0 ? reply : reply with { RestoreIndexOffset = forwarded.IndexShift };
+        if (forwarded.IndexShift != 0)
+        {
+            reply = reply with { RestoreIndexOffset = forwarded.IndexShift };
+        }
+
         return new(command, reply) { Term = new(forwarded.Term) };
     }
 

@@ -129,7 +129,10 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
         LogIndex appended = next is null ? default : node.Append(EntryKind.Configuration, next.Payload, term);
         Invariant.Require(appended == LogIndex.Zero || appended == LastIndex, "the configuration must get its reserved index");
-        _pendingChange = next is null || appended == LastIndex ? null : _pendingChange;
+        if (next is null || appended == LastIndex)
+        {
+            _pendingChange = null;
+        }
     }
 
     /// <summary>
@@ -203,7 +206,11 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
 
         _pendingChange = ((long)index.Value, next);
-        LastIndex = next is null ? LastIndex : index.Next;
+        if (next is not null)
+        {
+            LastIndex = index.Next;
+        }
+
         _proposed = null;
         return true;
     }

@@ -92,7 +92,10 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
         foreach (HistoryEntry query in shortest.Where(static entry => entry.Operation.IsQuery))
         {
             HistoryEntry[] without = [.. shortest.Where(entry => !ReferenceEquals(entry, query))];
-            shortest = IsIllegal(without) ? without : shortest;
+            if (IsIllegal(without))
+            {
+                shortest = without;
+            }
         }
 
         return shortest;

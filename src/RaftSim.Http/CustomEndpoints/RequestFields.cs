@@ -72,7 +72,11 @@ public sealed class RequestFields
         for (GoJsonReader members = new(json.Span); keyBytes <= keyBytesMax && members.MoveNext();)
         {
             string key = WellFormed(members.Name);
-            keyBytes += map.ContainsKey(key) ? 0 : Encoding.UTF8.GetByteCount(key);
+            if (!map.ContainsKey(key))
+            {
+                keyBytes += Encoding.UTF8.GetByteCount(key);
+            }
+
             map[key] = WellFormed(StringOf(members.Value, name));
         }
 
@@ -117,7 +121,10 @@ public sealed class RequestFields
         ReadOnlyMemory<byte> value = default;
         for (GoJsonReader members = new(_json.Span); members.MoveNext();)
         {
-            value = members.NameEquals(name) ? Body.SliceOf(_json, members.Value) : value;
+            if (members.NameEquals(name))
+            {
+                value = Body.SliceOf(_json, members.Value);
+            }
         }
 
         return value;

@@ -71,7 +71,11 @@ internal sealed class MembershipApi(ApiPipeline api)
         {
             // A replaced server stays in the list of removed servers, so a name resolves to the current member first.
             ServerSelector selector = new(node, PeerResolver.LabelsOf(reply.Servers, request.Server.Region));
-            selector = selector.IsUnknown ? new(node, PeerResolver.LabelsOf(reply.Absent, request.Server.Region)) : selector;
+            if (selector.IsUnknown)
+            {
+                selector = new(node, PeerResolver.LabelsOf(reply.Absent, request.Server.Region));
+            }
+
             found = selector.Server;
             return found is null && !selector.IsUnknown
                 ? ApiResult.Error(StatusCodes.Status400BadRequest, selector.Error)

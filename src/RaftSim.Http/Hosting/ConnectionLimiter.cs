@@ -222,7 +222,11 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             slot.IsClosed = true;
             slot.Node.List?.Remove(slot.Node);
             _open--;
-            _pinned -= slot.IsPinned ? 1 : 0;
+            if (slot.IsPinned)
+            {
+                _pinned--;
+            }
+
             _slotFreed?.TrySetResult();
         }
     }
@@ -266,9 +270,21 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         Slot slot = request.Slot;
         lock (_gate)
         {
-            _querying -= request.IsQuerying ? 1 : 0;
-            _blocking -= request.IsBlocking ? 1 : 0;
-            _blockingAnonymous -= request is { IsBlocking: true, HasToken: false } ? 1 : 0;
+            if (request.IsQuerying)
+            {
+                _querying--;
+            }
+
+            if (request.IsBlocking)
+            {
+                _blocking--;
+            }
+
+            if (request is { IsBlocking: true, HasToken: false })
+            {
+                _blockingAnonymous--;
+            }
+
             if (--slot.Requests > 0)
             {
                 _streams--;
@@ -302,12 +318,20 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             bool hasCapacity = _blocking < slotsMax * 7L / 8;
             if (hasCapacity && (hasToken || _blockingAnonymous < slotsMax / 2))
             {
-                _querying -= request.IsQuerying ? 1 : 0;
+                if (request.IsQuerying)
+                {
+                    _querying--;
+                }
+
                 request.IsBlocking = true;
                 request.IsQuerying = false;
                 request.HasToken = hasToken;
                 _blocking++;
-                _blockingAnonymous += hasToken ? 0 : 1;
+                if (!hasToken)
+                {
+                    _blockingAnonymous++;
+                }
+
                 return null;
             }
 

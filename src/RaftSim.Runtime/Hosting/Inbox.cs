@@ -57,7 +57,11 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
             }
 
             _inputs.Post(input);
-            _receivedCount += isMessage ? 1 : 0;
+            if (isMessage)
+            {
+                _receivedCount++;
+            }
+
             _isSignaled |= wakes;
         }
 

@@ -28,7 +28,10 @@ internal sealed class Observers<T>
         lock (_gate)
         {
             int index = Array.IndexOf(_all, observer);
-            _all = index < 0 ? _all : [.. _all[..index], .. _all[(index + 1)..]];
+            if (index >= 0)
+            {
+                _all = [.. _all[..index], .. _all[(index + 1)..]];
+            }
         }
     }
 

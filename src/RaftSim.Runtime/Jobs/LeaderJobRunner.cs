@@ -28,7 +28,11 @@ internal sealed partial class LeaderJobRunner(
         {
             if (await RunOnceAsync(job, stopping).ConfigureAwait(false) is { } failedAfter)
             {
-                backoff = failedAfter > _backoffMax ? _backoffMin : backoff;
+                if (failedAfter > _backoffMax)
+                {
+                    backoff = _backoffMin;
+                }
+
                 await Task.Delay(backoff, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 backoff = backoff * 2 < _backoffMax ? backoff * 2 : _backoffMax;
             }

@@ -109,7 +109,10 @@ public sealed partial class LocalServer : IOperator
         _lastStartedHost = host;
         _onStateChanged();
         _ = WatchAsync(host);
-        _job = _cluster.LeaderJob is { } job ? RunAfterAsync(_job, host, job) : _job;
+        if (_cluster.LeaderJob is { } job)
+        {
+            _job = RunAfterAsync(_job, host, job);
+        }
     }
 
     /// <summary>

@@ -281,7 +281,11 @@ internal sealed partial class TcpPeerLane
             bool wasStable = _owner.Time.GetElapsedTime(_connectedAt) >= _owner.Options.BackoffMax;
 
             // A proxy may reload again and again. A backoff that grew with that would outlast an election timeout.
-            _failures = _isAcknowledged ? 0 : _failures;
+            if (_isAcknowledged)
+            {
+                _failures = 0;
+            }
+
             StartBackoff(wasStable ? 0 : _failures + 1);
         }
 

@@ -131,7 +131,10 @@ public sealed partial class TcpTransport
             if (!connection.IsEstablished)
             {
                 pending++;
-                oldest = oldest is null || connection.Number < oldest.Number ? connection : oldest;
+                if (oldest is null || connection.Number < oldest.Number)
+                {
+                    oldest = connection;
+                }
             }
             else if (idlest is null
                 || (connection.LastActive, connection.Number).CompareTo((idlest.LastActive, idlest.Number)) < 0)

@@ -24,7 +24,11 @@ internal sealed record TlsCertInfo(
     {
         string[] usages = [.. certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
             .SelectMany(static usages => usages.EnhancedKeyUsages.Cast<Oid>()).Select(static usage => usage.Value ?? "")];
-        usages = usages.Contains(AnyUsage) ? [] : usages;
+        if (usages.Contains(AnyUsage))
+        {
+            usages = [];
+        }
+
         return new(certificate.Subject, new(certificate.NotBefore), new(certificate.NotAfter), usages, errors);
     }
 }

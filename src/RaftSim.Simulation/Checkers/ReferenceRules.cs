@@ -32,7 +32,10 @@ internal static class ReferenceRules
         int voters = 0;
         foreach (ConfiguredServer server in configuration.Servers)
         {
-            voters += server.Suffrage == Suffrage.Voter ? 1 : 0;
+            if (server.Suffrage == Suffrage.Voter)
+            {
+                voters++;
+            }
         }
 
         return voters;

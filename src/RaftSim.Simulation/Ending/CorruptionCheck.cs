@@ -112,7 +112,11 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
         while (at + LogFormat.FrameHeaderBytes <= segment.Length
             && LogFormat.TryReadFrameHeader(segment[at..], salt, at, out FrameHeader frame) && frame.Kind != FrameKind.Continued)
         {
-            batch = frame.Kind == FrameKind.Batch ? frame.Ordinal : batch;
+            if (frame.Kind == FrameKind.Batch)
+            {
+                batch = frame.Ordinal;
+            }
+
             synced = frame.SyncedThrough >= batch ? at : LogFormat.SegmentHeaderBytes;
             at += LogFormat.FrameBytes(frame.BodyLength);
         }

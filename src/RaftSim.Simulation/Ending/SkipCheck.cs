@@ -19,7 +19,11 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
     {
-        _warningServer = raised.Code is { Action: EventAction.Start, Phase: EventPhase.Refused } ? server : _warningServer;
+        if (raised.Code is { Action: EventAction.Start, Phase: EventPhase.Refused })
+        {
+            _warningServer = server;
+        }
+
         if (raised.Code.Reason == ReasonCode.CommandSkipped && _downServer is int stopped
             && World.Status(server).Configuration.Contains(World.Status(stopped).Self))
         {

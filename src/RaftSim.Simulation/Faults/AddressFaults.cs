@@ -34,7 +34,11 @@ internal static class AddressFaults
         // The other servers keep running if the budget allows it; otherwise all servers stop. In half of the cases with
         // several moving servers, each of them takes over the address of the next one.
         bool othersStayUp = fault.Budget.CanMove(moved);
-        moved = othersStayUp || FaultBudget.LeavesNoQuorum(world, moved) ? moved : present;
+        if (!othersStayUp && !FaultBudget.LeavesNoQuorum(world, moved))
+        {
+            moved = present;
+        }
+
         if (!othersStayUp && !fault.Budget.IsRecoverable(moved))
         {
             return;

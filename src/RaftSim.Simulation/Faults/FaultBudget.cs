@@ -50,7 +50,10 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
             {
                 bool remains = OwnerOf(world, member.Disk) is { } owner && owner.Options.Address == member.Address
                     && !moved.Contains(owner.Number);
-                remaining += member.Suffrage == Suffrage.Voter && remains ? 1 : 0;
+                if (member.Suffrage == Suffrage.Voter && remains)
+                {
+                    remaining++;
+                }
             }
 
             if (server.Status.Configuration.VoterCount > 0 && remaining >= server.Status.Configuration.Quorum)
@@ -131,7 +134,10 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
                 OwnerOf(world, member.Disk) is { PendingLoss: PendingDiskLoss.None, Presence: Presence.Present } owner
                 && ((owner.Options.Address == member.Address && !moved.Contains(owner.Number))
                     || HasOwnConfigEntry(owner, member));
-            lost += member.Suffrage == Suffrage.Voter && !isAvailable ? 1 : 0;
+            if (member.Suffrage == Suffrage.Voter && !isAvailable)
+            {
+                lost++;
+            }
         }
 
         return configuration.VoterCount == 0 || 2 * lost < configuration.VoterCount;
@@ -195,7 +201,10 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
         foreach (SimRequest removal in _removals)
         {
             bool isPending = removal.Reply is null or ErrorReply { Kind: ServerErrorKind.OutcomeUnknown };
-            pending += isPending && removal.AskedAt + _removalWindow > world.Now ? 1 : 0;
+            if (isPending && removal.AskedAt + _removalWindow > world.Now)
+            {
+                pending++;
+            }
         }
 
         return pending;

@@ -149,7 +149,11 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
             return;
         }
 
-        _precondition = _precondition?.Invoke() == false && world.Timeline.Now < _midpoint ? _precondition : null;
+        if (_precondition?.Invoke() == true || world.Timeline.Now >= _midpoint)
+        {
+            _precondition = null;
+        }
+
         if (_precondition is not null || MustYield(kind))
         {
             Schedule(kind, world.Timeline.Now + _retryInterval.Nanos);
@@ -324,7 +328,10 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
             // after the first tenth.
             Duration soon =
                 draw.Between(InjectionKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
-            gap = gap < soon ? gap : soon;
+            if (soon < gap)
+            {
+                gap = soon;
+            }
         }
 
         long now = world.Timeline.Now;

@@ -164,7 +164,10 @@ internal static class LeadershipFaults
         int slowest = 0;
         for (int server = 1; server < world.ServerCount; server++)
         {
-            slowest = world.Servers[server].Clock.DriftPpm < world.Servers[slowest].Clock.DriftPpm ? server : slowest;
+            if (world.Servers[server].Clock.DriftPpm < world.Servers[slowest].Clock.DriftPpm)
+            {
+                slowest = server;
+            }
         }
 
         return slowest;

@@ -97,7 +97,11 @@ internal static class OperatorFaults
         TransferLeadershipRequest request = fault.Draw.PerMille(TransferKey.IsById, 500)
             ? new(fault.World.Status(target).Self.ToString(), null)
             : new(null, fault.World.AddressOf(target).Value);
-        request = fault.Draw.PerMille(TransferKey.HasNoTarget, 300) ? new(null, null) : request;
+        if (fault.Draw.PerMille(TransferKey.HasNoTarget, 300))
+        {
+            request = new(null, null);
+        }
+
         if (fault.Send(fault.Server, request) is not null)
         {
             fault.CountEffect();

@@ -38,7 +38,10 @@ internal sealed class ResponseReplayer(SimWorld world)
         Term newest = Term.Zero;
         foreach (SimServer server in world.Servers)
         {
-            newest = server.Status.Term > newest ? server.Status.Term : newest;
+            if (server.Status.Term > newest)
+            {
+                newest = server.Status.Term;
+            }
         }
 
         bool isSent = false;

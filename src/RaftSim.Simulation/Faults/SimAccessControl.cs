@@ -87,7 +87,11 @@ internal sealed class SimAccessControl(SimWorld world, int server)
 
         Send(fault, Cache.Request(isStale), timeout, reply =>
         {
-            Cache = reply is RecordsReply records ? Cache.With(records, isStale) : Cache;
+            if (reply is RecordsReply records)
+            {
+                Cache = Cache.With(records, isStale);
+            }
+
             onDone(reply is RecordsReply);
         });
     }

@@ -139,7 +139,10 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         LogIndex newest = LogIndex.Zero;
         foreach (SimServer server in world.Servers)
         {
-            newest = server.Status.ConfigurationIndex > newest ? server.Status.ConfigurationIndex : newest;
+            if (server.Status.ConfigurationIndex > newest)
+            {
+                newest = server.Status.ConfigurationIndex;
+            }
         }
 
         foreach (SimServer server in world.Servers)

@@ -111,7 +111,10 @@ internal sealed class Addresses(SimWorld world)
         int found = 0;
         for (int i = 0; i < configured.Count; i++)
         {
-            found += i != server && configured[i] == Peers[i] ? 1 : 0;
+            if (i != server && configured[i] == Peers[i])
+            {
+                found++;
+            }
         }
 
         return 2 * found < configured.Count - 1;
@@ -161,7 +164,11 @@ internal sealed class Addresses(SimWorld world)
             return;
         }
 
-        _cleanUpAt = _cleanUpAt == 0 ? world.Timeline.Now + _leaderTimeout.Nanos : _cleanUpAt;
+        if (_cleanUpAt == 0)
+        {
+            _cleanUpAt = world.Timeline.Now + _leaderTimeout.Nanos;
+        }
+
         if (world.Timeline.Now < _cleanUpAt)
         {
             return;
@@ -193,7 +200,10 @@ internal sealed class Addresses(SimWorld world)
         ServerId stale = default;
         foreach (ConfiguredServer member in world.Status(leader).Configuration.Servers)
         {
-            stale = Array.Exists(world.Servers, server => server.DiskId == member.Disk) ? stale : member.Id;
+            if (!Array.Exists(world.Servers, server => server.DiskId == member.Disk))
+            {
+                stale = member.Id;
+            }
         }
 
         if (stale.IsNone || _removeAt == 0)

@@ -55,7 +55,10 @@ internal sealed class Clocks(SimWorld world)
         foreach (SimServer server in world.Servers)
         {
             server.Clock = server.Clock with { StartedAt = server.Clock.StartedAt + span.Nanos };
-            server.DeadlineAt += server.DeadlineAt == long.MaxValue ? 0 : span.Nanos;
+            if (server.DeadlineAt != long.MaxValue)
+            {
+                server.DeadlineAt += span.Nanos;
+            }
         }
     }
 

@@ -298,7 +298,11 @@ internal sealed class Disks(SimWorld world)
 
         // A server cannot start up on a full disk. It reports the error a little later, when there may be space again.
         server.HasDiskFailed |= completion.Status == DiskStatus.Full && !server.IsObserved;
-        server.CrashAtIo -= server.CrashAtIo > 0 ? 1 : 0;
+        if (server.CrashAtIo > 0)
+        {
+            server.CrashAtIo--;
+        }
+
         world.Loop.Submit(server, Server.ServerInput.DiskCompleted(completion));
     }
 

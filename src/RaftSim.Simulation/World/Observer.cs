@@ -92,7 +92,11 @@ internal sealed class Observer(SimWorld world)
         RaftStatus status = server.Node!.Raft!.Status;
         Duration contact =
             status.LeaderContact is { } lastContact ? server.TimeAt(world.Timeline.Now) - lastContact : new Duration(-1);
-        contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
+        if (status.Role == RaftRole.Leader)
+        {
+            contact = Duration.Zero;
+        }
+
         world.Checkers.Health!.RecordStats(
             status.Self,
             new ServerStats(contact, status.LastTerm, status.LastIndex),

@@ -66,7 +66,11 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         foreach (SimServer server in world.Servers)
         {
             AutopilotServerState? reported = state.Find(server.Status.Self);
-            members += reported is null ? 0 : 1;
+            if (reported is not null)
+            {
+                members++;
+            }
+
             if (reported is null ? server.IsUp : !IsUniformVoter(server, reported, leader)
                 || !IsHealthAccurate(server, reported, status))
             {

@@ -66,7 +66,11 @@ internal sealed class MessageLedger(Watchdog watchdog)
                 _ = watchdog.Fail(TransportRules.Routing, $"{sent} arrived at {receiver}");
             }
 
-            sent.Position = sent.HasArrived ? sent.Position : ++_arrivals;
+            if (!sent.HasArrived)
+            {
+                sent.Position = ++_arrivals;
+            }
+
             _retained.Add((sent, arrived));
             CheckRefusal(sent);
         }

@@ -25,7 +25,11 @@ public abstract class TransportConformance : IAsyncLifetime
     {
         Harness = new(endpoint =>
         {
-            endpoint.Address = endpoint.Address.IsNone ? NewAddress() : endpoint.Address;
+            if (endpoint.Address.IsNone)
+            {
+                endpoint.Address = NewAddress();
+            }
+
             return Open(endpoint.Address, endpoint.Accept);
         });
         _ledger = new(Watchdog);

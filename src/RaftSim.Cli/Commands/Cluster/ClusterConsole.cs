@@ -109,7 +109,11 @@ internal sealed class ClusterConsole : IAsyncDisposable
         if (key is >= '1' and <= '9')
         {
             int position = key - '1';
-            _selected = position < servers.Count ? position : _selected;
+            if (position < servers.Count)
+            {
+                _selected = position;
+            }
+
             _notice = position < servers.Count ? "" : $"There is no server {key}.";
             return;
         }

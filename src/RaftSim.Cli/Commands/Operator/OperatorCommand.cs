@@ -48,7 +48,11 @@ internal static class OperatorCommand
             await client.RequestAsync(HttpMethod.Get, "/v1/operator/autopilot/explain", null, "error: ", cancellation);
         try
         {
-            response = parsed.GetValue(_server) is { } server ? FilterByServer(server, response) : response;
+            if (parsed.GetValue(_server) is { } server)
+            {
+                response = FilterByServer(server, response);
+            }
+
             if (parsed.GetValue(_json))
             {
                 terminal.Out.WriteLine(response);

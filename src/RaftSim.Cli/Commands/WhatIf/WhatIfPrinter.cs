@@ -52,7 +52,11 @@ internal sealed class WhatIfPrinter(Terminal terminal)
             PrintLine("");
             PrintLine(outcome.Result.Summary);
             WhatIfArguments worst = scenario.Replay(outcome.Result.Worst.Seed);
-            worst = scenario.Product == Product.RaftSim ? worst.With(WhatIfOptions.Html, "worst.html") : worst;
+            if (scenario.Product == Product.RaftSim)
+            {
+                worst = worst.With(WhatIfOptions.Html, "worst.html");
+            }
+
             PrintLine($"See the worst run: {worst}");
         }
     }

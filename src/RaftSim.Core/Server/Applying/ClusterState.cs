@@ -66,7 +66,11 @@ public sealed class ClusterState
     /// </summary>
     public SessionUse Apply(SessionCommand command)
     {
-        SessionTime = command.Use.SessionTime > SessionTime ? command.Use.SessionTime : SessionTime;
+        if (command.Use.SessionTime > SessionTime)
+        {
+            SessionTime = command.Use.SessionTime;
+        }
+
         return command.Use with { SessionTime = SessionTime };
     }
 
@@ -158,7 +162,11 @@ public sealed class ClusterState
 
     private void Write(AutopilotConfig config, LogIndex index)
     {
-        CreateIndex = Autopilot is null ? index : CreateIndex;
+        if (Autopilot is null)
+        {
+            CreateIndex = index;
+        }
+
         ModifyIndex = index;
         Autopilot = config;
     }

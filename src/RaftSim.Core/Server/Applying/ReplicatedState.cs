@@ -130,7 +130,11 @@ public sealed class ReplicatedState
     internal bool TryDropRestoreBefore(Term term)
     {
         bool isDropped = Restoring?.Term < term;
-        Restoring = isDropped ? null : Restoring;
+        if (isDropped)
+        {
+            Restoring = null;
+        }
+
         return isDropped;
     }
 
@@ -159,7 +163,11 @@ public sealed class ReplicatedState
             }
         }
 
-        Restoring = command.Step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon ? null : Restoring;
+        if (command.Step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon)
+        {
+            Restoring = null;
+        }
+
         entry = EntryOf(command, index, term, payload) with { Restore = command.Step };
         return CommandEffect.ForStateMachine;
     }

@@ -113,7 +113,11 @@ internal sealed class RestoreProgress(ThisServer self, Reporter events, Replicat
             if (result.Index == _verifying.Index)
             {
                 bool isRejected = result.Outcome == ApplyOutcome.RestoreRefused;
-                _verified = isRejected ? _verified : _verifying.State;
+                if (!isRejected)
+                {
+                    _verified = _verifying.State;
+                }
+
                 _error = isRejected ? Encoding.UTF8.GetString(result.Result.Span) : null;
             }
         }

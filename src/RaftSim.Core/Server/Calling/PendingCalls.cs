@@ -80,7 +80,14 @@ internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOth
 
     private void UpdateCounts(ServerRequest request, int delta)
     {
-        _commands += request is ProposeRequest ? delta : 0;
-        _blockingQueries += request is WaitRequest ? delta : 0;
+        if (request is ProposeRequest)
+        {
+            _commands += delta;
+        }
+
+        if (request is WaitRequest)
+        {
+            _blockingQueries += delta;
+        }
     }
 }

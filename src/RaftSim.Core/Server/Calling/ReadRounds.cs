@@ -41,7 +41,11 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
             return false;
         }
 
-        _next = _next == round ? null : _next;
+        if (_next == round)
+        {
+            _next = null;
+        }
+
         return true;
     }
 

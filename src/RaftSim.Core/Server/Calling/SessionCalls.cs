@@ -68,7 +68,11 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
     /// <summary>Returns the next request of a call. It must be sent to <see cref="SessionCall.Server"/>.</summary>
     public ServerRequest Attempt(SessionCall call, MonoTime now)
     {
-        call.Server = call.Request is CloseSessionRequest ? call.Server : _server;
+        if (call.Request is not CloseSessionRequest)
+        {
+            call.Server = _server;
+        }
+
         call.AttemptedAt = now;
         return call.Request switch
         {
@@ -88,7 +92,11 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
         {
             // The leader has recorded this use no earlier than the time of the request.
             _usedAt = MonoTime.Max(_usedAt, call.AttemptedAt);
-            Id = reply is SessionReply opened ? opened.Session : Id;
+            if (reply is SessionReply opened)
+            {
+                Id = opened.Session;
+            }
+
             return reply;
         }
 
@@ -103,7 +111,11 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
         if (FinalReply(call, error, now) is not { } final)
         {
             // Calls that fail at the same server advance the current server once, not once each.
-            _server = _server == call.Server ? next : _server;
+            if (_server == call.Server)
+            {
+                _server = next;
+            }
+
             Duration doubled = call.Failures == 1 ? _initialBackoff : call.Backoff * 2;
             call.Backoff = doubled < _maxBackoff ? doubled : _maxBackoff;
             return null;
@@ -152,7 +164,11 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
     // A reply may claim that nothing was done only if that is true of every attempt.
     private ErrorReply? FinalReply(SessionCall call, ErrorReply error, MonoTime now)
     {
-        call.LastUnknownOutcome = error.Kind == ServerErrorKind.OutcomeUnknown ? error : call.LastUnknownOutcome;
+        if (error.Kind == ServerErrorKind.OutcomeUnknown)
+        {
+            call.LastUnknownOutcome = error;
+        }
+
         if (error.Kind == ServerErrorKind.SessionGone
             || error.Reason is ReasonCode.CalledFromStateMachine or ReasonCode.CommandSkipped)
         {
@@ -168,7 +184,11 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
         }
 
         // One server may not know a new token yet. If all deny the request, it is not retried.
-        call.Denials += error.Reason == ReasonCode.NotPermitted ? 1 : 0;
+        if (error.Reason == ReasonCode.NotPermitted)
+        {
+            call.Denials++;
+        }
+
         return call.Denials >= servers() || now - call.StartedAt >= retryFor ? call.LastUnknownOutcome ?? error : null;
     }
 }

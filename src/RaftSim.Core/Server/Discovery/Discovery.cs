@@ -141,7 +141,11 @@ internal sealed class Discovery
         // The server that writes the initial configuration must learn quickly which peers this one has discovered, so updates to
         // it are batched with a short delay. All other servers get only the periodic announcement: with hundreds of servers,
         // every change would otherwise cause all-to-all traffic.
-        _peerUpdateAt = isNewPeer ? MonoTime.Min(_peerUpdateAt, now + (_self.Options.AnnounceInterval / 50)) : _peerUpdateAt;
+        if (isNewPeer)
+        {
+            _peerUpdateAt = MonoTime.Min(_peerUpdateAt, now + (_self.Options.AnnounceInterval / 50));
+        }
+
         if (Joining.CanBootstrap && (announcement.Intent != JoinIntent.Asks || _members.IsInitialPeer(envelope.FromAddress)))
         {
             _bootstrap.ReportBlockedReason(envelope, announcement);
@@ -183,7 +187,11 @@ internal sealed class Discovery
     private void SendAnnouncements(MonoTime now)
     {
         bool isPeriodic = now >= _announceAt;
-        _announceAt = isPeriodic ? now + _self.Options.AnnounceInterval : _announceAt;
+        if (isPeriodic)
+        {
+            _announceAt = now + _self.Options.AnnounceInterval;
+        }
+
         _peerUpdateAt = MonoTime.Never;
         _log.MarkIfIdle();
         RaftStatus status = _self.Raft.Status;

@@ -64,7 +64,11 @@ public sealed class FirstCluster
 
         bool isNew = !_discovered.TryGetValue(address, out DiscoveredPeer? before) || before.Identity != identity;
         _discovered[address] = new DiscoveredPeer(identity, announcement);
-        _discoveredPeers = isNew ? null : _discoveredPeers;
+        if (isNew)
+        {
+            _discoveredPeers = null;
+        }
+
         return isNew;
     }
 

@@ -68,7 +68,11 @@ internal sealed class JoinCoordinator(
             _contacts.Clear();
         }
 
-        _startupJoin = self.HasEmptyLog ? _startupJoin : null;
+        if (!self.HasEmptyLog)
+        {
+            _startupJoin = null;
+        }
+
         if (self.Listening.Elapsed(self.StartedAt, now) >= self.Options.FailureTimeout
             && _startupJoin?.ToReply() is { Joined: 0 } outcome)
         {

@@ -40,7 +40,10 @@ internal sealed class JoinState(ThisServer self)
     /// </summary>
     public bool TryAbortRejoin(MonoTime now)
     {
-        _formerClusterHeardAt = self.Cluster.IsNone ? _formerClusterHeardAt : null;
+        if (!self.Cluster.IsNone)
+        {
+            _formerClusterHeardAt = null;
+        }
 
         // A paused server sent no requests, so it got no responses. Timing out for that reason would bootstrap a second cluster.
         bool isSilent = self.Listening.Elapsed(_formerClusterHeardAt, now) > self.Options.FailureTimeout * 2;

@@ -100,8 +100,11 @@ internal sealed class Proposer(
 
     private void Append(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
-        command =
-            command is UserCommand or SessionCommand or RestoreCommand ? command with { Clock = clock.Advance(now) } : command;
+        if (command is UserCommand or SessionCommand or RestoreCommand)
+        {
+            command = command with { Clock = clock.Advance(now) };
+        }
+
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))
         {
             clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, problem));

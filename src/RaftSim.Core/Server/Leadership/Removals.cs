@@ -186,7 +186,10 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         foreach (ProgressStatus other in self.Raft.GetProgress())
         {
             bool isAlive = other.LastContact is { } lastContact && lastContact > pending.ReceivedAt;
-            alive += isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server) ? 1 : 0;
+            if (isAlive && other.Server != removed.Id && configuration.IsVoter(other.Server))
+            {
+                alive++;
+            }
         }
 
         return alive >= AutopilotEngine.Quorum(voters)

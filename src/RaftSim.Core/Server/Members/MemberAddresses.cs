@@ -157,7 +157,10 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
         int unmoved = 0;
         foreach (ConfiguredServer server in _configuration.Servers)
         {
-            unmoved += server.Suffrage == Suffrage.Voter && !IsVacated(server, now) ? 1 : 0;
+            if (server.Suffrage == Suffrage.Voter && !IsVacated(server, now))
+            {
+                unmoved++;
+            }
         }
 
         return isLeaderless || unmoved < _configuration.Quorum;

@@ -132,7 +132,10 @@ public sealed class MemberTable
         foreach (Member member in MembersOf(_byId, id))
         {
             bool isLater = latest is null || member.HeardAt > latest.HeardAt;
-            latest = member.Disk == disk && isLater ? member : latest;
+            if (member.Disk == disk && isLater)
+            {
+                latest = member;
+            }
         }
 
         return latest;
@@ -167,7 +170,10 @@ public sealed class MemberTable
         Member? latest = null;
         foreach (Member member in members)
         {
-            latest = latest is null || member.HeardAt > latest.HeardAt ? member : latest;
+            if (latest is null || member.HeardAt > latest.HeardAt)
+            {
+                latest = member;
+            }
         }
 
         return latest;
@@ -214,8 +220,16 @@ public sealed class MemberTable
         public int Compare(Member? x, Member? y)
         {
             int order = x!.Id.CompareTo(y!.Id);
-            order = order != 0 ? order : x.Disk.High.CompareTo(y.Disk.High);
-            order = order != 0 ? order : x.Disk.Low.CompareTo(y.Disk.Low);
+            if (order == 0)
+            {
+                order = x.Disk.High.CompareTo(y.Disk.High);
+            }
+
+            if (order == 0)
+            {
+                order = x.Disk.Low.CompareTo(y.Disk.Low);
+            }
+
             return order != 0 ? order : x.Address.CompareTo(y.Address);
         }
     }

@@ -36,7 +36,10 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
         ConfiguredServer configured = default;
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            configured = server.Address == address ? server : configured;
+            if (server.Address == address)
+            {
+                configured = server;
+            }
         }
 
         if (NameInRoster(configured.Id) is { } reported)

@@ -76,7 +76,11 @@ internal sealed class StatusReports(
     {
         RaftStatus status = self.Raft.Status;
         Duration contact = status.LeaderContact is { } heard ? now - heard : new Duration(-1);
-        contact = status.Role == RaftRole.Leader ? Duration.Zero : contact;
+        if (status.Role == RaftRole.Leader)
+        {
+            contact = Duration.Zero;
+        }
+
         ServerStats stats = new(contact, status.LastTerm, status.LastIndex)
         {
             Divergence = checksums.Latest.Divergence,

@@ -50,7 +50,11 @@ internal sealed class MessageGate(
         }
 
         Member member = members.RecordContact(envelope, now);
-        member.AnsweredAt = IsResponse(envelope.Message) ? now : member.AnsweredAt;
+        if (IsResponse(envelope.Message))
+        {
+            member.AnsweredAt = now;
+        }
+
         return true;
     }
 

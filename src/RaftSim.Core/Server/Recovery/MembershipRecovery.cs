@@ -52,7 +52,10 @@ public sealed record MembershipRecovery
             int voters = 0;
             foreach (ref readonly ConfiguredServer server in After.Servers)
             {
-                voters += Before.IsVoter(server.Id) ? 1 : 0;
+                if (Before.IsVoter(server.Id))
+                {
+                    voters++;
+                }
             }
 
             return voters >= Before.Quorum;
@@ -114,7 +117,11 @@ public sealed record MembershipRecovery
         Configuration after = new(servers);
         LogIndex last = contents.Last.Index;
         Term stored = reading.State.HardState.Term;
-        stored = stored > contents.LastTerm ? stored : contents.LastTerm;
+        if (contents.LastTerm > stored)
+        {
+            stored = contents.LastTerm;
+        }
+
         Term term = new(stored.Value + TermGap + prng.Below(TermGap));
         LogEntry[] entries =
             [new(last.Next, term, EntryKind.Configuration, WireCodec.Configurations.Encode(after))];

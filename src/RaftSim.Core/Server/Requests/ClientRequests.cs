@@ -25,7 +25,11 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
     public void Complete(PendingRequest pending, ServerReply reply)
     {
         Pending.Remove(pending);
-        reply = pending.IsLeave ? leave.Complete(reply) : reply;
+        if (pending.IsLeave)
+        {
+            reply = leave.Complete(reply);
+        }
+
         bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
         Reply(pending, pending.MayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
     }

@@ -55,7 +55,11 @@ internal sealed class OrderedRequests
             CommandId left = x!.Command;
             CommandId right = y!.Command;
             int order = left.Origin.CompareTo(right.Origin);
-            order = order != 0 ? order : left.Incarnation.CompareTo(right.Incarnation);
+            if (order == 0)
+            {
+                order = left.Incarnation.CompareTo(right.Incarnation);
+            }
+
             return order != 0 ? order : left.Sequence.CompareTo(right.Sequence);
         }
     }

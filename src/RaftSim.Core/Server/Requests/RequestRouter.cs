@@ -335,7 +335,10 @@ internal sealed class RequestRouter(
         }
 
         MonoTime due = now + (clients.Pending.WaitingCount > 0 ? _waitingCheck : _replyCheck);
-        due = inDoubtWrites.OverdueAt > now ? MonoTime.Min(due, inDoubtWrites.OverdueAt) : due;
+        if (inDoubtWrites.OverdueAt > now)
+        {
+            due = MonoTime.Min(due, inDoubtWrites.OverdueAt);
+        }
 
         // A check that is already due stays due. Otherwise a server that always has inputs would never check.
         _checkAt = MonoTime.Min(_checkAt, due);

@@ -101,7 +101,11 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
         }
 
         shutdown.IsPersisting &= _inFlight.Count > 0;
-        _checkpointBytes = result.Length > 0 ? result.Length : _checkpointBytes;
+        if (result.Length > 0)
+        {
+            _checkpointBytes = result.Length;
+        }
+
         while (_pending.TryPeek(out CheckpointInfo? oldest) && oldest.Checkpoint.LastClientIndex <= result.DurableIndex)
         {
             Durable = _pending.Dequeue();

@@ -69,7 +69,11 @@ internal sealed class SnapshotExports(
         for (int i = _exports.Count - 1; i >= 0; i--)
         {
             SnapshotExport export = _exports[i];
-            export.ExpiresAt = export.ExpiresAt == MonoTime.Never || export.HasReaders ? now + IdleTimeout : export.ExpiresAt;
+            if (export.ExpiresAt == MonoTime.Never || export.HasReaders)
+            {
+                export.ExpiresAt = now + IdleTimeout;
+            }
+
             if (now >= export.ExpiresAt)
             {
                 Drop(export, "the copy of the state was not read for too long");

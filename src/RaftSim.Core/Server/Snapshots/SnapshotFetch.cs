@@ -109,7 +109,11 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
         if (error is null && length == chunk.Bytes.Length && chunk.Number >= _nextToWrite && chunk.Number < _nextToRequest)
         {
             Snapshot = snapshot;
-            AcceptedChunks += _arrived.TryAdd(chunk.Number, chunk.Bytes) ? 1UL : 0UL;
+            if (_arrived.TryAdd(chunk.Number, chunk.Bytes))
+            {
+                AcceptedChunks++;
+            }
+
             _end = isLast ? chunk.Number : chunk.Chunks - 1;
         }
 

@@ -52,7 +52,11 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
         }
 
         // Cached, because this runs in every event-loop iteration and querying the free space is slow.
-        _freeSpace = now < _freeSpace.Until ? _freeSpace : (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
+        if (now >= _freeSpace.Until)
+        {
+            _freeSpace = (self.FreeBytes() ?? 0, now + self.Options.HeartbeatInterval);
+        }
+
         return bytes + StoredBytes < _freeSpace.Bytes;
     }
 

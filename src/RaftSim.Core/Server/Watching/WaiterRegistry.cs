@@ -80,17 +80,31 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
     {
         bool isLeaderless = self.IsStarted && self.Raft.Leader.IsNone;
         bool hasExpired = isLeaderless && now >= _isolationDeadline;
-        _isolationDeadline = isLeaderless && !hasExpired ? _isolationDeadline : MonoTime.Never;
-        _isolationDeadline =
-            isLeaderless ? MonoTime.Min(_isolationDeadline, now + self.Options.RpcHoldTimeout) : _isolationDeadline;
+        if (!isLeaderless || hasExpired)
+        {
+            _isolationDeadline = MonoTime.Never;
+        }
+
+        if (isLeaderless)
+        {
+            _isolationDeadline = MonoTime.Min(_isolationDeadline, now + self.Options.RpcHoldTimeout);
+        }
+
         return hasExpired;
     }
 
     private void TrackIndex(WaitRequest request)
     {
         _isLeaderNeeded |= request is WatchRequest { NeedsLeader: true };
-        _minWatched = request is WatchRequest watch ? LogIndex.Min(_minWatched, watch.After) : _minWatched;
-        _minAwaited = request is WaitForIndexRequest wait ? LogIndex.Min(_minAwaited, wait.Index) : _minAwaited;
+        if (request is WatchRequest watch)
+        {
+            _minWatched = LogIndex.Min(_minWatched, watch.After);
+        }
+
+        if (request is WaitForIndexRequest wait)
+        {
+            _minAwaited = LogIndex.Min(_minAwaited, wait.Index);
+        }
     }
 
     private readonly record struct Waiter(ulong Id, WaitRequest Request, MonoTime Deadline);

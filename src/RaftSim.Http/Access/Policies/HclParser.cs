@@ -105,7 +105,11 @@ internal sealed partial class HclParser
         }
 
         string name = _text[start.._pos];
-        _pos = name is "true" or "false" ? start : _pos;
+        if (name is "true" or "false")
+        {
+            _pos = start;
+        }
+
         return _pos > start ? name : throw SyntaxError($"{name} in quotes");
     }
 
@@ -177,7 +181,11 @@ internal sealed partial class HclParser
         }
 
         (int digits, int radix) = Current switch { 'x' => (2, 16), 'u' => (4, 16), 'U' => (8, 16), _ => (3, 8) };
-        _pos -= radix == 8 ? 1 : 0;
+        if (radix == 8)
+        {
+            _pos--;
+        }
+
         long code = 0;
         for (int i = 0; i < digits; i++)
         {
@@ -234,7 +242,11 @@ internal sealed partial class HclParser
     private bool Skip(char symbol)
     {
         bool isNext = Next() == symbol;
-        _pos += isNext && symbol != End ? 1 : 0;
+        if (isNext && symbol != End)
+        {
+            _pos++;
+        }
+
         return isNext;
     }
 

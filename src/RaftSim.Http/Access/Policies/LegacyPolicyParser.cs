@@ -68,7 +68,11 @@ internal sealed class LegacyPolicyParser
     {
         PolicyRules rules = default;
         bool isJson = Next() == '{';
-        _pos += isJson ? 1 : 0;
+        if (isJson)
+        {
+            _pos++;
+        }
+
         while (Next() is not (End or '}'))
         {
             string type = ReadName();
@@ -106,7 +110,11 @@ internal sealed class LegacyPolicyParser
             string name = ReadName();
             char symbol = Next();
             bool isValue = symbol is '=' or ':';
-            _pos += isValue ? 1 : 0;
+            if (isValue)
+            {
+                _pos++;
+            }
+
             if (!isValue || Next() == '{')
             {
                 if (depth == DepthMax)
@@ -168,7 +176,11 @@ internal sealed class LegacyPolicyParser
         StringBuilder value = new();
         while (_pos < _text.Length && _text[_pos] is not ('"' or '\n'))
         {
-            _pos += _text[_pos] == '\\' && _pos + 1 < _text.Length ? 1 : 0;
+            if (_text[_pos] == '\\' && _pos + 1 < _text.Length)
+            {
+                _pos++;
+            }
+
             value.Append(_text[_pos++]);
         }
 

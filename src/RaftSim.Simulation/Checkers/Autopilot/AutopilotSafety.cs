@@ -88,7 +88,10 @@ internal sealed class AutopilotSafety(
         foreach (ConfiguredServer server in observation.Now.Configuration.Servers)
         {
             bool isVoter = server.Suffrage == Suffrage.Voter;
-            alive += isVoter && contacts.IsAlive(observation.Server, observation.Now.Self, server) ? 1 : 0;
+            if (isVoter && contacts.IsAlive(observation.Server, observation.Now.Self, server))
+            {
+                alive++;
+            }
         }
 
         return alive < ReferenceRules.Majority(observation.Now.Configuration)

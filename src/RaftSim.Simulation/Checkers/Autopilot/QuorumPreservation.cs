@@ -48,7 +48,10 @@ internal sealed class QuorumPreservation(AutopilotModel model, Contacts contacts
         {
             bool isAvailable = server.Suffrage == Suffrage.Voter
                 && (registry.IsUp(server) || contacts.IsAlive(observation.Server, observation.Now.Self, server));
-            available += isAvailable ? 1 : 0;
+            if (isAvailable)
+            {
+                available++;
+            }
         }
 
         return available;

@@ -124,7 +124,10 @@ public static class HistorySearch
                 _next[last] = eventId;
                 _previous[eventId] = last;
                 last = eventId;
-                _remaining += eventId < operations.Length ? 0 : 1;
+                if (eventId >= operations.Length)
+                {
+                    _remaining++;
+                }
             }
 
             _next[last] = _head;

@@ -26,7 +26,11 @@ internal sealed class LastContactTracker
             return;
         }
 
-        peer.Previous = peer.RaftResponse?.At < now ? peer.RaftResponse : peer.Previous;
+        if (peer.RaftResponse?.At < now)
+        {
+            peer.Previous = peer.RaftResponse;
+        }
+
         peer.RaftResponse = new RaftResponse(now, envelope.Message.Raft.Term, envelope.Message.Raft.AddedAt);
     }
 

@@ -130,7 +130,11 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
         ApplyRestores(index);
 
         // The time of a scheduled wake-up may precede the tally.
-        state = state.Length == sizeof(long) + TallyMachine.StateBytes ? state[sizeof(long)..] : state;
+        if (state.Length == sizeof(long) + TallyMachine.StateBytes)
+        {
+            state = state[sizeof(long)..];
+        }
+
         return state.Length == TallyMachine.StateBytes && state[resultBytes..].SequenceEqual(state[..^resultBytes])
             && (ResultsMayDiffer || TraceHash.Of(state[..resultBytes], 0) == ResultAt(LastCommandAt(index), resultBytes));
     }
@@ -272,7 +276,11 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     private LogIndex LastCommandAt(LogIndex index)
     {
         int at = _order.BinarySearch(index);
-        at = at < 0 ? ~at - 1 : at;
+        if (at < 0)
+        {
+            at = ~at - 1;
+        }
+
         return at < 0 ? LogIndex.Zero : _order[at];
     }
 

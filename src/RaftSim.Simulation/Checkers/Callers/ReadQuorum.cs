@@ -72,7 +72,10 @@ internal sealed class ReadQuorum(SimWorld world) : IChecker
         {
             bool hasConfirmed = server == receiver || _confirmedUntil[server.Number] >= requestedAt;
             ServerId id = _ids[server.Number].IsNone ? server.Status.Self : _ids[server.Number];
-            confirmations += hasConfirmed && configuration.IsVoter(id) ? 1 : 0;
+            if (hasConfirmed && configuration.IsVoter(id))
+            {
+                confirmations++;
+            }
         }
 
         HasJudged = true;

@@ -82,7 +82,11 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
-        _newestTerm = observation.Now.Term > _newestTerm ? observation.Now.Term : _newestTerm;
+        if (observation.Now.Term > _newestTerm)
+        {
+            _newestTerm = observation.Now.Term;
+        }
+
         while (_replayed < history.Restores.Steps.Count)
         {
             Replay(history.Restores.Steps[_replayed++]);

@@ -16,7 +16,10 @@ internal sealed class SessionExpiry(Duration lifetime, int driftPpmMax)
     /// <summary>Checks the reply to an attempt that began at <paramref name="requestedAt"/>.</summary>
     public void CheckReply(ServerReply reply, MonoTime requestedAt, MonoTime now)
     {
-        _usedAt = reply is ErrorReply ? _usedAt : MonoTime.Max(_usedAt, requestedAt);
+        if (reply is not ErrorReply)
+        {
+            _usedAt = MonoTime.Max(_usedAt, requestedAt);
+        }
 
         // Session time passes no faster than the fastest of the clocks.
         Duration idle = now - _usedAt;

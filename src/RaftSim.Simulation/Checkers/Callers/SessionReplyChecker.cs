@@ -74,7 +74,11 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
             if (history.EntryAt(_replayed) is { Kind: EntryKind.Command } entry
                 && _decoder.DecodeCommand(entry.Payload) is SessionCommand { Use: var use })
             {
-                _time = use.ClusterTime > _time ? use.ClusterTime : _time;
+                if (use.ClusterTime > _time)
+                {
+                    _time = use.ClusterTime;
+                }
+
                 ReasonCode outcome = Replay(use);
                 _entries[(use.Verb, use.Target, outcome)] = _replayed;
                 if (outcome != ReasonCode.None)

@@ -63,7 +63,11 @@ public sealed class ElectionsBegin(Func<int, MonoTime> clock, Func<int, Duration
             HasJudged |= before.Role == RaftRole.Follower && now.Role is RaftRole.PreCandidate or RaftRole.Candidate;
             bool isSame = (now.Role, now.Term, now.Vote, now.Leader, now.ConfigurationIndex)
                 == (before.Role, before.Term, before.Vote, before.Leader, before.ConfigurationIndex);
-            follower.TimerResetAt = isSame ? follower.TimerResetAt : at;
+            if (!isSame)
+            {
+                follower.TimerResetAt = at;
+            }
+
             if (now.ConfigurationIndex != before.ConfigurationIndex)
             {
                 // A new leader may have removed the configuration that was observed before.

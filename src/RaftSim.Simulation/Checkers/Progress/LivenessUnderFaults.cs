@@ -78,7 +78,11 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     {
         if (now < _nextPollAt || !IsApplicable)
         {
-            _unreliableAt = IsApplicable ? _unreliableAt : now;
+            if (!IsApplicable)
+            {
+                _unreliableAt = now;
+            }
+
             return;
         }
 
@@ -87,7 +91,11 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         _lastPollAt = now;
         RecordProgress(now);
         bool hasLeader = world.Leader is not null;
-        _idleAt = hasLeader && IsIdle(world.Status(world.Leader!.Value)) ? now : _idleAt;
+        if (hasLeader && IsIdle(world.Status(world.Leader!.Value)))
+        {
+            _idleAt = now;
+        }
+
         foreach (SimServer server in world.Servers)
         {
             long reached = StableSince(server, now);
@@ -159,7 +167,11 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         foreach (SimServer other in world.Servers)
         {
             ref long followed = ref _followedAt[other.Number];
-            followed = other.Status.Leader == leader.Status.Self && other.Status.Term == leader.Status.Term ? now : followed;
+            if (other.Status.Leader == leader.Status.Self && other.Status.Term == leader.Status.Term)
+            {
+                followed = now;
+            }
+
             long reached = _reachableSince[(leader.Number * world.ServerCount) + other.Number];
             HasCheckedFollowers |= other != leader && now - Math.Max(reached, stable) >= _bound.Nanos;
             if (other != leader && now - Math.Max(followed, Math.Max(reached, stable)) >= _bound.Nanos)

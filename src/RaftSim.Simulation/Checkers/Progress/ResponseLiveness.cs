@@ -58,7 +58,10 @@ internal sealed class ResponseLiveness(
             follower.Heartbeat ??= at;
 
             // The leader knows this server's log up to here, although the network may have refused to send a response.
-            follower.Append = message.Commit >= follower.Append?.Last ? null : follower.Append;
+            if (message.Commit >= follower.Append?.Last)
+            {
+                follower.Append = null;
+            }
         }
         else if (message.Kind == RaftMessageKind.Append)
         {

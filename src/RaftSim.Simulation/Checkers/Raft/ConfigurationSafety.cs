@@ -122,13 +122,19 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
         foreach (ConfiguredServer server in left.Servers)
         {
             bool stays = right.TryFind(server.Id, out ConfiguredServer other) && other.Disk == server.Disk;
-            difference += stays && other.Suffrage == server.Suffrage ? 0 : 1;
+            if (!stays || other.Suffrage != server.Suffrage)
+            {
+                difference++;
+            }
         }
 
         foreach (ConfiguredServer server in right.Servers)
         {
             bool stayed = left.TryFind(server.Id, out ConfiguredServer other) && other.Disk == server.Disk;
-            difference += stayed ? 0 : 1;
+            if (!stayed)
+            {
+                difference++;
+            }
         }
 
         return difference;

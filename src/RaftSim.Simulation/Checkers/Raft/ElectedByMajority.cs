@@ -50,7 +50,10 @@ public sealed class ElectedByMajority : IChecker
             bool hasGranted = voter.Id == now.Self
                 ? now.Vote == now.Self && voter.Disk == observation.Disk
                 : grants?.Contains(new Grant(voter.Id, voter.Disk, now.Self)) == true;
-            votes += voter.Suffrage == Suffrage.Voter && hasGranted ? 1 : 0;
+            if (voter.Suffrage == Suffrage.Voter && hasGranted)
+            {
+                votes++;
+            }
         }
 
         HasJudged |= now.Configuration.VoterCount > 1;

@@ -63,7 +63,11 @@ public sealed class LeaderCompleteness(CommitHistory history) : IChecker
             committed = committed.Previous;
         }
 
-        leader.Required = committed > leader.Checked ? committed : leader.Required;
+        if (committed > leader.Checked)
+        {
+            leader.Required = committed;
+        }
+
         leader.Checked = last;
         HasJudged |= leader.Required > LogIndex.Zero;
         ReplicaLog log = leader.Log;

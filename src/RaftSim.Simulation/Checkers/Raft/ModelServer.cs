@@ -149,7 +149,11 @@ internal sealed class ModelServer(int number)
     /// <summary>Records a message that came before the first observation and may be handled during the start.</summary>
     public void ReceiveAtStartup(in RaftMessage message)
     {
-        NewestTerm = message.Term > NewestTerm ? message.Term : NewestTerm;
+        if (message.Term > NewestTerm)
+        {
+            NewestTerm = message.Term;
+        }
+
         switch (message.Kind)
         {
             case RaftMessageKind.Vote:
@@ -181,7 +185,10 @@ internal sealed class ModelServer(int number)
         foreach (LogPosition offer in _offers)
         {
             bool isInLog = offer.Index <= log.LastIndex && log.TermAt(offer.Index) == offer.Term;
-            last = isInLog ? LogIndex.Max(last, offer.Index) : last;
+            if (isInLog)
+            {
+                last = LogIndex.Max(last, offer.Index);
+            }
         }
 
         return last;
@@ -196,7 +203,10 @@ internal sealed class ModelServer(int number)
         int votes = configuration.IsVoter(Status.Self) ? 1 : 0;
         foreach (ServerId server in _preVoteGrants)
         {
-            votes += configuration.IsVoter(server) ? 1 : 0;
+            if (configuration.IsVoter(server))
+            {
+                votes++;
+            }
         }
 
         return votes >= ReferenceRules.Majority(configuration);
@@ -348,7 +358,11 @@ internal sealed class ModelServer(int number)
     // message buffer overflowed, the messages may have contained the whole log.
     private void UpdateMatched()
     {
-        MatchIndex = Received.IsIncomplete ? Status.LastIndex : MatchIndex;
+        if (Received.IsIncomplete)
+        {
+            MatchIndex = Status.LastIndex;
+        }
+
         foreach (AppendContent acked in Received.Appends)
         {
             if (acked.Term == Status.Term && Has(acked.End))

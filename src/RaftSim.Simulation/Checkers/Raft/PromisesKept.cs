@@ -46,7 +46,10 @@ public sealed class PromisesKept : IChecker
                 break;
         }
 
-        promised.Term = message.Term > promised.Term ? message.Term : promised.Term;
+        if (message.Term > promised.Term)
+        {
+            promised.Term = message.Term;
+        }
     }
 
     /// <inheritdoc/>

@@ -36,7 +36,11 @@ internal sealed class ReceivedMessages
     /// <summary>Records a message with a term that is newer than the server's own.</summary>
     public void AddTerm(Term term)
     {
-        Newest = term > Newest ? term : Newest;
+        if (term > Newest)
+        {
+            Newest = term;
+        }
+
         Add(_terms, term);
     }
 

@@ -155,7 +155,11 @@ public sealed partial class Refinement
             if (append.Term <= now.Term)
             {
                 LogIndex kept = append.LastMatchIn(log);
-                kept = kept > LogIndex.Zero ? kept : SurvivingPrefix(append, model, log, now.Term);
+                if (kept == LogIndex.Zero)
+                {
+                    kept = SurvivingPrefix(append, model, log, now.Term);
+                }
+
                 reported = LogIndex.Max(reported, LogIndex.Min(append.Commit, kept));
             }
         }

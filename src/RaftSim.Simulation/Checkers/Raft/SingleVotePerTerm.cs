@@ -94,8 +94,15 @@ internal sealed class SingleVotePerTerm(Func<int, bool> isClone) : IChecker
 
             bool hasVoted =
                 voter.Id == leader.Self || (received.Term == leader.Term && received.Votes.Contains((voter.Id, false)));
-            votes += hasVoted ? 1 : 0;
-            clonedId = !hasVoted && received.Votes.Contains((voter.Id, true)) ? voter.Id.Value : clonedId;
+            if (hasVoted)
+            {
+                votes++;
+            }
+
+            if (!hasVoted && received.Votes.Contains((voter.Id, true)))
+            {
+                clonedId = voter.Id.Value;
+            }
         }
 
         if (votes < ReferenceRules.Majority(leader.Configuration) && clonedId.Length > 0)

@@ -100,7 +100,10 @@ internal sealed class StepDownChecker(Func<int, MonoTime> clock, Func<int, Durat
         foreach (ConfiguredServer member in leader.Configuration.Servers)
         {
             MonoTime at = leader.HeardAt.TryFind(member.Disk, out MonoTime last) ? last : leader.Since;
-            heard += member.Suffrage == Suffrage.Voter && (member.Id == leader.Self || now - at <= timeout) ? 1 : 0;
+            if (member.Suffrage == Suffrage.Voter && (member.Id == leader.Self || now - at <= timeout))
+            {
+                heard++;
+            }
         }
 
         if (heard < ReferenceRules.Majority(leader.Configuration))

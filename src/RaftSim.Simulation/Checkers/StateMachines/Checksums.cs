@@ -78,7 +78,10 @@ internal sealed class Checksums(SimWorld world) : IChecker
         {
             int vote = voter.Suffrage == Suffrage.Voter ? 1 : 0;
             voters += vote;
-            correct += _suspects.Any(suspect => world.At(suspect).DiskId == voter.Disk) ? 0 : vote;
+            if (!_suspects.Any(suspect => world.At(suspect).DiskId == voter.Disk))
+            {
+                correct += vote;
+            }
         }
 
         _mayLackMajority |= voters > 0 && correct < ReferenceRules.Majority(voters);

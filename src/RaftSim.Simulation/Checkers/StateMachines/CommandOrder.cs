@@ -91,7 +91,10 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
         {
             Duration ahead = Duration.FromTimeSpan(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
-            _leadBound = _leadBound?.Ahead <= ahead ? _leadBound : (ahead, reply.Index);
+            if (_leadBound is null || _leadBound.Value.Ahead > ahead)
+            {
+                _leadBound = (ahead, reply.Index);
+            }
         }
     }
 

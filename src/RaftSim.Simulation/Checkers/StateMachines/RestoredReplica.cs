@@ -124,7 +124,11 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
             }
 
             // A snapshot does not contain an operator's restore that is in progress.
-            isInRestore = applied.Entry.Restore is { } step ? step.Verb < RestoreVerb.Commit : isInRestore;
+            if (applied.Entry.Restore is { } step)
+            {
+                isInRestore = step.Verb < RestoreVerb.Commit;
+            }
+
             if (applied.IsCommand && commands++ > 0 && !isInRestore
                 && ((commands <= FirstCommands && !isOnDisk) || (commands - 1) % interval == 0))
             {

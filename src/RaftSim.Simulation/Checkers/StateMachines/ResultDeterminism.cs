@@ -50,7 +50,10 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         {
             _log.Add(applied);
             _indexes.Add(applied.Entry.Index);
-            Restores += applied.Entry.Restore is { Verb: RestoreVerb.Commit } ? 1 : 0;
+            if (applied.Entry.Restore is { Verb: RestoreVerb.Commit })
+            {
+                Restores++;
+            }
         }
         else if (applied.IsCommand && isEnabled() && Find(applied.Entry.Index) is { } first)
         {

@@ -309,7 +309,11 @@ public sealed partial class SimDisk : IDisk
         }
         else
         {
-            _bytes -= _entries.TryGetValue(name, out SimDiskFile? replaced) ? replaced.Length : 0;
+            if (_entries.TryGetValue(name, out SimDiskFile? replaced))
+            {
+                _bytes -= replaced.Length;
+            }
+
             _entries[name] = file;
         }
 

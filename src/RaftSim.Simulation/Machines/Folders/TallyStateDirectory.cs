@@ -43,7 +43,11 @@ internal sealed class TallyStateDirectory(Func<Duration> now) : IStateDirectory
 
     public bool TryInterrupt(Prng random)
     {
-        _countAtWatch = _countAtWatch < _written.Count ? _countAtWatch : null;
+        if (_countAtWatch >= _written.Count)
+        {
+            _countAtWatch = null;
+        }
+
         return _countAtWatch is not null;
     }
 

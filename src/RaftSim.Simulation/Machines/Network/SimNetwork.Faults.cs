@@ -129,7 +129,11 @@ public sealed partial class SimNetwork
         int side = 0;
         for (int other = 0; other < _servers; other++)
         {
-            side += _side[other] == _side[server] ? 1 : 0;
+            if (_side[other] == _side[server])
+            {
+                side++;
+            }
+
             if (_links[server]?[other]?.IsCut == true || _links[other]?[server]?.IsCut == true)
             {
                 return true;

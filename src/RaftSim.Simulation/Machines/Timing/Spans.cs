@@ -34,7 +34,10 @@ public sealed class Spans
 
         _buckets[bucket]++;
         Count++;
-        Max = span > Max ? span : Max;
+        if (span > Max)
+        {
+            Max = span;
+        }
     }
 
     /// <summary>Merges another histogram into this one.</summary>
@@ -52,7 +55,10 @@ public sealed class Spans
         }
 
         Count += others.Count;
-        Max = others.Max > Max ? others.Max : Max;
+        if (others.Max > Max)
+        {
+            Max = others.Max;
+        }
     }
 
     /// <summary>

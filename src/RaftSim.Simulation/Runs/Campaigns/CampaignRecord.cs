@@ -75,9 +75,10 @@ public sealed class CampaignRecord
         SeedSet seeds = new();
         foreach ((ulong first, ulong last) in Seeds.Ranges.Concat(part.Seeds.Ranges))
         {
-            error = seeds.TryAdd(first, last) || error.Length > 0
-                ? error
-                : $"seeds {SeedSet.Describe((first, last))}: some are in another file, too";
+            if (!seeds.TryAdd(first, last) && error.Length == 0)
+            {
+                error = $"seeds {SeedSet.Describe((first, last))}: some are in another file, too";
+            }
         }
 
         if (error.Length > 0)

@@ -27,7 +27,11 @@ public sealed class SeedSet
         }
 
         int at = _ranges.FindIndex(range => range.First > first);
-        at = at < 0 ? _ranges.Count : at;
+        if (at < 0)
+        {
+            at = _ranges.Count;
+        }
+
         if ((at > 0 && _ranges[at - 1].Last >= first) || (at < _ranges.Count && _ranges[at].First <= last))
         {
             return false;

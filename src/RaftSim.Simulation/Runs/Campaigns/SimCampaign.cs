@@ -60,7 +60,11 @@ public sealed class SimCampaign
     {
         ArgumentNullException.ThrowIfNull(result);
         Worlds++;
-        Unrecoverable += result.IsRecoverable ? 0UL : 1UL;
+        if (!result.IsRecoverable)
+        {
+            Unrecoverable++;
+        }
+
         Simulated += result.Elapsed;
         Events += result.Events;
         Faults.Add(result.Faults);
@@ -79,7 +83,11 @@ public sealed class SimCampaign
 
         if (result.Violation is { } violation)
         {
-            Failure = Failure is null || result.Seed < Failure.Seed ? result : Failure;
+            if (Failure is null || result.Seed < Failure.Seed)
+            {
+                Failure = result;
+            }
+
             _failures[result.Seed] =
                 new(result.Seed, violation.Checker, violation.Time, violation.Explanation, result.ReplayCommand);
         }
@@ -99,7 +107,11 @@ public sealed class SimCampaign
         TraceSum = unchecked(TraceSum + other.TraceSum);
         Sum(_sometimes, other._sometimes);
         Sum(_coverage, other._coverage);
-        Failure = Failure is null || other.Failure?.Seed < Failure.Seed ? other.Failure : Failure;
+        if (Failure is null || other.Failure?.Seed < Failure.Seed)
+        {
+            Failure = other.Failure;
+        }
+
         foreach ((ulong seed, CampaignFailure failure) in other._failures)
         {
             _failures[seed] = failure;

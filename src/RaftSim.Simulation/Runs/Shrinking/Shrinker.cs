@@ -167,7 +167,10 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
             {
                 Decision[] all = DecisionsOf(kind);
                 SortedSet<Decision> chunk = [.. all[at..Math.Min(at + size, all.Length)]];
-                at += TryWithout(chunk.Contains) ? 0 : size;
+                if (!TryWithout(chunk.Contains))
+                {
+                    at += size;
+                }
             }
         }
     }

@@ -63,7 +63,11 @@ internal sealed partial class StateCoverage
             _candidates = 0;
         }
 
-        _candidates += term == _candidateTerm ? 1 : 0;
+        if (term == _candidateTerm)
+        {
+            _candidates++;
+        }
+
         Mark(SimState.ThreeCandidates, _candidates >= 3);
         if (_candidates >= 2 && _leaderTerm < _candidateTerm)
         {
@@ -128,7 +132,10 @@ internal sealed partial class StateCoverage
     {
         node.LedTo = now();
         _leaders--;
-        _leaderlessSince = _leaders == 0 ? now() : _leaderlessSince;
+        if (_leaders == 0)
+        {
+            _leaderlessSince = now();
+        }
     }
 
     private void MarkRoleAtStop(TrackedNode node)

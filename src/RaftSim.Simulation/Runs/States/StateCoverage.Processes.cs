@@ -36,14 +36,22 @@ internal sealed partial class StateCoverage
         node.IsUp = false;
         bool hadMajority = HasMajority;
         _down++;
-        _majorityLostAt = hadMajority && !HasMajority ? now() : _majorityLostAt;
+        if (hadMajority && !HasMajority)
+        {
+            _majorityLostAt = now();
+        }
+
         Mark(SimState.ThreeDown, _down >= 3);
     }
 
     private void OnStarted(TrackedNode node, in ServerObservation step)
     {
         bool hadMajority = HasMajority;
-        _down -= node.Incarnation > 0 && !node.IsUp ? 1 : 0;
+        if (node.Incarnation > 0 && !node.IsUp)
+        {
+            _down--;
+        }
+
         Mark(SimState.MajorityDownFiveSeconds, !hadMajority && HasMajority && now() - _majorityLostAt >= _longOutage);
         Mark(SimState.TenLives, step.Incarnation >= ManyIncarnations);
         ref readonly RaftStatus status = ref step.Now;

@@ -28,7 +28,10 @@ internal sealed partial class StateCoverage(
             StatesReached reached = default;
             foreach (SimState state in StatesReached.All)
             {
-                reached = _reached[(int)state] ? reached.With(state) : reached;
+                if (_reached[(int)state])
+                {
+                    reached = reached.With(state);
+                }
             }
 
             return reached;

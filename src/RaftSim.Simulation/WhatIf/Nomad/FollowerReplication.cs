@@ -87,7 +87,11 @@ internal sealed class FollowerReplication
         LastContact = Now;
         if (!IsStopped && (followerTerm > _term || index > Match))
         {
-            Match = followerTerm > _term ? Match : index;
+            if (followerTerm <= _term)
+            {
+                Match = index;
+            }
+
             _onReply(followerTerm);
         }
 

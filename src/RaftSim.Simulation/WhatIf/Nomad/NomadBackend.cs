@@ -217,7 +217,11 @@ internal sealed class NomadBackend : SimBackend
     {
         if (Network.AgentOf(server)?.Process is { } process)
         {
-            process.PausedUntil = Now + span > process.PausedUntil ? Now + span : process.PausedUntil;
+            if (Now + span > process.PausedUntil)
+            {
+                process.PausedUntil = Now + span;
+            }
+
             Log($"s{server} pauses for {span.Rounded()}");
         }
     }

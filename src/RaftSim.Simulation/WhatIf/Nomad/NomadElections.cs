@@ -35,7 +35,11 @@ internal sealed class NomadElections(
     public void BecomeFollower(Term term)
     {
         bool wasLeader = IsLeader;
-        disk.Term = term > disk.Term ? term : disk.Term;
+        if (term > disk.Term)
+        {
+            disk.Term = term;
+        }
+
         _leader = null;
         _isCandidate = false;
         ScheduleElectionTimer(++_round);
@@ -95,7 +99,11 @@ internal sealed class NomadElections(
         }
 
         bool hasContact = Now - _lastContact < timeouts.Election;
-        _leader = hasContact ? _leader : null;
+        if (!hasContact)
+        {
+            _leader = null;
+        }
+
         if (!hasContact && disk.Tip.RaftConfig.IsVoter(disk.Id))
         {
             Campaign(isTransfer: false);

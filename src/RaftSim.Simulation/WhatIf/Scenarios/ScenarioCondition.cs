@@ -30,7 +30,11 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
     /// <summary>Parses a condition.</summary>
     public LineError? TryRead(string[] words)
     {
-        words = words is ["no", "leader"] ? ["no-leader"] : words;
+        if (words is ["no", "leader"])
+        {
+            words = ["no-leader"];
+        }
+
         int count = 0;
         string last = words.Length > 0 ? words[^1] : "";
         bool isCount = words.Length is 2 or 3

@@ -35,7 +35,10 @@ internal sealed class ScenarioLine
     {
         for (int i = 0; i < Words.Length; i++)
         {
-            Words[i] = Words[i] is "newer" ? version : Words[i];
+            if (Words[i] is "newer")
+            {
+                Words[i] = version;
+            }
         }
     }
 

@@ -129,7 +129,11 @@ internal sealed partial class ScenarioParser
 
         string[] names = words[(hasValue ? 2 : 1)..];
         bool appliesToAll = names.Length == 0;
-        names = appliesToAll ? [.. Enumerable.Range(0, InitialCount).Select(server => $"s{server}")] : names;
+        if (appliesToAll)
+        {
+            names = [.. Enumerable.Range(0, InitialCount).Select(server => $"s{server}")];
+        }
+
         if (words[0] is "name" && (names.Length > 1 || IsName(value)))
         {
             return new(

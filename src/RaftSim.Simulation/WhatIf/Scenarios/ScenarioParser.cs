@@ -154,7 +154,11 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
     private LineError? ReadServers(string text)
     {
         bool isValid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int servers);
-        Scenario = template is null ? Scenario with { Servers = servers } : Scenario;
+        if (template is null)
+        {
+            Scenario = Scenario with { Servers = servers };
+        }
+
         return isValid && servers is >= 1 and <= SimWorld.ServersMax
             ? null
             : new($"must be a whole number from 1 to {SimWorld.ServersMax}", text);
@@ -170,7 +174,11 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         string? taken = names.Where((name, index) => ServerResolver.IsReserved(name)
             || names.Take(index).Contains(name, StringComparer.OrdinalIgnoreCase)).FirstOrDefault();
         ScenarioCluster named = Scenario.Cluster with { Servers = [.. names.Select(name => new ScenarioServer { Name = name })] };
-        Scenario = template is null ? Scenario with { Servers = names.Length, Cluster = named } : Scenario;
+        if (template is null)
+        {
+            Scenario = Scenario with { Servers = names.Length, Cluster = named };
+        }
+
         return taken is null ? null : new($"'{taken}' already means something else: choose another name", taken);
     }
 
@@ -182,7 +190,11 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         }
 
         Scenario = Scenario with { Cluster = Scenario.Cluster with { Product = product } };
-        Scenario = _seen.Contains("for") ? Scenario : Scenario with { Duration = DefaultDuration(product) };
+        if (!_seen.Contains("for"))
+        {
+            Scenario = Scenario with { Duration = DefaultDuration(product) };
+        }
+
         return null;
     }
 
@@ -192,7 +204,11 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
     private LineError? ReadZones(string text)
     {
         bool isValid = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int zones);
-        Scenario = template is null ? Scenario with { Zones = zones } : Scenario;
+        if (template is null)
+        {
+            Scenario = Scenario with { Zones = zones };
+        }
+
         return isValid && zones is >= 0 and <= SimWorld.ZonesMax
             ? null
             : new($"must be a whole number from 0 to {SimWorld.ZonesMax}", text);

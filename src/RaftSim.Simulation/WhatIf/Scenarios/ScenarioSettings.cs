@@ -50,7 +50,11 @@ internal static class ScenarioSettings
             "DisableUpgradeMigration" => (config with { DisableUpgradeMigration = flag }, isFlag, FlagRule),
             _ => (config with { EnableCustomUpgrades = flag }, isFlag, FlagRule),
         };
-        config = isValid ? changed : config;
+        if (isValid)
+        {
+            config = changed;
+        }
+
         return isValid ? null : new($"'{setting}': {rule}", setting);
     }
 

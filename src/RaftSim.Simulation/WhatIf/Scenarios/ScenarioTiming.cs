@@ -114,7 +114,11 @@ internal sealed record ScenarioTiming
             "raft_multiplier" => (timing with { RaftMultiplier = factor }, isFactor, $"must be from 1 to {MultiplierMax}"),
             _ => (timing with { LeaveOnTerminate = flag }, isFlag, "must be true or false"),
         };
-        timing = isValid ? changed : timing;
+        if (isValid)
+        {
+            timing = changed;
+        }
+
         return isValid ? null : new($"'{setting}': {rule}", setting);
     }
 

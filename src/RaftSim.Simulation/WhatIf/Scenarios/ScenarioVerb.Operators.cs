@@ -122,7 +122,11 @@ internal sealed partial class ScenarioVerb
     private LineError? Upgrade()
     {
         bool hasTime = Duration.TryParse(words[^1], out Duration down, out _) && down > Duration.Zero && words.Length > 3;
-        down = hasTime ? down : _restartTime;
+        if (!hasTime)
+        {
+            down = _restartTime;
+        }
+
         string version = hasTime ? words[^2] : words[^1];
         return UpgradeVersion.Parse(version).IsValid
             ? ForAll(

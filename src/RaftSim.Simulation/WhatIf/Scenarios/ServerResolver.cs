@@ -87,7 +87,11 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
                 }
 
                 bool areVoters = words[(i + 1)..] is [Voters, ..] && !CanResolve(Voters);
-                i += areVoters ? 1 : 0;
+                if (areVoters)
+                {
+                    i++;
+                }
+
                 parts.Add(backend => backend.Script.PickRunning(number, server => !areVoters || HasVote(backend, server)));
             }
             else if (word is AnyZone && !Zones.Any())

@@ -131,8 +131,11 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
             member.HasFailed = true;
             string template =
                 member.IsHealthy == false ? $"{Who} is reported as failed" : $"the other servers declare {Who} failed";
-            template =
-                backend.IsListedAsLeft(member.Number) ? $"{Who} has left, but still count{Singular} as a member" : template;
+            if (backend.IsListedAsLeft(member.Number))
+            {
+                template = $"{Who} has left, but still count{Singular} as a member";
+            }
+
             log.Add(ReportEventKind.Failed, template, member.Number);
         }
     }

@@ -90,8 +90,15 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
         int responsive = 0;
         foreach (TrackedMember member in All)
         {
-            voters += member.IsVoter ? 1 : 0;
-            responsive += member.IsVoter && FaultOf(member, leader).IsResponsive() ? 1 : 0;
+            if (member.IsVoter)
+            {
+                voters++;
+            }
+
+            if (member.IsVoter && FaultOf(member, leader).IsResponsive())
+            {
+                responsive++;
+            }
         }
 
         return responsive - ((voters / 2) + 1);
@@ -104,8 +111,15 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
         int working = 0;
         foreach (TrackedMember member in All)
         {
-            voters += member.IsVoter ? 1 : 0;
-            working += member.IsVoter && FaultOf(member, leader) is ServerFault.None or ServerFault.SlowDisk ? 1 : 0;
+            if (member.IsVoter)
+            {
+                voters++;
+            }
+
+            if (member.IsVoter && FaultOf(member, leader) is ServerFault.None or ServerFault.SlowDisk)
+            {
+                working++;
+            }
         }
 
         return new(working, Math.Max(0, working - ((voters / 2) + 1)));

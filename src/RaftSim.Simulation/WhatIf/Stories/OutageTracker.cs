@@ -52,7 +52,10 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
     public void BeforeAction()
     {
         ExtraPoll();
-        _since = _since is null || IsOutage ? _since : backend.SinceStart;
+        if (_since is not null && !IsOutage)
+        {
+            _since = backend.SinceStart;
+        }
     }
 
     /// <summary>Records the changes since the last poll.</summary>
@@ -154,7 +157,11 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
     private void RecordOutage(Duration since, Duration until, bool hasEnded)
     {
         Duration outage = until - since;
-        Longest = outage > Longest ? outage : Longest;
+        if (outage > Longest)
+        {
+            Longest = outage;
+        }
+
         if (outage < ReportThreshold && LostAt is null)
         {
             return;

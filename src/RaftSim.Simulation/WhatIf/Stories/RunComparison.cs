@@ -76,7 +76,11 @@ internal static class RunComparison
         {
             if (item.Kind == ReportEventKind.Action)
             {
-                actions += item.At == last ? 0 : 1;
+                if (item.At != last)
+                {
+                    actions++;
+                }
+
                 last = item.At;
                 lastActions[item.Server] = lastActions[-1] = actions;
             }

@@ -39,7 +39,10 @@ internal sealed class RareRequests(SimWorld world)
         };
         SimRequest sent =
             request is ProposeRequest { Session: not null } ? world.Call(server, request) : world.Request(server, request);
-        _openRequest = request is OpenSessionRequest ? sent : _openRequest;
+        if (request is OpenSessionRequest)
+        {
+            _openRequest = sent;
+        }
     }
 
     private static ServerRequest TooLong(bool isCommand)
@@ -88,7 +91,11 @@ internal sealed class RareRequests(SimWorld world)
 
         // The oldest outstanding sequence number is just inside or just outside its valid range.
         ulong oldest = draw.Below(RareKey.Oldest, number + 2);
-        number = draw.PerMille(RareKey.IsFarAhead, 150) ? oldest + Limits.SessionWindow - (number % 2) : number;
+        if (draw.PerMille(RareKey.IsFarAhead, 150))
+        {
+            number = oldest + Limits.SessionWindow - (number % 2);
+        }
+
         return action switch
         {
             < 9 => new ProposeRequest(Encoding.UTF8.GetBytes($"rare {Session} {number}"))

@@ -117,7 +117,11 @@ internal sealed class RequestDispatcher(SimWorld world)
             server.PendingRequests.Remove(request);
             world.Clients.Hosts[server.Number].DeliverReply(request, reply);
             world.Calls.ReplyCount++;
-            world.Calls.Acknowledged += reply is CommandReply ? 1 : 0;
+            if (reply is CommandReply)
+            {
+                world.Calls.Acknowledged++;
+            }
+
             world.Tracer.Mix(requestId);
             world.Tracer.Mix(world.Has(Profile.Checked) ? OutputDigest.Of(reply) : 0);
             if (world.Trace is not null)

@@ -159,7 +159,11 @@ internal sealed class SimHost
     // Simulates the server's dedicated thread, which enforces the maximum batching delays.
     private void Wake()
     {
-        _sleepsUntil = _sleepsUntil > Now ? _sleepsUntil : MonoTime.Never;
+        if (_sleepsUntil <= Now)
+        {
+            _sleepsUntil = MonoTime.Never;
+        }
+
         MonoTime limit = _inputs.Expire(Now);
         if (limit < _sleepsUntil)
         {

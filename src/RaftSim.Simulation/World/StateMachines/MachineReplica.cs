@@ -64,7 +64,11 @@ internal sealed class MachineReplica(IStateMachine machine)
 
         Step(target, commits ? SnapshotOpKind.CommitRestore : SnapshotOpKind.AbandonRestore, default);
         _runner.CarryOut(new(1, SnapshotOpKind.Release));
-        target.LastEntry = commits ? last : target.LastEntry;
+        if (commits)
+        {
+            target.LastEntry = last;
+        }
+
         return (true, error);
 
         int Step(MachineReplica replica, SnapshotOpKind kind, Memory<byte> buffer)

@@ -92,7 +92,10 @@ internal sealed class Versions(SimWorld world)
         foreach (SimServer server in world.Servers)
         {
             string version = server.Options.Version;
-            newest = ReferenceRules.CompareVersions(version, newest) > 0 ? version : newest;
+            if (ReferenceRules.CompareVersions(version, newest) > 0)
+            {
+                newest = version;
+            }
         }
 
         foreach (SimServer server in world.Servers)

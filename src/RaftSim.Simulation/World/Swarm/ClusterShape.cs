@@ -112,7 +112,11 @@ internal sealed record ClusterShape
 
         bool losesDisks = !plan.IsSwarm && _diskLossFaults.Any(plan.Includes);
         int drawnZones = ZonesOf(draw, isRequested);
-        drawnZones = drawnZones == 2 && losesDisks ? 3 : drawnZones;
+        if (drawnZones == 2 && losesDisks)
+        {
+            drawnZones = 3;
+        }
+
         ClusterShape drawn = Make(draw, zones ?? drawnZones, NeedsShape(plan), losesDisks);
         if (servers is not int count || count == drawn.Servers)
         {

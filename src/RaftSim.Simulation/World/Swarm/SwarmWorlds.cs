@@ -56,9 +56,21 @@ internal static class SwarmWorlds
             Configure = (server, options) => DrawnPolicies.AddTo(shape.ApplyTo(server, Configure(options)), server, draw),
         };
         Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
-        options = Has(SwarmTraits.Pace) ? WithLatencies(options, draw) : options;
-        options = Has(SwarmTraits.Jitter) ? options : WithoutJitter(options);
-        options = Has(SwarmTraits.Snapshots) ? WithStateOnDisk(options, draw) : options;
+        if (Has(SwarmTraits.Pace))
+        {
+            options = WithLatencies(options, draw);
+        }
+
+        if (!Has(SwarmTraits.Jitter))
+        {
+            options = WithoutJitter(options);
+        }
+
+        if (Has(SwarmTraits.Snapshots))
+        {
+            options = WithStateOnDisk(options, draw);
+        }
+
         SimOptions adjusted = adjust(options);
         bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.IsApplicable(options, adjusted, plan);
         bool isCustom = adjusted.StateMachine != options.StateMachine;
@@ -79,9 +91,21 @@ internal static class SwarmWorlds
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
         {
-            options = Has(SwarmTraits.Timeouts) ? WithTimeouts(options, draw) : options;
-            options = Has(SwarmTraits.Snapshots) ? WithSnapshots(options, draw) : options;
-            options = Has(SwarmTraits.Limits) ? WithLimits(options, draw) : options;
+            if (Has(SwarmTraits.Timeouts))
+            {
+                options = WithTimeouts(options, draw);
+            }
+
+            if (Has(SwarmTraits.Snapshots))
+            {
+                options = WithSnapshots(options, draw);
+            }
+
+            if (Has(SwarmTraits.Limits))
+            {
+                options = WithLimits(options, draw);
+            }
+
             return options with
             {
                 // A server with a fixed ID keeps it after its disk is wiped.

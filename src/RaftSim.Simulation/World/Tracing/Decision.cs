@@ -150,11 +150,31 @@ public readonly record struct Decision : IComparable<Decision>
     public int CompareTo(Decision other)
     {
         int order = Kind.CompareTo(other.Kind);
-        order = order != 0 ? order : At.CompareTo(other.At);
-        order = order != 0 ? order : Fault.CompareTo(other.Fault);
-        order = order != 0 ? order : From.CompareTo(other.From);
-        order = order != 0 ? order : To.CompareTo(other.To);
-        order = order != 0 ? order : Number.CompareTo(other.Number);
+        if (order == 0)
+        {
+            order = At.CompareTo(other.At);
+        }
+
+        if (order == 0)
+        {
+            order = Fault.CompareTo(other.Fault);
+        }
+
+        if (order == 0)
+        {
+            order = From.CompareTo(other.From);
+        }
+
+        if (order == 0)
+        {
+            order = To.CompareTo(other.To);
+        }
+
+        if (order == 0)
+        {
+            order = Number.CompareTo(other.Number);
+        }
+
         return order != 0 ? order : Part.CompareTo(other.Part);
     }
 

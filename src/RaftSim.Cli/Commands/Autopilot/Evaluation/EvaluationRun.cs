@@ -39,7 +39,10 @@ internal static class EvaluationRun
                 await terminal.Error.WriteLineAsync(result.Diagnostic);
             }
 
-            exitCode = result.IsError ? 1 : exitCode;
+            if (result.IsError)
+            {
+                exitCode = 1;
+            }
         }
 
         return exitCode;

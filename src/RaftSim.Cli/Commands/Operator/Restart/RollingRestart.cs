@@ -208,7 +208,11 @@ internal sealed class RollingRestart(
             AgentInfo self = await server.SelfAsync(cancellation);
             RaftPeer peer = cluster.PeerOf(self);
             _priorities[peer.Id] = self.Priority;
-            _healthInterval = peer.IsLeader || _healthInterval == default ? self.HealthInterval : _healthInterval;
+            if (peer.IsLeader || _healthInterval == default)
+            {
+                _healthInterval = self.HealthInterval;
+            }
+
             if (self.AppliedIndex < cluster.LastIndex)
             {
                 throw new UsageException($"{server.Name} has not caught up with the leader");
