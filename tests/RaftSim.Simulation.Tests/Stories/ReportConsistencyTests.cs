@@ -75,7 +75,8 @@ public sealed class ReportConsistencyTests
     {
         StoryHealth health = report.Lines[^1].Health;
         bool isTroubled = report.End.Contains(", of which ", StringComparison.Ordinal);
-        string[] gone = [.. Standings(report).Where(static one => one.Value == 0).Select(static one => one.Key).Order()];
+        string[] gone =
+            [.. LastRoles(report).Where(static one => one.Value == Role.Removed).Select(static one => one.Key).Order()];
         if (summary.Length == 0)
         {
             Assert.Contains(report.Sentences, static one => one.Text.StartsWith("Committed data", StringComparison.Ordinal));
@@ -131,18 +132,26 @@ public sealed class ReportConsistencyTests
     // The last line follows from the lines before it.
     private static void CheckMembers(ReportReader report)
     {
-        foreach ((string name, int standing) in Standings(report))
+        foreach ((string name, Role role) in LastRoles(report))
         {
-            Assert.Equal((name, standing == 1, standing == 2),
+            Assert.Equal((name, role == Role.NonVoter, role == Role.Voter),
                 (name, report.LastNonVoters.Contains(name), report.LastVoters.Contains(name)));
         }
     }
 
-    // 0 for a server that was removed, 1 for one without a vote, and 2 for a voter.
-    private static Dictionary<string, int> Standings(ReportReader report) => report.LastOf(
+    // In the order of the patterns of LastRoles.
+    private enum Role
+    {
+        Removed,
+        NonVoter,
+        Voter,
+    }
+
+    private static Dictionary<string, Role> LastRoles(ReportReader report) => report.LastOf(
         $"^(?:Autopilot removes |(?=.* (?:is|are) (?:removed|down, and no longer .*)$))(?:[Tt]he old identity of )?{Names}",
         $"^(?:Autopilot demotes |(?=.* (?:is|are) (?:demoted|admitted without a vote)$)){Names}",
-        $"^(?:Autopilot promotes |(?=.* (?:is|are) (?:promoted|admitted)$)){Names}");
+        $"^(?:Autopilot promotes |(?=.* (?:is|are) (?:promoted|admitted)$)){Names}")
+        .ToDictionary(static one => one.Key, static one => (Role)one.Value, StringComparer.Ordinal);
 
     private static void CheckNames(ReportReader report, string[] names)
     {

@@ -14,7 +14,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     /// <summary>The checker name under which violations are reported.</summary>
     public const string Name = "recovery";
 
-    private const ulong Million = 1_000_000;
+    private const ulong RecoveryTermGapMin = 1_000_000;
 
     private static readonly ServerAddress _unknownAddress = new("recovered:4647");
 
@@ -137,7 +137,9 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         RequireRejection(copy, [knownAddress, _unknownAddress], "an address is unknown");
         RequireRejection(
             copy, [.. before.Where(member => !copy.Matches(member)).Select(member => member.Address)], "its server is left out");
-        ServerAddress newAddress = address = address != knownAddress || _random.Chance(1, 4) ? _unknownAddress : knownAddress;
+        bool moves = address != knownAddress || _random.Chance(1, 4);
+        ServerAddress newAddress = moves ? _unknownAddress : knownAddress;
+        address = newAddress;
         ConfiguredServer[] after =
         [
             .. before.Where(member => survivors.Exists(survivor => survivor.Matches(member)))
@@ -178,7 +180,8 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         Require(copy.Configuration.Servers.SequenceEqual(after), copy,
             $"the recovery has written {Describe(copy.Configuration.Servers.ToArray())}, not {Describe(after)}");
         HardState hard = copy.Reading.State.HardState;
-        Require(hard == new HardState(copy.Last.Term, copy.Reading.Id) && hard.Term.Value >= stored.Value + Million, copy,
+        Require(hard == new HardState(copy.Last.Term, copy.Reading.Id)
+            && hard.Term.Value >= stored.Value + RecoveryTermGapMin, copy,
             $"the recovery has gone from term {stored} to {hard}, with an entry of term {copy.Last.Term}");
     }
 

@@ -125,7 +125,7 @@ public sealed class Section10_2Tests
         Assert.True(server.Node.Propose(large, server.Now).IsAccepted);
         Assert.Equal(ProposeResult.Busy, server.Propose(1).Result);
 
-        server.Step(SingleServer.Append(2, 3, 2, 2, 2, 3));
+        server.Step(SingleServer.Append(from: 2, term: 3, index: 2, logTerm: 2, commit: 2, terms: [3]));
         server.Flush();
         server.TickToDeadline();
         server.Step(SingleServer.PreVoteReply(2, 4));

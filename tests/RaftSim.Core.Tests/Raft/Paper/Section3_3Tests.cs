@@ -14,7 +14,7 @@ public sealed class Section3_3Tests
     {
         TestServer server = In(role);
 
-        server.Step(SingleServer.Append(2, 7, 1, 1));
+        server.Step(SingleServer.Append(from: 2, term: 7, index: 1, logTerm: 1));
 
         Assert.Equal((RaftRole.Follower, 7UL), (server.Status.Role, server.Status.Term.Value));
         Assert.Equal((TestCluster.Id(2), default), (server.Status.Leader, server.Status.Vote));
@@ -28,7 +28,7 @@ public sealed class Section3_3Tests
         TestServer server = In(role, term: 5);
         RaftStatus before = server.Status;
 
-        server.Step(SingleServer.Append(2, 4, 1, 1, 0, 4));
+        server.Step(SingleServer.Append(from: 2, term: 4, index: 1, logTerm: 1, terms: [4]));
         server.Step(SingleServer.Heartbeat(2, 4));
         server.Step(SingleServer.Vote(3, 4, 9, 4));
         server.Step(SingleServer.PreVote(3, 4, 9, 4));
@@ -67,7 +67,7 @@ public sealed class Section3_3Tests
         TestServer server = SingleServer.Follower();
 
         server.Step(SingleServer.Heartbeat(2, 7));
-        server.Step(SingleServer.Append(2, 7, 1, 1));
+        server.Step(SingleServer.Append(from: 2, term: 7, index: 1, logTerm: 1));
 
         Assert.Empty(server.TakeSent());
         server.CompleteWrites();

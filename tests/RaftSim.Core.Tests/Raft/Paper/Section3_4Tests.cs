@@ -214,7 +214,7 @@ public sealed class Section3_4Tests
     {
         TestServer server = SingleServer.Candidate();
 
-        server.Step(SingleServer.Append(3, 2, 1, 1, 0, 2));
+        server.Step(SingleServer.Append(from: 3, term: 2, index: 1, logTerm: 1, terms: [2]));
 
         Assert.Equal(
             (RaftRole.Follower, 2UL, TestCluster.Id(3)),
@@ -244,11 +244,11 @@ public sealed class Section3_4Tests
     {
         TestServer follower = SingleServer.Follower();
         follower.Step(SingleServer.Heartbeat(2, 1));
-        follower.Step(SingleServer.Append(3, 1, 1, 1, 0, 1));
+        follower.Step(SingleServer.Append(from: 3, term: 1, index: 1, logTerm: 1, terms: [1]));
         Assert.Equal((TestCluster.Id(2), 1UL), (follower.Status.Leader, follower.Status.LastIndex.Value));
 
         TestServer leader = SingleServer.Leader();
-        leader.Step(SingleServer.Append(3, 2, 1, 1, 0, 2));
+        leader.Step(SingleServer.Append(from: 3, term: 2, index: 1, logTerm: 1, terms: [2]));
         Assert.Equal(RaftRole.Leader, leader.Status.Role);
     }
 
@@ -261,7 +261,7 @@ public sealed class Section3_4Tests
         Assert.Equal(MonoTime.Never, server.Node.NextDeadline);
         Assert.Empty(server.TakeSent());
 
-        server.Step(SingleServer.Append(2, 3, 0, 0, 0, 1, 3));
+        server.Step(SingleServer.Append(from: 2, term: 3, index: 0, logTerm: 0, terms: [1, 3]));
         server.Flush();
 
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);

@@ -44,10 +44,10 @@ public sealed class Section3_5Tests
     {
         TestServer server = SingleServer.Follower();
 
-        server.Step(SingleServer.Append(2, 1, 1, 1, 2, 1, 1, 1));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, commit: 2, terms: [1, 1, 1]));
         Assert.Equal([1UL, 2UL], server.Committed.Select(e => e.Index.Value));
 
-        server.Step(SingleServer.Append(2, 1, 4, 1, 4));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 4, logTerm: 1, commit: 4));
         Assert.Equal([1UL, 2UL, 3UL, 4UL], server.Committed.Select(e => e.Index.Value));
         Assert.Equal(4UL, server.Status.Applied.Value);
     }
@@ -91,11 +91,11 @@ public sealed class Section3_5Tests
     public void An_overtaken_append_does_not_truncate()
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1, 1, 1));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, terms: [1, 1, 1]));
         server.Flush();
         server.TakeSent();
 
-        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, terms: [1]));
 
         Assert.Equal([1UL, 1UL, 1UL, 1UL], server.LogTerms);
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);
@@ -108,7 +108,7 @@ public sealed class Section3_5Tests
     {
         TestServer server = SingleServer.Follower(terms: [1, 2, 2, 2], term: 3);
 
-        server.Step(SingleServer.Append(2, 3, 2, 1, 5));
+        server.Step(SingleServer.Append(from: 2, term: 3, index: 2, logTerm: 1, commit: 5));
         server.Flush();
 
         Assert.Equal(2UL, Assert.Single(server.TakeSent()).Index.Value);
@@ -145,9 +145,9 @@ public sealed class Section3_5Tests
     public void A_repeated_append_is_acknowledged_only_when_the_first_one_is_durable()
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
-        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
-        server.Step(SingleServer.Append(2, 1, 2, 1));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, terms: [1]));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, terms: [1]));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 2, logTerm: 1));
         Assert.Equal(1, server.WritesUnderWay);
         Assert.Empty(server.TakeSent());
 
@@ -162,7 +162,7 @@ public sealed class Section3_5Tests
     public void A_heartbeat_does_not_wait_for_entries()
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(2, 1, 1, 1, 0, 1));
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1, terms: [1]));
 
         server.Step(SingleServer.Heartbeat(2, 1));
 
@@ -227,7 +227,7 @@ public sealed class Section3_5Tests
     public void Entries_that_no_leader_would_send_are_dropped()
     {
         TestServer server = SingleServer.Follower();
-        RaftMessage good = SingleServer.Append(2, 3, 1, 1, 0, 2, 3);
+        RaftMessage good = SingleServer.Append(from: 2, term: 3, index: 1, logTerm: 1, terms: [2, 3]);
         RaftMessage[] bad =
         [
             good with { Entries = new[] { SingleServer.Entry(2, 2), SingleServer.Entry(4, 3) } },

@@ -87,11 +87,12 @@ public sealed class Section4Tests
         TestServer server = SingleServer.Follower();
         Configuration five = new(Enumerable.Range(1, 5).Select(i => TestCluster.Configured(i)).ToArray());
         LogEntry entry = new(new LogIndex(3), new Term(2), EntryKind.Configuration, TestCodec.Instance.Encode(five));
-        server.Step(SingleServer.Append(2, 2, 1, 1, 0, 2) with { Entries = new[] { SingleServer.Entry(2, 2), entry } });
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, terms: [2])
+            with { Entries = new[] { SingleServer.Entry(2, 2), entry } });
         Assert.Equal((5, 3UL), (server.Status.Configuration.VoterCount, server.Status.ConfigurationIndex.Value));
         server.Node.TakeChanges();
 
-        server.Step(SingleServer.Append(3, 3, 2, 2, 0, 3));
+        server.Step(SingleServer.Append(from: 3, term: 3, index: 2, logTerm: 2, terms: [3]));
 
         Assert.Equal((3, 1UL), (server.Status.Configuration.VoterCount, server.Status.ConfigurationIndex.Value));
         Assert.True(server.Node.TakeChanges().HasFlag(RaftChanges.Configuration | RaftChanges.Truncated));
@@ -283,7 +284,7 @@ public sealed class Section4Tests
     public void A_leader_outside_of_the_own_configuration_is_followed()
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(9, 2, 1, 1, 0, 2));
+        server.Step(SingleServer.Append(from: 9, term: 2, index: 1, logTerm: 1, terms: [2]));
         server.Flush();
 
         Assert.Equal(TestCluster.Id(9), server.Status.Leader);

@@ -13,7 +13,8 @@ public sealed class Section5Tests
         TestServer server = SingleServer.Follower();
         Configuration five = new(Enumerable.Range(1, 5).Select(i => TestCluster.Configured(i)).ToArray());
         LogEntry change = new(new LogIndex(3), new Term(2), EntryKind.Configuration, TestCodec.Instance.Encode(five));
-        server.Step(SingleServer.Append(2, 2, 1, 1, 2, 2) with { Entries = new[] { SingleServer.Entry(2, 2), change } });
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 2, terms: [2])
+            with { Entries = new[] { SingleServer.Entry(2, 2), change } });
         server.Flush();
         Assert.Equal((5, 2UL), (server.Status.Configuration.VoterCount, server.Status.Applied.Value));
 
@@ -32,14 +33,14 @@ public sealed class Section5Tests
     public void No_entry_is_applied_before_the_term_of_the_leader_is_durable()
     {
         TestServer server = SingleServer.Follower(configure: o => o with { TrailingEntries = 10 });
-        server.Step(SingleServer.Append(2, 2, 1, 1, 0, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, terms: [2]));
         server.Flush();
-        server.Step(SingleServer.Append(4, 4, 2, 2, 2));
+        server.Step(SingleServer.Append(from: 4, term: 4, index: 2, logTerm: 2, commit: 2));
         Assert.Equal((2UL, 0UL), (server.Status.Commit.Value, server.Status.HandedOut.Value));
         server.TakeSnapshot();
         server.Crash();
 
-        server.Step(SingleServer.Append(3, 3, 1, 1, 0, 3));
+        server.Step(SingleServer.Append(from: 3, term: 3, index: 1, logTerm: 1, terms: [3]));
 
         Assert.Equal((3UL, 2UL), (server.Status.Term.Value, server.Status.LastIndex.Value));
         Assert.Equal([3UL], server.LogTerms.Skip(1));
@@ -121,7 +122,7 @@ public sealed class Section5Tests
     public void A_late_offer_drops_nothing()
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(2, 2, 1, 1, 3, 2, 2, 2, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 3, terms: [2, 2, 2, 2]));
         server.Flush();
         server.TakeSent();
 
@@ -142,7 +143,7 @@ public sealed class Section5Tests
     public void An_installed_snapshot_replaces_what_contradicts_it(ulong index, ulong term, ulong lastIndex)
     {
         TestServer server = SingleServer.Follower();
-        server.Step(SingleServer.Append(2, 2, 1, 1, 2, 2, 2, 2, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 2, terms: [2, 2, 2, 2]));
         server.Flush();
         server.Step(SingleServer.Heartbeat(3, 3));
         server.Flush();
@@ -178,15 +179,15 @@ public sealed class Section5Tests
     public void An_append_that_begins_before_the_log_is_trimmed_to_its_new_entries()
     {
         TestServer server = SingleServer.Follower(configure: o => o with { TrailingEntries = 0 });
-        server.Step(SingleServer.Append(2, 2, 1, 1, 4, 2, 2, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 4, terms: [2, 2, 2]));
         server.Flush();
         server.TakeSnapshot();
         Assert.Equal(4UL, server.Status.LogStart.Index.Value);
         server.TakeSent();
 
-        server.Step(SingleServer.Append(2, 2, 1, 1, 4, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 4, terms: [2]));
         Assert.Equal((RaftMessageKind.AppendReply, 2UL), Gist(Assert.Single(server.TakeSent())));
-        server.Step(SingleServer.Append(2, 2, 2, 2, 5, 2, 2, 2));
+        server.Step(SingleServer.Append(from: 2, term: 2, index: 2, logTerm: 2, commit: 5, terms: [2, 2, 2]));
         server.Flush();
         Assert.Equal((RaftMessageKind.AppendReply, 5UL), Gist(Assert.Single(server.TakeSent())));
         Assert.Equal((5UL, 5UL), (server.Status.LastIndex.Value, server.Status.Commit.Value));

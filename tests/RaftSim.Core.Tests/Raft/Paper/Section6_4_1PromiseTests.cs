@@ -115,7 +115,7 @@ public sealed class Section6_4_1PromiseTests
     {
         TestServer server = Follower();
         server.PassTo(server.Now + Duration.Seconds(5));
-        server.Step(SingleServer.Append(2, 1, 1, 1) with { Kind = kind });
+        server.Step(SingleServer.Append(from: 2, term: 1, index: 1, logTerm: 1) with { Kind = kind });
         server.Flush();
         server.TakeSent();
         server.Step(SingleServer.PreVoteReply(3, 5, reject: true));

@@ -241,7 +241,7 @@ public sealed class Section6_4_1Tests
         Assert.Equal(ProposeResult.NotLeader, Ask(leader, 1));
 
         // The new leader asks it to take over, so hardly any time passes.
-        leader.Step(SingleServer.Append(2, 3, 2, 2, commit: 2, 3));
+        leader.Step(SingleServer.Append(from: 2, term: 3, index: 2, logTerm: 2, commit: 2, terms: [3]));
         leader.Step(SingleServer.Heartbeat(2, 3) with { Kind = RaftMessageKind.TimeoutNow });
         leader.Flush();
         leader.Step(SingleServer.VoteReply(2, 4));

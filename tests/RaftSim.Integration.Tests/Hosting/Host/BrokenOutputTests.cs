@@ -16,7 +16,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
     [InlineData(Engines.Builtin, false)]
     [InlineData(Engines.DotNext, true)]
     [InlineData(Engines.DotNext, false)]
-    public async Task A_cluster_outlives_its_output(string engine, bool hangs)
+    public async Task A_failing_logger_does_not_block_commits(string engine, bool hangs)
     {
         _hangs = hangs;
         using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));

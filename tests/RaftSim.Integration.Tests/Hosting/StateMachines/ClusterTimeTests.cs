@@ -10,7 +10,7 @@ public sealed class ClusterTimeTests
 {
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task Every_server_is_woken_alike(string engine)
+    public async Task Wake_runs_at_the_same_index_on_all_servers(string engine)
     {
         Channel<Alarm> rings = Channel.CreateUnbounded<Alarm>();
         await using LocalCluster cluster = await StartAsync(engine, 3, null, ring => rings.Writer.TryWrite(ring));
