@@ -18,6 +18,8 @@ public readonly record struct ListedPeer(string Name, ServerAddress Address);
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerOptions
 {
+    private static readonly string _libraryVersion = typeof(ServerOptions).Assembly.GetName().Version!.ToString(3);
+
     /// <summary>Its name, without region: letters, digits, <c>-</c>, <c>_</c> and <c>.</c>. Required.</summary>
     public required string Name { get; init; }
 
@@ -48,7 +50,7 @@ public sealed record ServerOptions
     public bool WaitToJoin { get; init; }
 
     /// <summary>Its build version, as reported to autopilot. Default: the version of this library.</summary>
-    public string Version { get; init; } = "0.5.0";
+    public string Version { get; init; } = _libraryVersion;
 
     /// <summary>Its tags (zone, upgrade version, …), in ordinal order of the keys.</summary>
     public IReadOnlyDictionary<string, string> Meta { get; init; } = SortedTags.Empty;
