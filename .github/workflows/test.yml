@@ -9,21 +9,17 @@ permissions:
   contents: read
 
 jobs:
-  analyzers:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-dotnet@v4
-        with:
-          dotnet-version: 10.0.x
-      - run: dotnet build RaftSim.sln -p:Lint=true
+  linux:
+    uses: ./.github/workflows/script.yml
+    with:
+      command: .ci/run
 
+  # The scripted suites need Linux.
   test:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, windows-latest, macos-latest]
+        os: [windows-latest, macos-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
