@@ -123,8 +123,10 @@ public readonly partial record struct Duration
             return Invalid(text);
         }
 
-        int length = rest.IndexOfAnyInRange('0', '9') is >= 0 and var digit ? digit : rest.Length;
-        if (rest[..length].IndexOf('.') is >= 0 and var dot)
+        int digit = rest.IndexOfAnyInRange('0', '9');
+        int length = digit >= 0 ? digit : rest.Length;
+        int dot = rest[..length].IndexOf('.');
+        if (dot >= 0)
         {
             length = dot;
         }

@@ -288,7 +288,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     /// <inheritdoc/>
     public bool TryTakeRead(out LogIndex first, out LogIndex last)
     {
-        first = last = default;
+        last = default;
+        first = default;
         return Node is { } node && node.Log.TryTakeRead(out first, out last);
     }
 

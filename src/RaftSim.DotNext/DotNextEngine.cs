@@ -99,7 +99,8 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
 
         try
         {
-            return _consensus = new DotNextConsensus(start, services, engine);
+            _consensus = new DotNextConsensus(start, services, engine);
+            return _consensus;
         }
         catch (ServerFailedException e)
         {

@@ -185,13 +185,20 @@ public sealed partial class AutopilotDriver
                     _ => null,
                 };
                 changes[action.Server] = suffrage;
-                int delta = (suffrage == RaftSuffrage.Voter ? 1 : 0) - (server.HasVotingRights ? 1 : 0);
+                int delta = VoterDelta(server.HasVotingRights, suffrage == RaftSuffrage.Voter);
                 counts = counts.With(delta, server.Server.NodeStatus == NodeStatus.Alive, server.Health.Healthy);
             }
         }
 
         return After(changes, inputs);
     }
+
+    private static int VoterDelta(bool wasVoter, bool isVoter) => (wasVoter, isVoter) switch
+    {
+        (false, true) => 1,
+        (true, false) => -1,
+        _ => 0,
+    };
 
     private static DecisionReason CheckPlanned(
         AutopilotAction action, AutopilotServerState server, AutopilotInputs inputs, VoterCounts counts) => action.Kind switch

@@ -30,10 +30,10 @@ internal readonly record struct VoterCounts(int Voters, int Alive, int Healthy)
 
     /// <summary>Returns the count with one voter added (1) or removed (-1).</summary>
     public VoterCounts With(int delta, bool isAlive, bool isHealthy) =>
-        new(Voters + delta, Alive + (isAlive ? delta : 0), Healthy + (isHealthy ? delta : 0));
+        new(Voters + delta, isAlive ? Alive + delta : Alive, isHealthy ? Healthy + delta : Healthy);
 
     /// <summary>Returns why a voter must not be demoted; none if it may be.</summary>
-    public DecisionReason CheckDemotion(bool isHealthy) => CheckMajority(Healthy - (isHealthy ? 1 : 0), "healthy");
+    public DecisionReason CheckDemotion(bool isHealthy) => CheckMajority(isHealthy ? Healthy - 1 : Healthy, "healthy");
 
     /// <summary>Returns why a dead voter must not be removed; none if it may be.</summary>
     public DecisionReason CheckRemoval(ulong minQuorum)

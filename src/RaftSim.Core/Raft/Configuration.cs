@@ -180,7 +180,11 @@ public sealed class Configuration
     }
 
     /// <summary>Whether the server is in the configuration and votes.</summary>
-    public bool IsVoter(ServerId id) => IndexOf(id) is >= 0 and var i && _servers[i].Suffrage == Suffrage.Voter;
+    public bool IsVoter(ServerId id)
+    {
+        int i = IndexOf(id);
+        return i >= 0 && _servers[i].Suffrage == Suffrage.Voter;
+    }
 
     /// <summary>Finds a server by its id; returns false if it is not in the configuration.</summary>
     public bool TryFind(ServerId id, out ConfiguredServer server)

@@ -154,7 +154,9 @@ public sealed partial class RaftNode
         if (recovered.Snapshot is { } snapshot)
         {
             _snapshot = snapshot;
-            _commit = _applied = _delivered = snapshot.Last.Index;
+            _delivered = snapshot.Last.Index;
+            _applied = snapshot.Last.Index;
+            _commit = snapshot.Last.Index;
             _configurations.Restart(snapshot.ConfigurationIndex, _options.Codec.Decode(snapshot.Configuration));
         }
 

@@ -92,7 +92,8 @@ public sealed class ServerNode
         _engine = engine;
         _prng = prng;
 
-        disk = _disk = new WatchedDisk(disk, Listening);
+        _disk = new WatchedDisk(disk, Listening);
+        disk = _disk;
         _self = new ThisServer(options, engine, now)
         {
             Machine = apply.Machine, FreeBytes = () => disk.FreeBytes, PollDiskStall = _disk.PollStall, Listening = Listening,

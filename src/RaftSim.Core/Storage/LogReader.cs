@@ -146,8 +146,14 @@ public sealed class LogReader
         }
 
         ulong first = header.FirstOrdinal;
-        ulong frames = _chain.Replay.NextOrdinal - first + (end.Continued ? 1u : 0);
-        int tailStart = end.Offset + (end.Continued ? LogFormat.FrameHeaderBytes : 0);
+        ulong frames = _chain.Replay.NextOrdinal - first;
+        int tailStart = end.Offset;
+        if (end.Continued)
+        {
+            frames++;
+            tailStart += LogFormat.FrameHeaderBytes;
+        }
+
         int tailBytes = bytes[tailStart..].LastIndexOfAnyExcept((byte)0) + 1;
         _segments.Add(new(file, _length, frames, first, end.SyncedThrough, end.Offset, tailBytes, end.Corruption ?? ""));
         _bytesRead += _length;

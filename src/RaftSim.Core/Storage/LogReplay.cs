@@ -234,7 +234,8 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     private void Unload()
     {
-        LogMetadata outline = _outline = new();
+        LogMetadata outline = new();
+        _outline = outline;
         _entries.ForEach(entry => outline.Append(entry.Index, entry.Term, entry.Payload.Length));
         _entries.RemoveAll(entry => !paging!.IsAlwaysLoaded(entry.Kind, entry.Payload.Span));
         _entries.TrimExcess();

@@ -121,7 +121,8 @@ public sealed class SnapshotStore
         _writing = snapshot;
         _writingFile = SnapshotFormat.TempNameOf(snapshot.Last);
         _nextChunk = 0;
-        _isLastWritten = _isRenaming = false;
+        _isRenaming = false;
+        _isLastWritten = false;
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Create, _writingFile);
         byte[] headerBytes = SnapshotFormat.WriteHeader(new(_server, _diskId, snapshot));
         Submit(new(Purpose.Step, _attempt), DiskOpKind.Write, _writingFile, data: headerBytes);

@@ -176,7 +176,8 @@ public sealed partial class WriteAheadLog
         _syncedThrough = _nextOrdinal - 1;
         _lastBatchOrdinal = _chain.Replay.LastBatchOrdinal;
         _recordedSynced = end.SyncedThrough;
-        _appended = _written = _chain.Replay.LogCheckpoint;
+        _written = _chain.Replay.LogCheckpoint;
+        _appended = _written;
         _recoveryStep = RecoveryStep.Repair;
         Submit(Purpose.Recovery, DiskOpKind.Sync, _file);
     }

@@ -62,7 +62,8 @@ public sealed partial class WriteAheadLog
         if (_deferred.Count == 0)
         {
             _isRetryRequested = false;
-            _waitsForSpace = _isFull = true;
+            _isFull = true;
+            _waitsForSpace = true;
             _events.Enqueue(new(WriteAheadLogEventKind.Full));
         }
 
@@ -92,7 +93,8 @@ public sealed partial class WriteAheadLog
         if (_lacksSpace)
         {
             _lacksSpace = false;
-            _waitsForSpace = _isFull = true;
+            _isFull = true;
+            _waitsForSpace = true;
             _events.Enqueue(new(WriteAheadLogEventKind.Full));
             return true;
         }
@@ -105,7 +107,8 @@ public sealed partial class WriteAheadLog
     {
         if (_isFull)
         {
-            _isFull = _waitsForSpace = false;
+            _waitsForSpace = false;
+            _isFull = false;
             _isRetryRequested = true;
             _events.Enqueue(new(WriteAheadLogEventKind.SpaceBack));
         }

@@ -134,7 +134,8 @@ public sealed partial class WriteAheadLog
         Submit(Purpose.Flush, DiskOpKind.Sync, _file);
         _flushing = true;
         _nextOrdinal += (ulong)count;
-        _flushingThrough = _lastBatchOrdinal = _nextOrdinal - 1;
+        _lastBatchOrdinal = _nextOrdinal - 1;
+        _flushingThrough = _lastBatchOrdinal;
         _flushingSequence = last.Sequence;
         _written = last.LogCheckpoint;
         _position += bytes;

@@ -17,7 +17,13 @@ internal static class ProtoItems
     /// <param name="max">The limit.</param>
     public static void Require(ReadOnlySpan<byte> bytes, Func<MessageDescriptor> schema, int max)
     {
-        if (bytes.Length / 2 > max && Count(bytes, schema()) is var count && count > max)
+        if (bytes.Length / 2 <= max)
+        {
+            return;
+        }
+
+        int count = Count(bytes, schema());
+        if (count > max)
         {
             throw new WireFormatException($"a message with {count} items, more than {max}");
         }

@@ -81,7 +81,13 @@ internal sealed class NodeBootstrap
     };
 
     /// <summary>Makes this server the first leader. Called only after this server has formed the cluster.</summary>
-    public void BecomeFirstLeader() => _responded = Node is null && _initialEntry is not null ? [_start.Disk] : _responded;
+    public void BecomeFirstLeader()
+    {
+        if (Node is null && _initialEntry is not null)
+        {
+            _responded = [_start.Disk];
+        }
+    }
 
     /// <summary>Records that a server has responded to a heartbeat, which proves that its node is running.</summary>
     public void RecordResponse(DiskId from) => _responded?.Add(from);

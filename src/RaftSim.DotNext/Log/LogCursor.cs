@@ -65,8 +65,10 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     /// <summary>Moves to the end of a snapshot.</summary>
     public void Restore(SnapshotHandle snapshot)
     {
-        Snapshot = _delivered = snapshot.Last;
-        Applied = _readThrough = snapshot.Last.Index;
+        _delivered = snapshot.Last;
+        Snapshot = snapshot.Last;
+        _readThrough = snapshot.Last.Index;
+        Applied = snapshot.Last.Index;
         committed.Adopt(snapshot.ConfigurationIndex, snapshot.Configuration);
     }
 

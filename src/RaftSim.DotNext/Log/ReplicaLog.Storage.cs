@@ -225,7 +225,8 @@ internal sealed partial class ReplicaLog
         _log.Restart(_snapshot);
         _durability.Restarted(_snapshot);
         _internal.Clear();
-        _commit = _serverCommit = _snapshot.Index;
+        _serverCommit = _snapshot.Index;
+        _commit = _snapshot.Index;
         Membership.Restart(_snapshot);
         SignalChange();
     }

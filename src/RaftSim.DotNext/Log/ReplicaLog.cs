@@ -55,7 +55,8 @@ internal sealed partial class ReplicaLog
         _hardState = recovered.HardState;
         _written = state;
         _snapshot = recovered.Snapshot?.Last ?? default;
-        _commit = _serverCommit = _snapshot.Index;
+        _serverCommit = _snapshot.Index;
+        _commit = _snapshot.Index;
         Members = new(state.Members, state.MembersVersion, _gate, _durability.HardStateChanged);
         Membership = new(_snapshot);
 
@@ -103,7 +104,14 @@ internal sealed partial class ReplicaLog
     public LogIndex ServerCommit => Read(static log => log._serverCommit);
 
     /// <summary>Completes when entries are committed, become durable, or were read from disk.</summary>
-    private Task Changed => (_changed ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    private Task Changed
+    {
+        get
+        {
+            _changed ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _changed.Task;
+        }
+    }
 
     /// <summary>Sets term and vote. The next leader may not need the snapshot that the last one has requested.</summary>
     public void SetHardState(long term, ServerId vote)

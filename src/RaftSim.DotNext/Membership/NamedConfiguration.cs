@@ -59,7 +59,7 @@ internal sealed class NamedConfiguration
 
         // The first byte is the version of the format.
         using CodedInputStream fields = new(bytes, 1, bytes.Length - 1);
-        while (fields.ReadTag() is > 0 and var tag)
+        for (uint tag = fields.ReadTag(); tag > 0; tag = fields.ReadTag())
         {
             if (tag == _namesTag)
             {

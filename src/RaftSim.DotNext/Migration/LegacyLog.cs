@@ -124,10 +124,14 @@ internal sealed class LegacyLog
             _notes.Add(FormattableString.Invariant(
                 $"entries {last + 1} to {stored}: a crash interrupted their replacement; the server discards them at startup"));
         }
-        else if (_entries.FindWrittenEnd(last) is var written && written > last)
+        else
         {
-            _notes.Add(FormattableString.Invariant($"entries {last + 1} to {written} are beyond the checkpoint; ")
-                + "a crash leaves such entries unacknowledged, and the server discards them");
+            long written = _entries.FindWrittenEnd(last);
+            if (written > last)
+            {
+                _notes.Add(FormattableString.Invariant($"entries {last + 1} to {written} are beyond the checkpoint; ")
+                    + "a crash leaves such entries unacknowledged, and the server discards them");
+            }
         }
 
         return (commit, last);

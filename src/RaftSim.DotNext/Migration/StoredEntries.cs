@@ -88,18 +88,27 @@ internal sealed class StoredEntries(string path)
     public bool HasPageOf(long index) => File.Exists(FileOf(Metadata, index / EntriesPerPage));
 
     /// <summary>Whether the slot of a position has its term, and was written after that of an earlier index.</summary>
-    public bool WasAppendedAfter(long earlier, LogPosition position) => SlotOf((long)position.Index.Value) is var slot
-        && slot.Term == (long)position.Term.Value && slot.Address >= SlotOf(earlier).End;
+    public bool WasAppendedAfter(long earlier, LogPosition position)
+    {
+        Slot slot = SlotOf((long)position.Index.Value);
+        return slot.Term == (long)position.Term.Value && slot.Address >= SlotOf(earlier).End;
+    }
 
     /// <summary>Returns the term of an entry; 0 if the entry is missing or corrupt.</summary>
-    public long IntactTermAt(long index) => SlotOf(index) is var slot && IsIntact(slot) ? slot.Term : 0;
+    public long IntactTermAt(long index)
+    {
+        Slot slot = SlotOf(index);
+        return IsIntact(slot) ? slot.Term : 0;
+    }
 
     /// <summary>Returns the index of the last intact entry that continues the log beyond an index, or that index.</summary>
     public long FindWrittenEnd(long last)
     {
-        while (SlotOf(last + 1) is var next && IsIntact(next) && next.Address >= SlotOf(last).End)
+        Slot next = SlotOf(last + 1);
+        while (IsIntact(next) && next.Address >= SlotOf(last).End)
         {
             last++;
+            next = SlotOf(last + 1);
         }
 
         return last;

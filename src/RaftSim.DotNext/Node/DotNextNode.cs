@@ -91,7 +91,14 @@ internal sealed class DotNextNode : IAsyncDisposable
     public long Term => Log.Term;
 
     /// <summary>The time when the leader last wrote to this server; <see langword="null"/> if it never has.</summary>
-    public MonoTime? LeaderContactAt => Volatile.Read(ref _leaderContactAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
+    public MonoTime? LeaderContactAt
+    {
+        get
+        {
+            long nanos = Volatile.Read(ref _leaderContactAt);
+            return nanos >= 0 ? new MonoTime(nanos) : null;
+        }
+    }
 
     /// <summary>The names of the members that the running node uses, including this server if it is one.</summary>
     public IReadOnlyList<string> MemberNames =>

@@ -139,8 +139,8 @@ internal sealed class OfflineRecovery
 
         foreach ((string name, ConfiguredServer server) in _newConfig.Servers)
         {
-            if (_log.Committed.Find(name) is var committed
-                && (committed.Disk != server.Disk || !committed.Address.IsSameAs(server.Address)))
+            ConfiguredServer committed = _log.Committed.Find(name);
+            if (committed.Disk != server.Disk || !committed.Address.IsSameAs(server.Address))
             {
                 return $"the committed configuration does not have server {server.Id} at {server.Address}";
             }

@@ -87,7 +87,8 @@ internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat
 
         if (status.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm)
         {
-            AckedIndex = _matched = last;
+            _matched = last;
+            AckedIndex = last;
             _backoff = 0;
             return status with { LastIndex = last };
         }

@@ -11,7 +11,14 @@ internal sealed class MemberProgress(Func<MonoTime> clock)
     public long Match => Volatile.Read(ref _match);
 
     /// <summary>The time of the follower's last response; <see langword="null"/> if it never responded.</summary>
-    public MonoTime? RespondedAt => Volatile.Read(ref _respondedAt) is >= 0 and var nanos ? new MonoTime(nanos) : null;
+    public MonoTime? RespondedAt
+    {
+        get
+        {
+            long nanos = Volatile.Read(ref _respondedAt);
+            return nanos >= 0 ? new MonoTime(nanos) : null;
+        }
+    }
 
     /// <summary>Records a response, and the last index that it acknowledges; 0 for none.</summary>
     public void RecordResponse(long ackedIndex)

@@ -109,7 +109,8 @@ internal sealed class AddedMachineAdapter
 
         public void Write(ReadOnlySpan<byte> bytes)
         {
-            _hasState = _isWritten = true;
+            _isWritten = true;
+            _hasState = true;
             inner.Write(bytes);
         }
 

@@ -156,15 +156,27 @@ internal sealed class Applier
         _replicated.CaptureManifest(handle.ConfigurationIndex, handle.Configuration, _self.Skips.Agreed);
 
     /// <summary>Describes the state after <see cref="Submitted"/>; <see langword="null"/> if it is not on disk.</summary>
-    public StateCheckpoint? DescribeCheckpoint() => _self.HasStateOnDisk && _self.Raft.DescribeSnapshot(Submitted) is var handle
-        ? new(_self.Disk, _self.Cluster, handle.Last, CaptureManifest(handle))
-        : null;
+    public StateCheckpoint? DescribeCheckpoint()
+    {
+        if (!_self.HasStateOnDisk)
+        {
+            return null;
+        }
+
+        SnapshotHandle handle = _self.Raft.DescribeSnapshot(Submitted);
+        return new(_self.Disk, _self.Cluster, handle.Last, CaptureManifest(handle));
+    }
 
     /// <summary>
     /// Records the wake-up time that the state machine requested as of an index, unless one from a later index is known.
     /// </summary>
-    public void RecordWakeAt(LogIndex index, TimeSpan? at) =>
-        _nextWakeUp = index >= _nextWakeUp.Index ? (index, at) : _nextWakeUp;
+    public void RecordWakeAt(LogIndex index, TimeSpan? at)
+    {
+        if (index >= _nextWakeUp.Index)
+        {
+            _nextWakeUp = (index, at);
+        }
+    }
 
     public void RecordSnapshotStarted() => BytesSinceSnapshot = 0;
 
@@ -181,7 +193,9 @@ internal sealed class Applier
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last);
         Events.RecordReplacement(last, State.RestoreIndexOffset);
-        Submitted = _applied = _lastDispatched = last;
+        _lastDispatched = last;
+        _applied = last;
+        Submitted = last;
     }
 
     /// <summary>Continues from a fetched snapshot, which the state machine restores before any later entry.</summary>
@@ -190,7 +204,8 @@ internal sealed class Applier
         State.Restore(manifest);
         Gate.Restore(manifest.Skips, last.Index);
         Events.RecordReplacement(last.Index, State.RestoreIndexOffset);
-        Submitted = _lastDispatched = last.Index;
+        _lastDispatched = last.Index;
+        Submitted = last.Index;
         DropRestoreBefore(new Term(ulong.MaxValue), last.Index);
         _isApplying = true;
         BytesSinceSnapshot = 0;

@@ -106,7 +106,13 @@ public sealed class ClusterState
     internal static Duration ClockOf(ulong nanos) => new((long)Math.Min(nanos, StoredMax));
 
     /// <summary>Advances <see cref="Clock"/>, if the time is later.</summary>
-    internal void AdvanceClock(Duration clock) => Clock = clock > Clock ? clock : Clock;
+    internal void AdvanceClock(Duration clock)
+    {
+        if (clock > Clock)
+        {
+            Clock = clock;
+        }
+    }
 
     /// <summary>Raises <see cref="UsedVersion"/>, if the version is higher.</summary>
     internal void RaiseUsedVersion(int version) => UsedVersion = Math.Max(UsedVersion, version);

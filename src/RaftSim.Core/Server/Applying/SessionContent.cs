@@ -122,9 +122,13 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
         _hasAllSessions = _part is { Bytes.IsEmpty: true, IsDiscarded: false };
         Invariant.Require(_hasAllSessions || ++_count <= Limits.SessionsMax,
             "a snapshot must not contain more sessions than can be open");
-        if (!_part.Bytes.IsEmpty && SessionMap.Decode(_part.Bytes) is var session && table is not null)
+        if (!_part.Bytes.IsEmpty)
         {
-            _sessions.Add(session);
+            Session session = SessionMap.Decode(_part.Bytes);
+            if (table is not null)
+            {
+                _sessions.Add(session);
+            }
         }
 
         _part = NewPart(table);

@@ -35,7 +35,18 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>
     /// The state machine's wake-up time. It is cached until the next change, because computing it may be expensive.
     /// </summary>
-    internal TimeSpan? WakeAt => (_wakeAt = _wakeAt.IsKnown ? _wakeAt : (true, ActiveMachine.WakeAt)).Time;
+    internal TimeSpan? WakeAt
+    {
+        get
+        {
+            if (!_wakeAt.IsKnown)
+            {
+                _wakeAt = (true, ActiveMachine.WakeAt);
+            }
+
+            return _wakeAt.Time;
+        }
+    }
 
     /// <summary>
     /// The state machine whose snapshots are taken: <see cref="NoStateMachine"/> while a state machine that was added later is

@@ -178,8 +178,11 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             && known.Where(Remains).All(id => state.Voters.Contains(id) || state.ReadReplicas.Contains(id));
     }
 
-    private string NameOf(ServerId id) =>
-        Raft.Servers.First(server => server.Id == id).Node is var node and not MemberView.Unknown ? node : id.ToString();
+    private string NameOf(ServerId id)
+    {
+        string node = Raft.Servers.First(server => server.Id == id).Node;
+        return node is not MemberView.Unknown ? node : id.ToString();
+    }
 
     // A server may have restarted with another version or role since the latest health check.
     private AutopilotServer WithLatestTags(AutopilotServer server) =>

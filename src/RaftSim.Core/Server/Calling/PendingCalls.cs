@@ -74,7 +74,8 @@ internal sealed class PendingCalls<TCaller>(int fullBatchSize, Func<bool> hasOth
     /// <summary>Removes all calls, because the server has stopped, and returns the reply for each.</summary>
     public (TCaller Caller, ErrorReply Reply)[] RemoveAll(string reason)
     {
-        _commands = _blockingQueries = 0;
+        _blockingQueries = 0;
+        _commands = 0;
         return [.. _calls.TakeAll().Select(call => (call.Caller, HostReplies.Stopped(call.Request, reason)))];
     }
 

@@ -25,7 +25,17 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     {
         // A program's service provider may resolve several servers. Only clients of the same one share a request.
         isFirst = !_isInFlight || (_next is not null && _next.Server != server);
-        TRound round = isFirst ? create(server) : _next ??= create(server);
+        TRound round;
+        if (isFirst)
+        {
+            round = create(server);
+        }
+        else
+        {
+            _next ??= create(server);
+            round = _next;
+        }
+
         _isInFlight = true;
         round.Waiters++;
         return round;

@@ -149,7 +149,8 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
         {
             _waiting.RemoveFirst();
             Admit(next);
-            (admitted ??= []).Add(next);
+            admitted ??= [];
+            admitted.Add(next);
         }
 
         return admitted ?? (IReadOnlyList<SessionCall>)[];

@@ -113,7 +113,8 @@ internal sealed class JoinCoordinator(
     /// <summary>Advances an operator's join request. Returns the reply once it is final.</summary>
     public JoinReply? Continue(PendingRequest pending, MonoTime now)
     {
-        JoinAttempt attempt = pending.Join ??= BeginAttempt((JoinRequest)pending.Request, now);
+        pending.Join ??= BeginAttempt((JoinRequest)pending.Request, now);
+        JoinAttempt attempt = pending.Join;
         JoinIntent intent = IntentAt(now);
         if (now >= attempt.RetryAt && intent != JoinIntent.None)
         {

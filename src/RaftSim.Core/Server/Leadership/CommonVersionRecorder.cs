@@ -24,7 +24,13 @@ internal sealed class CommonVersionRecorder(
     /// <summary>Records the common version if the announcement of a member has changed it.</summary>
     public void HandleAnnouncement(Announcement announcement, MonoTime now)
     {
-        if (Own.Min(SupportedVersion.Of(announcement)) != Latest && LowestOfMembers() is var lowest && lowest != Latest)
+        if (Own.Min(SupportedVersion.Of(announcement)) == Latest)
+        {
+            return;
+        }
+
+        SupportedVersion lowest = LowestOfMembers();
+        if (lowest != Latest)
         {
             TryPropose(lowest, now);
         }

@@ -54,8 +54,15 @@ internal sealed class LeaderAutopilot(
             List<string> ignored = [];
             if (!self.HasNonVoters && state.Autopilot is { } settings)
             {
-                ignored.AddRange(settings.EnableRedundancyZones ? [$"{nameof(settings.EnableRedundancyZones)} {NoEffect}"] : []);
-                ignored.AddRange(settings.EnableCustomUpgrades ? [$"{nameof(settings.EnableCustomUpgrades)} {NoEffect}"] : []);
+                if (settings.EnableRedundancyZones)
+                {
+                    ignored.Add($"{nameof(settings.EnableRedundancyZones)} {NoEffect}");
+                }
+
+                if (settings.EnableCustomUpgrades)
+                {
+                    ignored.Add($"{nameof(settings.EnableCustomUpgrades)} {NoEffect}");
+                }
             }
 
             return ignored;
@@ -193,7 +200,11 @@ internal sealed class LeaderAutopilot(
     private string ProblemOf(AutopilotExplanation explanation)
     {
         List<string> problems = explanation.Problem.Length > 0 ? [explanation.Problem] : [];
-        problems.AddRange(Divergence.IsDetected ? ["autopilot makes no changes while the leader's state diverges"] : []);
+        if (Divergence.IsDetected)
+        {
+            problems.Add("autopilot makes no changes while the leader's state diverges");
+        }
+
         problems.AddRange(IgnoredSettings.Concat(ConflictingSettings));
         return string.Join("; ", problems);
     }

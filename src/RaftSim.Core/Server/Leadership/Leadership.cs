@@ -117,7 +117,8 @@ internal sealed class Leadership
         bool acted = false;
         if (_isReady && _state.Autopilot is null && !_isInitializing)
         {
-            acted = _isInitializing = _versions.TryInitialize(now);
+            _isInitializing = _versions.TryInitialize(now);
+            acted = _isInitializing;
         }
 
         if (_isReady && _state.Autopilot is not null && !Autopilot.Driver.IsRunning)

@@ -64,7 +64,8 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
             return false;
         }
 
-        NextDeadline = _earliest = now + _gapMin;
+        _earliest = now + _gapMin;
+        NextDeadline = _earliest;
         TickCommand tick = new() { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now), Clock = time };
         _proposedIndex = proposer.ProposeInternal(tick, now) ?? LogIndex.Zero;
         return _proposedIndex > LogIndex.Zero;

@@ -54,7 +54,8 @@ internal sealed class MemberDirectory
     /// <summary>Initializes from a consensus engine that has just started.</summary>
     public void Start(MonoTime now)
     {
-        Detector.Addresses = Addresses = new MemberAddresses(_self.Options, Table, _self.Id);
+        Addresses = new MemberAddresses(_self.Options, Table, _self.Id);
+        Detector.Addresses = Addresses;
         ApplyConfiguration(now);
     }
 

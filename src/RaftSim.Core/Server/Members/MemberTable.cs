@@ -185,7 +185,8 @@ public sealed class MemberTable
     {
         if (!table.TryFind(key, out List<Member> members))
         {
-            table[key] = members = [];
+            members = [];
+            table[key] = members;
         }
 
         members.Insert(~members.BinarySearch(member, _order), member);

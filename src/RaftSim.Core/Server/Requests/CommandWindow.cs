@@ -43,7 +43,8 @@ public sealed class CommandWindow
         (ServerId, ulong) origin = (command.Origin, command.Incarnation);
         if (!_windows.TryGetValue(origin, out Window? window))
         {
-            _windows[origin] = window = new Window(_width);
+            window = new Window(_width);
+            _windows[origin] = window;
         }
 
         return window.TryTake(command.Sequence);

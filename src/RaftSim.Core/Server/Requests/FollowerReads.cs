@@ -129,5 +129,11 @@ internal sealed class FollowerReads(
         pending.Request is QueryRequest && pending.Command.Incarnation == request.Incarnation
         && pending.Command.Sequence <= request.Sequence);
 
-    private void RecordAwaited(LogIndex index) => _awaitedIndex = _awaitedIndex < index ? _awaitedIndex : index;
+    private void RecordAwaited(LogIndex index)
+    {
+        if (_awaitedIndex is null || index <= _awaitedIndex)
+        {
+            _awaitedIndex = index;
+        }
+    }
 }

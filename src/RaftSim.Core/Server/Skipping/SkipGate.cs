@@ -80,8 +80,14 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
 
         AddPeerSkips(State.Lookahead.TakeCommitted(self.Raft));
         State.Awaited = null;
-        while (_jobs.TryPeek(out Job job) && (State.Awaited = FirstUndecided(job.Entries.Span)) is null)
+        while (_jobs.TryPeek(out Job job))
         {
+            State.Awaited = FirstUndecided(job.Entries.Span);
+            if (State.Awaited is not null)
+            {
+                break;
+            }
+
             _jobs.Dequeue();
             if (job.Callback is { } callback)
             {

@@ -40,7 +40,8 @@ internal sealed class EventCollector
             throw new InvalidOperationException("events can be published only during Apply and Wake");
         }
 
-        (_events ??= []).Add(data.ToArray());
+        _events ??= [];
+        _events.Add(data.ToArray());
     }
 
     /// <summary>Ends the entry. Returns its events; <see langword="null"/> if it has none.</summary>

@@ -47,7 +47,8 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
             return;
         }
 
-        _minAwaited = _minWatched = _never;
+        _minWatched = _never;
+        _minAwaited = _never;
         _isLeaderNeeded = false;
         int kept = 0;
         for (int i = 0; i < _waiters.Count; i++)
