@@ -174,7 +174,11 @@ public sealed class ClusterClient : IDisposable
     private async Task<T> ReadAsync<T>(string path, bool stale, Func<JsonFields, T> read, CancellationToken cancellation)
         where T : class
     {
-        path += stale ? "?stale" : "";
+        if (stale)
+        {
+            path += "?stale";
+        }
+
         ApiResponse response = await _send(HttpMethod.Get, path, null, cancellation).ConfigureAwait(false);
         return response.Read(read);
     }

@@ -30,9 +30,13 @@ internal static class GoDuration
             }
         }
 
-        return nanos is { } total
-            ? new TimeSpan((long)Math.Ceiling(total / TimeSpan.NanosecondsPerTick) * (text[0] is '-' ? -1 : 1))
-            : null;
+        if (nanos is not { } total)
+        {
+            return null;
+        }
+
+        long ticks = (long)Math.Ceiling(total / TimeSpan.NanosecondsPerTick);
+        return new TimeSpan(text[0] is '-' ? -ticks : ticks);
     }
 
     private static long? NanosOf(ReadOnlySpan<char> unit) => unit switch

@@ -39,7 +39,13 @@ internal sealed class BatchWriter<T>(Func<IReadOnlyList<T>, Task> write)
     {
         lock (_gate)
         {
-            return _isWriting ? (_idle ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+            if (!_isWriting)
+            {
+                return Task.CompletedTask;
+            }
+
+            _idle ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _idle.Task;
         }
     }
 

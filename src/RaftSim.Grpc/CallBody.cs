@@ -42,14 +42,16 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
         ThrowIfOverBudget();
         if (_reserved == 0)
         {
-            return _read = await body.ReadAsync(cancellationToken).ConfigureAwait(false);
+            _read = await body.ReadAsync(cancellationToken).ConfigureAwait(false);
+            return _read;
         }
 
         using ReceiveTimeout timeout = new(idleTimeout, TimeProvider.System);
         using CancellationTokenSource idle = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            return _read = await body.ReadAsync(idle.Token).ConfigureAwait(false);
+            _read = await body.ReadAsync(idle.Token).ConfigureAwait(false);
+            return _read;
         }
         catch (OperationCanceledException) when (idle.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {

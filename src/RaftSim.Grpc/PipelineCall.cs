@@ -90,10 +90,11 @@ internal sealed class PipelineCall
     private async ValueTask StartAsync(Request request, int bytes, AclPermissions granted)
     {
         _cancellation.ThrowIfCancellationRequested();
-        bool isReserved;
-        while (!(isReserved = TryReserve(bytes)) && Volatile.Read(ref _inFlight) > 0)
+        bool isReserved = TryReserve(bytes);
+        while (!isReserved && Volatile.Read(ref _inFlight) > 0)
         {
             await _progress.Reader.ReadAsync(_cancellation).ConfigureAwait(false);
+            isReserved = TryReserve(bytes);
         }
 
         isReserved = isReserved || TryReserve(bytes);
@@ -120,12 +121,19 @@ internal sealed class PipelineCall
         ServerReply reply;
         try
         {
-            reply = ProtocolMap.FromMessage(message) switch
+            if (ProtocolMap.FromMessage(message) is not { } request)
             {
-                null => new ErrorReply(ServerErrorKind.Refused, "this release does not support the request"),
-                var request when CallGuard.Denial(request, granted) is { } denial => _denial = denial,
-                var request => await _server.RequestAsync(WithTraceParent(request, message), _cancellation).ConfigureAwait(false),
-            };
+                reply = new ErrorReply(ServerErrorKind.Refused, "this release does not support the request");
+            }
+            else if (CallGuard.Denial(request, granted) is { } denial)
+            {
+                _denial = denial;
+                reply = denial;
+            }
+            else
+            {
+                reply = await _server.RequestAsync(WithTraceParent(request, message), _cancellation).ConfigureAwait(false);
+            }
         }
         catch (Exception) when (_cancellation.IsCancellationRequested)
         {

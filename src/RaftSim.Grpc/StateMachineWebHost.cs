@@ -39,7 +39,10 @@ public static class StateMachineWebHost
             sockets.IOQueueCount = 0;
         });
         builder.WebHost.ConfigureKestrel(static kestrel =>
-            kestrel.Limits.Http2.InitialConnectionWindowSize = kestrel.Limits.Http2.InitialStreamWindowSize = WindowBytes);
+        {
+            kestrel.Limits.Http2.InitialStreamWindowSize = WindowBytes;
+            kestrel.Limits.Http2.InitialConnectionWindowSize = WindowBytes;
+        });
         configure?.Invoke(builder);
         WebApplication app = builder.Build();
         app.MapStateMachine();

@@ -50,9 +50,21 @@ internal static class VariableReads
         ApiCaller? reader = null;
         return call.ReadAsync(
             isAllowed: static _ => true,
-            read: client => PageAsync(call, reader = client, prefix, from),
-            isRelevant: changed => from is not null && Encoding.UTF8.GetString(changed.Span) is var path
-                && path.StartsWith(prefix, StringComparison.Ordinal) && reader!.May(PathCapabilities.List, Default, path));
+            read: client =>
+            {
+                reader = client;
+                return PageAsync(call, client, prefix, from);
+            },
+            isRelevant: changed =>
+            {
+                if (from is null)
+                {
+                    return false;
+                }
+
+                string path = Encoding.UTF8.GetString(changed.Span);
+                return path.StartsWith(prefix, StringComparison.Ordinal) && reader!.May(PathCapabilities.List, Default, path);
+            });
     }
 
     // Returns null for a token that sorts after the whole namespace.
@@ -87,7 +99,8 @@ internal static class VariableReads
         ApiCall call, ApiCaller client, ListVariables query, int size)
     {
         int length = Math.Min(size, ChunkMax);
-        FoundVariables found = await QueryAsync(call, query = query with { Limit = length + 1 }).ConfigureAwait(false);
+        query = query with { Limit = length + 1 };
+        FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
         Variable? end = size is > ChunkMax and < int.MaxValue && found.Variables.Count > length
             ? (await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false))
                 .Variables.ElementAtOrDefault(0)

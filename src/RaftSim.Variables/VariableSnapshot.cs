@@ -54,11 +54,12 @@ internal static class VariableSnapshot
 
         public void Write(ReadOnlySpan<byte> bytes)
         {
-            for (int end; (end = bytes.IndexOf(LineEnd)) >= 0; bytes = bytes[(end + 1)..])
+            for (int end = bytes.IndexOf(LineEnd); end >= 0; end = bytes.IndexOf(LineEnd))
             {
                 _line.Write(bytes[..end]);
                 Add(_line.WrittenMemory);
                 _line.ResetWrittenCount();
+                bytes = bytes[(end + 1)..];
             }
 
             _line.Write(bytes);

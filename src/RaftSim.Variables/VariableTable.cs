@@ -22,20 +22,34 @@ internal sealed record VariableTable(
         Checksum: 0);
 
     /// <summary>Returns the variable with this path, if there is one.</summary>
-    public Variable? Find(string path) => Search(path) is >= 0 and int pos ? All[pos] : null;
+    public Variable? Find(string path)
+    {
+        int pos = Search(path);
+        return pos >= 0 ? All[pos] : null;
+    }
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
     public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null)
     {
         ListFilter filter = new(rules);
         int pos = LowerBound(string.CompareOrdinal(from, prefix) > 0 ? from : prefix);
-        while (pos < All.Count && All[pos++] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal))
+        while (pos < All.Count)
         {
+            Variable variable = All[pos];
+            pos++;
+            if (!variable.Path.StartsWith(prefix, StringComparison.Ordinal))
+            {
+                yield break;
+            }
+
             if (filter.IsVisible(variable.Path))
             {
                 yield return variable;
+                continue;
             }
-            else if (filter.NextAfter(variable.Path) is var next && !ReferenceEquals(next, variable.Path))
+
+            string? next = filter.NextAfter(variable.Path);
+            if (!ReferenceEquals(next, variable.Path))
             {
                 pos = next is null ? All.Count : LowerBound(next);
             }
@@ -64,12 +78,19 @@ internal sealed record VariableTable(
 
     private int Search(string path) => All.BinarySearch(Variable.ForPath(path), _byPath);
 
-    private int LowerBound(string path) => Search(path) is var pos && pos < 0 ? ~pos : pos;
+    private int LowerBound(string path)
+    {
+        int pos = Search(path);
+        return pos < 0 ? ~pos : pos;
+    }
 
     private static int ByPath(Variable a, Variable b) => string.CompareOrdinal(a.Path, b.Path);
 
-    private static int ByEndOfLock(Variable a, Variable b) =>
-        a.Lock!.EndsAt().CompareTo(b.Lock!.EndsAt()) is not 0 and int order ? order : ByPath(a, b);
+    private static int ByEndOfLock(Variable a, Variable b)
+    {
+        int order = a.Lock!.EndsAt().CompareTo(b.Lock!.EndsAt());
+        return order != 0 ? order : ByPath(a, b);
+    }
 
     private static ulong HashOf(Variable? variable) => variable is null
         ? 0

@@ -45,9 +45,10 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         WrapErrorsAsync(errorPrefix, () => call(new(
         Servers,
         async (method, path, body, cancellation) =>
-            await SendAsync(method, path, body, errorPrefix, cancellation) is var response && response.Status is 200
-                ? response
-                : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage))));
+        {
+            ApiResponse response = await SendAsync(method, path, body, errorPrefix, cancellation);
+            return response.Status is 200 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
+        })));
 
     /// <summary>Runs a call, and prepends the command's error prefix to the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>

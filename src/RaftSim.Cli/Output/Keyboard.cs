@@ -26,9 +26,11 @@ internal static class Keyboard
                 Console.ReadKey(intercept: true);
             }
 
-            while (Console.ReadKey(intercept: true) is var key && IsConnected())
+            ConsoleKeyInfo key = Console.ReadKey(intercept: true);
+            while (IsConnected())
             {
                 keys.TryWrite(key.KeyChar);
+                key = Console.ReadKey(intercept: true);
             }
         }
         catch (Exception e) when (e is InvalidOperationException or IOException)

@@ -61,7 +61,8 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
         {
             if (!chunk.IsEmpty)
             {
-                Report(stage, done += chunk.Length, file.CanSeek ? file.Length : null);
+                done += chunk.Length;
+                Report(stage, done, file.CanSeek ? file.Length : null);
             }
 
             return ValueTask.CompletedTask;

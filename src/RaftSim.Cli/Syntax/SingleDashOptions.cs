@@ -9,7 +9,11 @@ internal sealed class SingleDashOptions
     private readonly Command _root;
 
     /// <summary>Collects the option names of a command and all its subcommands.</summary>
-    public SingleDashOptions(Command root) => CollectOptions(_root = root);
+    public SingleDashOptions(Command root)
+    {
+        _root = root;
+        CollectOptions(root);
+    }
 
     /// <summary>Returns the arguments with two dashes before each option. Arguments after <c>--</c> stay as they are.</summary>
     public IReadOnlyList<string> Normalize(IReadOnlyList<string> args)

@@ -50,12 +50,15 @@ internal sealed record ApiAddress(string Url, string? Credentials)
 
     private static bool HasScheme(string address) => address.Contains("://", StringComparison.Ordinal);
 
-    private static string WithScheme(string address, bool isSecure) =>
-        address.LastIndexOf(':') is > 0 and int colon && !address.AsSpan().ContainsAny('/', '@')
-        && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _)
-        && Uri.CheckHostName(address[..colon]) is not UriHostNameType.Unknown
-            ? (isSecure ? "https://" : "http://") + address
-            : address;
+    private static string WithScheme(string address, bool isSecure)
+    {
+        int colon = address.LastIndexOf(':');
+        bool isHostAndPort = colon > 0 && !address.AsSpan().ContainsAny('/', '@')
+            && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _)
+            && Uri.CheckHostName(address[..colon]) is not UriHostNameType.Unknown;
+        string scheme = isSecure ? "https://" : "http://";
+        return isHostAndPort ? scheme + address : address;
+    }
 
     private static ApiAddress Parse(string source, string address)
     {
@@ -80,7 +83,8 @@ internal sealed record ApiAddress(string Url, string? Credentials)
 
     private static (string Scheme, string? Login, string Host) Split(string address)
     {
-        int start = address.IndexOf("://", StringComparison.Ordinal) is >= 0 and int colon ? colon + 3 : 0;
+        int colon = address.IndexOf("://", StringComparison.Ordinal);
+        int start = colon >= 0 ? colon + 3 : 0;
         int at = address.LastIndexOf('@');
         return at < start ? ("", null, address) : (address[..start], address[start..at], address[(at + 1)..]);
     }

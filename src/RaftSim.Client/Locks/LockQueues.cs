@@ -23,7 +23,8 @@ internal sealed class LockQueues
         {
             if (!_queues.TryGetValue(key, out Waiters? queue))
             {
-                _queues[key] = queue = new();
+                queue = new();
+                _queues[key] = queue;
             }
 
             LinkedListNode<TaskCompletionSource> node = queue.Turns.AddLast(NewSignal());

@@ -16,7 +16,13 @@ public sealed class VariableLockProvider(ClusterClient client, LockOptions? opti
     public IDistributedLock CreateLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        bool isPath = VarData.IsValidPath(name) && name.Split('/') is not ["nomad", ..] and var parts && !parts.Contains("");
+        bool isPath = false;
+        if (VarData.IsValidPath(name))
+        {
+            string[] parts = name.Split('/');
+            isPath = parts is not ["nomad", ..] && !parts.Contains("");
+        }
+
         string path = isPath ? name : "locks/" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)));
         return new NamedLock(client, path, options);
     }

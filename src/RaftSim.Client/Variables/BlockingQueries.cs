@@ -63,7 +63,8 @@ internal sealed class BlockingQueries(ServerPool servers)
             if (!_shared.TryGetValue((path, index), out query) || query.Response.IsCompleted)
             {
                 CancellationTokenSource abandoned = new();
-                _shared[(path, index)] = query = new(WaitAsync(path, index, VarClient.WaitTime, abandoned.Token), abandoned);
+                query = new(WaitAsync(path, index, VarClient.WaitTime, abandoned.Token), abandoned);
+                _shared[(path, index)] = query;
             }
 
             query.Waiters++;

@@ -48,9 +48,13 @@ internal sealed record VarData
     };
 
     /// <summary>Returns a path without slashes around it. A valid path needs no escapes in a URL.</summary>
-    public static string NormalizePath(string? rawPath) => (rawPath ?? "").Trim(' ', '/') is var path && IsValidPath(path)
-        ? path
-        : throw new SettingException($"path \"{rawPath}\": must be 1 to 128 of the characters a-z, A-Z, 0-9, -, _, ~ and /");
+    public static string NormalizePath(string? rawPath)
+    {
+        string path = (rawPath ?? "").Trim(' ', '/');
+        return IsValidPath(path)
+            ? path
+            : throw new SettingException($"path \"{rawPath}\": must be 1 to 128 of the characters a-z, A-Z, 0-9, -, _, ~ and /");
+    }
 
     /// <summary>Whether a string is a valid variable path.</summary>
     public static bool IsValidPath(string text) => text.Length is > 0 and <= 128

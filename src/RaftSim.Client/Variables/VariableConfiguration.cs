@@ -71,7 +71,8 @@ internal sealed class VariableConfiguration(VarClient client, string path, bool 
                 {
                     if (!VarData.HaveSameItems(current, loaded))
                     {
-                        Replace(loaded = current, cancellation);
+                        loaded = current;
+                        Replace(current, cancellation);
                     }
                 }
             }

@@ -142,11 +142,14 @@ internal sealed class RaftInvariants
         for (int i = 0; i < sample.Terms.Count; i++)
         {
             LogPosition entry = new(sample.First + (ulong)i, sample.Terms[i]);
-            if (i > 0 && !_predecessors.TryAdd(entry, (sample.Terms[i - 1], server))
-                && _predecessors[entry] is var (previous, other) && previous != sample.Terms[i - 1])
+            if (i > 0 && !_predecessors.TryAdd(entry, (sample.Terms[i - 1], server)))
             {
-                return $"log matching: entry {entry.Index} of term {entry.Term} follows one of term {previous} on {other}, "
-                    + $"and one of term {sample.Terms[i - 1]} on {server}";
+                (Term previous, string other) = _predecessors[entry];
+                if (previous != sample.Terms[i - 1])
+                {
+                    return $"log matching: entry {entry.Index} of term {entry.Term} follows one of term {previous} on {other}, "
+                        + $"and one of term {sample.Terms[i - 1]} on {server}";
+                }
             }
 
             if (entry.Index <= sample.Commit && RecordCommit(server, entry, sample.Term) is { } loss)

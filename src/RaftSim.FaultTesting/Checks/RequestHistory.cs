@@ -77,7 +77,8 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         Send(server, request, reply =>
         {
             // A failed retry says nothing about the attempts before it.
-            RequestOutcome outcome = OutcomeOf(reply) is var last && last == RequestOutcome.Failed ? earlier : last;
+            RequestOutcome last = OutcomeOf(reply);
+            RequestOutcome outcome = last == RequestOutcome.Failed ? earlier : last;
             lock (_gate)
             {
                 Update(position, new(sent.IsQuery, sent.Payload) { Outcome = outcome, Result = ResultOf(reply) });
@@ -208,9 +209,11 @@ internal sealed class RequestHistory(ClusterDriver cluster)
 
     private string? Observe(string counter, CounterValue seen)
     {
-        _counters[counter] = _counters.GetValueOrDefault(counter) is var highest && highest.Value > seen.Value ? highest : seen;
+        CounterValue highest = _counters.GetValueOrDefault(counter);
+        _counters[counter] = highest.Value > seen.Value ? highest : seen;
         _writtenAt.TryAdd((counter, seen.Value), seen.Index);
-        return _writtenAt[(counter, seen.Value)] is var first && first != seen.Index
+        LogIndex first = _writtenAt[(counter, seen.Value)];
+        return first != seen.Index
             ? $"a write was lost: check-and-set took a counter to {seen.Value} at index {first}, and again at {seen.Index}"
             : null;
     }

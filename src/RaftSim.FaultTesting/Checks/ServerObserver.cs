@@ -28,7 +28,8 @@ internal sealed class ServerObserver(int number, ResultComparison comparison, Cl
         IsUpgraded = isUpgraded;
         RestoredFrom = default;
         _applied = default;
-        return Machine = machine;
+        Machine = machine;
+        return machine;
     }
 
     public void Applied(in AppliedEntry entry, in ApplyResult result)

@@ -266,7 +266,8 @@ internal class RealCluster : ClusterDriver
     {
         Setup.ApplyTo(options, server);
         _numbers[options.Name] = server;
-        ServerAddress address = options.Address = _addresses[server];
+        ServerAddress address = _addresses[server];
+        options.Address = address;
         options.Transport = received => Network.Wrap(address, _transport(address, received));
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
@@ -344,8 +345,14 @@ internal class RealCluster : ClusterDriver
     // Only a leader sends heartbeats with a term.
     private void RecordHeartbeat(ServerAddress sender, Envelope envelope)
     {
-        if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.Heartbeat, Term: var term } }
-            && term != Term.Zero && _leaders.GetOrAdd(term, sender) is var first && first != sender)
+        if (envelope.Message is not { Kind: ServerMessageKind.Raft, Raft: { Kind: RaftMessageKind.Heartbeat, Term: var term } }
+            || term == Term.Zero)
+        {
+            return;
+        }
+
+        ServerAddress first = _leaders.GetOrAdd(term, sender);
+        if (first != sender)
         {
             _electionViolation =
                 $"s{Array.IndexOf(_addresses, first)} and s{Array.IndexOf(_addresses, sender)} have both led in term {term}";

@@ -203,8 +203,15 @@ public sealed class FaultyLink
         TimeSpan delay = isPipelined ? TimeSpan.Zero : Latency;
         lock (_gate)
         {
-            delay += DrawLoss() ? _retransmission : TimeSpan.Zero;
-            delay += BytesPerSecond > 0 ? TimeSpan.FromMilliseconds(1_000L * bytes / BytesPerSecond) : TimeSpan.Zero;
+            if (DrawLoss())
+            {
+                delay += _retransmission;
+            }
+
+            if (BytesPerSecond > 0)
+            {
+                delay += TimeSpan.FromMilliseconds(1_000L * bytes / BytesPerSecond);
+            }
         }
 
         await Task.Delay(delay, TimeProvider.System);

@@ -27,7 +27,8 @@ public sealed class FaultyNetwork(ulong seed = 0)
         {
             if (!_links.TryGetValue((from, to), out FaultyLink? link))
             {
-                _links[(from, to)] = link = new(_random.Derive((ulong)_links.Count));
+                link = new(_random.Derive((ulong)_links.Count));
+                _links[(from, to)] = link;
                 BlockIfPartitioned(from, to, link);
             }
 

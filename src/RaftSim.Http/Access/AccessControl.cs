@@ -91,8 +91,17 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     }
 
     /// <summary>Returns the cache of a server's tokens and policies.</summary>
-    public AccessCache CacheOf(IOperator server) =>
-        _cache is { } cache && ReferenceEquals(cache.Server, server) ? cache : _cache = new(server, time);
+    public AccessCache CacheOf(IOperator server)
+    {
+        AccessCache? cache = _cache;
+        if (cache is null || !ReferenceEquals(cache.Server, server))
+        {
+            cache = new(server, time);
+            _cache = cache;
+        }
+
+        return cache;
+    }
 
     /// <summary>Identifies the client from the cached tokens and policies.</summary>
     public ClientIdentity Identify(HttpContext context) => Identify(context, _cache?.Latest.View ?? AccessState.None);

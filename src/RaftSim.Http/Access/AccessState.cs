@@ -11,9 +11,10 @@ namespace RaftSim.Http.Access;
 internal sealed record AccessState : IAclRecordView<AccessState>
 {
     private static readonly Comparer<Stored<StoredToken>> _byExpiry = Comparer<Stored<StoredToken>>.Create(static (one, other) =>
-        Nullable.Compare(one.Value.ExpirationTime, other.Value.ExpirationTime) is not 0 and var order
-            ? order
-            : string.CompareOrdinal(one.Name, other.Name));
+    {
+        int order = Nullable.Compare(one.Value.ExpirationTime, other.Value.ExpirationTime);
+        return order != 0 ? order : string.CompareOrdinal(one.Name, other.Name);
+    });
 
     /// <summary>No tokens and no policies.</summary>
     public static AccessState None { get; } = new();

@@ -133,8 +133,11 @@ public sealed class RequestFields
     private string StringOf(ReadOnlySpan<byte> json, string name) =>
         IsPresent(json, name, "string", "string") ? GoJsonReader.Unquote(json) : "";
 
-    private ReadOnlyMemory<byte>? Find(string name, string kind, string goType) =>
-        ValueOf(name) is var json && IsPresent(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
+    private ReadOnlyMemory<byte>? Find(string name, string kind, string goType)
+    {
+        ReadOnlyMemory<byte> json = ValueOf(name);
+        return IsPresent(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
+    }
 
     private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonReader.KindOf(json) switch
     {

@@ -120,8 +120,13 @@ internal sealed class LegacySecretPolicy
             _isUpgraded[message.From.Normalized] = true;
         }
 
-        if (message.RefusesLegacySecret && Members() is var members
-            && (members.Length == 0 || members.Any(message.From.IsSameAs)))
+        if (!message.RefusesLegacySecret)
+        {
+            return;
+        }
+
+        ServerAddress[] members = Members();
+        if (members.Length == 0 || members.Any(message.From.IsSameAs))
         {
             Retire();
         }

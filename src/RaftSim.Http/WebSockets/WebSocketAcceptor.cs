@@ -90,7 +90,11 @@ internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress se
         ServerAddress sender = default;
         await ServeAsync(context, socket => new(socket, linked.Token)
         {
-            SenderIdentified = address => policy.RecordLegacyConnection(sender = address, isOpen: true),
+            SenderIdentified = address =>
+            {
+                sender = address;
+                policy.RecordLegacyConnection(address, isOpen: true);
+            },
         }).ConfigureAwait(false);
         policy.RecordLegacyConnection(sender, isOpen: false);
     }

@@ -29,7 +29,14 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
             }
 
             _subscription ??= monitor.OnChange(Reload);
-            return _current ??= new(monitor.CurrentValue, previous: null);
+            WebSocketCredentials? current = _current;
+            if (current is null)
+            {
+                current = new(monitor.CurrentValue, previous: null);
+                _current = current;
+            }
+
+            return current;
         }
     }
 

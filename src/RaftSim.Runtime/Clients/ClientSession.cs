@@ -170,7 +170,8 @@ public sealed class ClientSession : IAsyncDisposable
             call = _calls.Propose(command, _clock.Now);
             if (call.IsWaiting)
             {
-                _slotWaiters[call] = slot = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                slot = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _slotWaiters[call] = slot;
             }
         }
 

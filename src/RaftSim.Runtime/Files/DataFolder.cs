@@ -106,7 +106,8 @@ public sealed class DataFolder : IDisposable
         });
         log.Open();
         WaitForEvent(log, WriteAheadLogEventKind.Opened);
-        return _log = log;
+        _log = log;
+        return log;
     }
 
     /// <summary>Releases the directory.</summary>

@@ -6,9 +6,11 @@ namespace RaftSim.Runtime;
 internal static class DiskSpace
 {
     /// <summary>Returns the bytes that this process may still write; <see langword="null"/> if that is not known.</summary>
-    public static long? FreeBytes(string? directory) => QueryDrive(
-        directory, static drive =>
-            drive.AvailableFreeSpace is var free && (free > 0 || drive.TotalSize > 0) ? free : (long?)null);
+    public static long? FreeBytes(string? directory) => QueryDrive(directory, static drive =>
+    {
+        long free = drive.AvailableFreeSpace;
+        return free > 0 || drive.TotalSize > 0 ? free : (long?)null;
+    });
 
     /// <summary>Whether the files of a directory are kept in memory, as in a tmpfs.</summary>
     public static bool IsMemory(string directory) => QueryDrive(directory, static drive => drive.DriveType == DriveType.Ram);
@@ -19,9 +21,19 @@ internal static class DiskSpace
     /// </summary>
     public static void RequireFreeSpace(Stream target, long extraBytes)
     {
-        if (target is FileStream { CanSeek: true } file && Path.GetDirectoryName(file.Name) is var directory
-            && FreeBytes(directory) is { } free
-            && RestoreSpace.ReserveFor(file.Position + extraBytes) is var reserve && free - reserve < extraBytes)
+        if (target is not FileStream { CanSeek: true } file)
+        {
+            return;
+        }
+
+        string? directory = Path.GetDirectoryName(file.Name);
+        if (FreeBytes(directory) is not { } free)
+        {
+            return;
+        }
+
+        long reserve = RestoreSpace.ReserveFor(file.Position + extraBytes);
+        if (free - reserve < extraBytes)
         {
             throw new IOException($"{directory} has {ByteCount.Format(free)} of free disk space, but the archive needs at least "
                 + $"{ByteCount.Format(extraBytes)} more, and {ByteCount.Format(reserve)} must stay free");

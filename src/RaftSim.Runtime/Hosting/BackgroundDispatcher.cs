@@ -73,9 +73,11 @@ internal sealed class BackgroundDispatcher(string name, Action<long> reportDropp
             if (!TryInvoke(callback))
             {
                 Interlocked.Increment(ref _dropped);
+                continue;
             }
-            else if (Interlocked.Read(ref _dropped) is > 0 and long dropped && IsEmpty()
-                && TryInvoke(() => reportDropped(dropped)))
+
+            long dropped = Interlocked.Read(ref _dropped);
+            if (dropped > 0 && IsEmpty() && TryInvoke(() => reportDropped(dropped)))
             {
                 Interlocked.Add(ref _dropped, -dropped);
             }

@@ -20,7 +20,13 @@ internal static class HeapHeadroom
         // collection, so the present size of the objects is checked, too.
         GCMemoryInfo last = GC.GetGCMemoryInfo();
         long limit = last.TotalAvailableMemoryBytes;
-        long usable = limit - (Math.Min(ReserveBytesMax, limit / 8) / (canAbort ? 1 : 2));
+        long reserve = Math.Min(ReserveBytesMax, limit / 8);
+        if (!canAbort)
+        {
+            reserve /= 2;
+        }
+
+        long usable = limit - reserve;
         if (Math.Max(last.TotalCommittedBytes, GC.GetTotalMemory(forceFullCollection: false) + last.FragmentedBytes) <= usable)
         {
             return null;

@@ -20,7 +20,8 @@ internal sealed class MonotonicClock
         IsSystem = isSystem;
         IsManual = !isSystem && !HasSystemTimestamps(time);
         _origin = time.GetTimestamp();
-        WallClockOrigin = StartTime = OriginFrom(time.GetUtcNow(), default);
+        StartTime = OriginFrom(time.GetUtcNow(), default);
+        WallClockOrigin = StartTime;
     }
 
     /// <summary>Whether this is the machine's clock, so that a thread can sleep until a deadline.</summary>

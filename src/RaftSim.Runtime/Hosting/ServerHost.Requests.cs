@@ -122,7 +122,9 @@ public sealed partial class ServerHost
 
             // With concurrent clients it is faster to let requests accumulate, so that the loop takes them as a batch.
             runsInline = _allowsInline && route == CallRoute.Inline;
-            ulong id = call.Id = ++_lastRequestId;
+            _lastRequestId++;
+            ulong id = _lastRequestId;
+            call.Id = id;
             bool isAccepted = !_isStopping && !_isClosedToCalls && route switch
             {
                 CallRoute.Batched => _inbox.TryAddToBatch(id, request, BatchDelayMax),

@@ -6,6 +6,9 @@ internal static class TimerDelays
     private static readonly TimeSpan _max = TimeSpan.FromDays(24);
 
     /// <summary>Returns the delay for a timeout: infinite if it is beyond the range of a timer.</summary>
-    public static TimeSpan ToTimerDelay(this Duration timeout) =>
-        timeout.ToTimeSpan() is var delay && delay < _max ? delay : Timeout.InfiniteTimeSpan;
+    public static TimeSpan ToTimerDelay(this Duration timeout)
+    {
+        TimeSpan delay = timeout.ToTimeSpan();
+        return delay < _max ? delay : Timeout.InfiniteTimeSpan;
+    }
 }

@@ -149,7 +149,8 @@ internal sealed class KeepAliveStream(Stream inner, KeepAliveTimeout timeout, Ac
     {
         lock (_gate)
         {
-            return _receiving ??= ReceiveAsync();
+            _receiving ??= ReceiveAsync();
+            return _receiving;
         }
     }
 

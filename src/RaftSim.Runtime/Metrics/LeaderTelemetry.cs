@@ -21,7 +21,11 @@ internal sealed class LeaderTelemetry
     private (long Count, long Sum) _contacts;
 
     /// <summary>Records that this server has become the leader.</summary>
-    public void BeginTerm(MonoTime now) => _leaderSince = _sampleAt = now;
+    public void BeginTerm(MonoTime now)
+    {
+        _sampleAt = now;
+        _leaderSince = now;
+    }
 
     /// <summary>Counts entries that this server has committed as the leader.</summary>
     public void AddCommitted(long entries) => Interlocked.Add(ref _entries, entries);

@@ -177,7 +177,8 @@ public sealed partial class ServerMetrics : IDisposable
         MonoTime? endedAt = null;
         while (_commits.HasCommitted(status.Commit))
         {
-            MonoTime now = endedAt ??= _sources.Now();
+            endedAt ??= _sources.Now();
+            MonoTime now = endedAt.Value;
             (long count, MonoTime acceptedAt) = _commits.TakeCommitted(status.Commit);
             node.Commits.Add(count, now - acceptedAt, now);
             Leader.AddCommitted(count);

@@ -106,10 +106,13 @@ internal sealed class TarFiles(Stream tar)
     private long SizeInHeader()
     {
         ReadOnlySpan<byte> field = _block.AsSpan(_size);
-        if (BinaryPrimitives.ReadUInt32BigEndian(field) == BinaryMarker
-            && BinaryPrimitives.ReadInt64BigEndian(field[sizeof(uint)..]) is >= 0 and var bytes)
+        if (BinaryPrimitives.ReadUInt32BigEndian(field) == BinaryMarker)
         {
-            return bytes;
+            long bytes = BinaryPrimitives.ReadInt64BigEndian(field[sizeof(uint)..]);
+            if (bytes >= 0)
+            {
+                return bytes;
+            }
         }
 
         string size = TextOf(_size).Trim(' ');

@@ -62,7 +62,8 @@ internal sealed class TcpFrameMemory(long bytesMax)
             {
                 next.IsEvicted = true;
                 Free(next);
-                (victims ??= []).Add(next);
+                victims ??= [];
+                victims.Add(next);
             }
 
             if (!account.IsEvicted)

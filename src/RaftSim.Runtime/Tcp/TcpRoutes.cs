@@ -54,7 +54,8 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         Task<IPAddress[]> lookup;
         lock (_gate)
         {
-            lookup = _lookup ??= resolve(address.Host);
+            _lookup ??= resolve(address.Host);
+            lookup = _lookup;
         }
 
         try

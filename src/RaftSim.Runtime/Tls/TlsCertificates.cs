@@ -37,7 +37,8 @@ public sealed partial class TlsCertificates : IDisposable
         Region = region;
         _logger = logger;
         _time = time;
-        _latestContent = _loadedContent = TlsFiles.ContentOf(options);
+        _loadedContent = TlsFiles.ContentOf(options);
+        _latestContent = _loadedContent;
         _inUse = files;
         WarnIfExpiring();
         _timer = time.CreateTimer(_ => Watch(), null, _checkInterval, _checkInterval);

@@ -72,10 +72,11 @@ internal static class ClusterFindings
         yield return List("Zones", static server => server.Zone, 1);
         yield return List("Leader priorities", static server => server.LeaderPriority, 1);
 
-        string List(string title, Func<ReportedServer, string> trait, int minGroups) =>
-            Groups(report, trait).ToArray() is var groups && groups.Length >= minGroups
-                ? $"{title}: {string.Join(", ", groups)}."
-                : "";
+        string List(string title, Func<ReportedServer, string> trait, int minGroups)
+        {
+            string[] groups = [.. Groups(report, trait)];
+            return groups.Length >= minGroups ? $"{title}: {string.Join(", ", groups)}." : "";
+        }
     }
 
     private static IEnumerable<string> Groups(ClusterReport report, Func<ReportedServer, string> trait) => report.Servers

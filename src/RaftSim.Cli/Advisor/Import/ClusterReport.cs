@@ -84,8 +84,14 @@ internal sealed class ClusterReport
         [.. JoinSettings["RetryJoin"].Strings.Select(address => (address, TokenOf(address)))];
 
     // Older configurations have the list outside the block server_join.
-    private JsonFields JoinSettings =>
-        AgentConfig["Server"]["ServerJoin"] is var block && block["RetryJoin"].Items is [_, ..] ? block : AgentConfig["Server"];
+    private JsonFields JoinSettings
+    {
+        get
+        {
+            JsonFields block = AgentConfig["Server"]["ServerJoin"];
+            return block["RetryJoin"].Items is [_, ..] ? block : AgentConfig["Server"];
+        }
+    }
 
     // A Nomad client, or a server of another region, has settings that do not apply to these servers.
     private JsonFields AgentConfig => QueriedServer is null ? JsonFields.None : Responses.Self["config"];

@@ -92,7 +92,11 @@ internal sealed record SimulationRequest(
     {
         CultureInfo culture = CultureInfo.InvariantCulture;
         string size = Servers is int servers ? string.Create(culture, $" --servers {servers}") : "";
-        size += Zones is int zones ? string.Create(culture, $" --zones {zones}") : "";
+        if (Zones is int zones)
+        {
+            size += string.Create(culture, $" --zones {zones}");
+        }
+
         string extraOptions = AdjustOption + (Twice ? TwiceOption : "");
         return string.Create(culture, $"simulate --seed {seed}{size} --duration {Duration} --faults {Faults}{extraOptions}");
     }

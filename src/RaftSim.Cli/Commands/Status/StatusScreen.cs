@@ -31,7 +31,8 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         if (status.Servers.Count > 0)
         {
             terminal.Out.WriteLine();
-            int height = Height - verdict.Length - details.Length - next.Length - (next.Length > 0 ? 2 : 1);
+            int blankLines = next.Length > 0 ? 2 : 1;
+            int height = Height - verdict.Length - details.Length - next.Length - blankLines;
             string[][] rows = isVerbose ? StatusTable.Full(status.Servers) : StatusTable.Fit(status.Servers, _width, height);
             Output.Columns.Print(terminal.Out, "", rows);
         }

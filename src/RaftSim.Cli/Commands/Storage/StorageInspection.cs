@@ -65,7 +65,14 @@ internal sealed record StoredLogView(
     StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? EntriesInRange)
 {
     /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
-    public LogIndex First => Reading.State.LogStart.Index is var start && start < Reading.State.LastIndex ? start.Next : default;
+    public LogIndex First
+    {
+        get
+        {
+            LogIndex start = Reading.State.LogStart.Index;
+            return start < Reading.State.LastIndex ? start.Next : default;
+        }
+    }
 
     /// <summary>The index of the last entry in the log or in the snapshot, or 0 if both are empty.</summary>
     public LogIndex Last => Contents.Last.Index;

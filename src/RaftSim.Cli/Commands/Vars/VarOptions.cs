@@ -56,10 +56,17 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     public bool Flag(string name) => Find(name) is Option<bool> option && parsed.GetValue(option);
 
     /// <summary>Returns the value of an option that <see cref="Choice"/> has created.</summary>
-    public string? ChoiceValue(string name) => Text(name) is var choice && Find(name)?.HelpName?.Split('|') is { } choices
-        && choice is not null && !choices.Contains(choice, StringComparer.Ordinal)
-            ? throw new UsageException($"-{name} \"{choice}\": must be {string.Join(", ", choices[..^1])} or {choices[^1]}")
-            : choice;
+    public string? ChoiceValue(string name)
+    {
+        string? choice = Text(name);
+        string[]? choices = Find(name)?.HelpName?.Split('|');
+        if (choices is not null && choice is not null && !choices.Contains(choice, StringComparer.Ordinal))
+        {
+            throw new UsageException($"-{name} \"{choice}\": must be {string.Join(", ", choices[..^1])} or {choices[^1]}");
+        }
+
+        return choice;
+    }
 
     /// <summary>Returns the output format. Redirected output defaults to JSON.</summary>
     public string Format(string onTerminal) => ChoiceValue("out") ?? (terminal.Display is null ? "json" : onTerminal);

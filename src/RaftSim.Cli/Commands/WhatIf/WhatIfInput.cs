@@ -133,9 +133,13 @@ internal sealed record WhatIfInput(string Source, string Text)
         Add(WhatIfOptions.Stop, selector => $"at {FirstEventTime} stop {SelectorOf(selector)}");
         Add(WhatIfOptions.Kill, selector => $"at {FirstEventTime} kill {SelectorOf(selector)}");
         Add(WhatIfOptions.Isolate, selector => $"at {FirstEventTime} isolate {SelectorOf(selector)}");
-        Add(WhatIfOptions.Delay, delay => delay.LastIndexOf('=') is > 0 and int sign
-            ? $"at {FirstEventTime} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
-            : $"at {FirstEventTime} delay all {delay}");
+        Add(WhatIfOptions.Delay, delay =>
+        {
+            int sign = delay.LastIndexOf('=');
+            return sign > 0
+                ? $"at {FirstEventTime} delay {SelectorOf(delay[..sign])} {delay[(sign + 1)..]}"
+                : $"at {FirstEventTime} delay all {delay}";
+        });
         Add(WhatIfOptions.Upgrade, selector => $"at {FirstEventTime} upgrade {SelectorOf(selector)} {version ?? "newer"}");
         Add(WhatIfOptions.Add, count => $"at 20s add {count}{(version is null ? "" : $" version {version}")}");
         if (arguments.ValueOf(WhatIfOptions.Rolling) is not RollingPlan.Reboot

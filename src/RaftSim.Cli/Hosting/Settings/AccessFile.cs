@@ -40,7 +40,8 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
         {
             lock (_gate)
             {
-                _targets.Add(Fill(access, _current ??= Read()));
+                _current ??= Read();
+                _targets.Add(Fill(access, _current));
             }
         }
     }

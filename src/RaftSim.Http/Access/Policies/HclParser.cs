@@ -175,7 +175,8 @@ internal sealed partial class HclParser
     private (long Code, bool IsByte) ReadEscape()
     {
         _pos++;
-        if ("abfnrtv\\\"".IndexOf(Current, StringComparison.Ordinal) is >= 0 and var simple)
+        int simple = "abfnrtv\\\"".IndexOf(Current, StringComparison.Ordinal);
+        if (simple >= 0)
         {
             return ("\a\b\f\n\r\t\v\\\""[simple], true);
         }
@@ -234,7 +235,8 @@ internal sealed partial class HclParser
     private ReadOnlySpan<char> ReadLine()
     {
         int start = _pos;
-        int end = _text.IndexOf('\n', start) is >= 0 and var found ? found : _text.Length;
+        int found = _text.IndexOf('\n', start);
+        int end = found >= 0 ? found : _text.Length;
         _pos = Math.Min(end + 1, _text.Length);
         return _text.AsSpan(start, end - start);
     }

@@ -9,9 +9,14 @@ internal readonly record struct PolicyRules(AclPermissions Allows, AclPermission
     /// <summary>
     /// The effective permissions: allowed minus denied. A <c>deny</c> capability does not restrict <c>policy = "write"</c>.
     /// </summary>
-    public AclPermissions Effective => (Allows & ~Denies) is var rest && rest.HasFlag(AclPermissions.OperatorWrite)
-        ? rest | AclPermissions.SnapshotSave
-        : Allows & ~Denies;
+    public AclPermissions Effective
+    {
+        get
+        {
+            AclPermissions rest = Allows & ~Denies;
+            return rest.HasFlag(AclPermissions.OperatorWrite) ? rest | AclPermissions.SnapshotSave : rest;
+        }
+    }
 
     /// <summary>Returns the rules of one valid block. Job-related blocks have none.</summary>
     public static PolicyRules Of(string type, string policy, IReadOnlyList<string> capabilities) => type switch

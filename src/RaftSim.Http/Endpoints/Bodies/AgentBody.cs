@@ -185,6 +185,12 @@ internal static class AgentBody
         RaftStatus status = reply.Status;
         string lastContact = reply.LeaderContact?.ToString() ?? "never";
         bool isVoter = status.Configuration.IsVoter(status.Self);
+        int peers = status.Configuration.VoterCount;
+        if (isVoter)
+        {
+            peers--;
+        }
+
         return new(StringComparer.Ordinal)
         {
             ["applied_index"] = status.Applied.ToString(),
@@ -198,7 +204,7 @@ internal static class AgentBody
             ["last_snapshot_term"] = status.Snapshot.Term.ToString(),
             ["latest_configuration"] = $"[{string.Join(' ', status.Configuration.Servers.ToArray().Select(GoStructOf))}]",
             ["latest_configuration_index"] = status.ConfigurationIndex.ToString(),
-            ["num_peers"] = (status.Configuration.VoterCount - (isVoter ? 1 : 0)).ToString(CultureInfo.InvariantCulture),
+            ["num_peers"] = peers.ToString(CultureInfo.InvariantCulture),
             ["protocol_version"] = self.RaftProtocol.ToString(CultureInfo.InvariantCulture),
 
             // Nomad also counts the time of pre-votes, which not every engine reports.

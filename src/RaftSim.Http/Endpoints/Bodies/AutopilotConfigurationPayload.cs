@@ -195,7 +195,13 @@ internal sealed class AutopilotConfigurationPayload
         Fail($"json: cannot unmarshal {kind} into Go struct field .{field} of type {type}");
 
     // Keeps the first error, which is the one reported, while decoding continues.
-    private void Fail(string reason) => _error = _error.Length == 0 ? reason : _error;
+    private void Fail(string reason)
+    {
+        if (_error.Length == 0)
+        {
+            _error = reason;
+        }
+    }
 
     // Go compares names with Unicode's simple case folding, in which two letters outside ASCII equal ASCII letters: ſ
     // is s, K (Kelvin) is k.

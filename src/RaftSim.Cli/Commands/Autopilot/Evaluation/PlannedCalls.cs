@@ -71,8 +71,14 @@ internal static class PlannedCalls
         foreach (JsonInput call in failures.Items())
         {
             string error = call["fails_with"].AsString();
-            if (call["op"].AsString() is var ofOp && (ofOp.Length == 0 || string.Equals(ofOp, op, StringComparison.Ordinal))
-                && call["id"].AsString() is var ofId && (ofId.Length == 0 || string.Equals(ofId, id, StringComparison.Ordinal)))
+            string ofOp = call["op"].AsString();
+            if (ofOp.Length > 0 && !string.Equals(ofOp, op, StringComparison.Ordinal))
+            {
+                continue;
+            }
+
+            string ofId = call["id"].AsString();
+            if (ofId.Length == 0 || string.Equals(ofId, id, StringComparison.Ordinal))
             {
                 return error;
             }

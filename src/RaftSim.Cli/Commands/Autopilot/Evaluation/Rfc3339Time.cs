@@ -70,7 +70,12 @@ internal static class Rfc3339Time
             return false;
         }
 
-        offsetSeconds = offset.Ticks / TimeSpan.TicksPerSecond * (zone[0] == '-' ? -1 : 1);
+        offsetSeconds = offset.Ticks / TimeSpan.TicksPerSecond;
+        if (zone[0] == '-')
+        {
+            offsetSeconds = -offsetSeconds;
+        }
+
         return true;
     }
 }
