@@ -54,7 +54,7 @@ public sealed class ClusterState
     /// </summary>
     internal SupportedVersion CommonVersion { get; private set; }
 
-    /// <summary>The named values of the cluster.</summary>
+    /// <summary>ACL tokens and policies.</summary>
     internal AclRecordTable AclRecords { get; } = new();
 
     /// <summary>The index at which the ACL records last changed; 0 without records.</summary>

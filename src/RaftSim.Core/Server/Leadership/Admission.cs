@@ -62,7 +62,7 @@ internal sealed class Admission(
             return false;
         }
 
-        if (!self.HasNonVoters && !CheckFutureVoter(envelope, announcement, member, joiner, now))
+        if (!self.SupportsNonVoters && !CheckFutureVoter(envelope, announcement, member, joiner, now))
         {
             return false;
         }
@@ -77,7 +77,7 @@ internal sealed class Admission(
         {
             JoinedAs = isKnown ? "" : announcement.MemberName,
         };
-        string text = self.HasNonVoters ? $"{joiner} is added as a non-voter" : $"{joiner} is added";
+        string text = self.SupportsNonVoters ? $"{joiner} is added as a non-voter" : $"{joiner} is added";
         bool isAdded = changes.TryPropose(add, envelope.From, now, new(EventAction.AddServer, EventPhase.Issued), text);
         if (isAdded)
         {

@@ -52,7 +52,7 @@ internal sealed class LeaderAutopilot(
         {
             const string NoEffect = "has no effect until every server supports non-voters: upgrade, start or remove the others";
             List<string> ignored = [];
-            if (!self.HasNonVoters && state.Autopilot is { } settings)
+            if (!self.SupportsNonVoters && state.Autopilot is { } settings)
             {
                 if (settings.EnableRedundancyZones)
                 {
@@ -79,7 +79,7 @@ internal sealed class LeaderAutopilot(
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
     // Disables the settings that need non-voters, until every server supports them.
-    private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.HasNonVoters
+    private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.SupportsNonVoters
         ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
         : state.Autopilot;
 

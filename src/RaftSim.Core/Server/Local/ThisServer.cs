@@ -68,7 +68,7 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public bool IsLogPaged => engine is null or { IsLogPaged: true };
 
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
-    public bool HasNonVoters => engine is null or { HasNonVoters: true };
+    public bool SupportsNonVoters => engine is null or { HasNonVoters: true };
 
     /// <summary>
     /// Whether this server's state is known to diverge from the majority's. It must then not be sent to any other server.

@@ -137,8 +137,8 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             return;
         }
 
-        int best = InitialServers.Where(server => _world.IsUp(server) && !_cluster.At(server).IsDown)
-            .Where(server => _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self))
+        int best = InitialServers.Where(server => _world.IsUp(server) && !_cluster.At(server).IsDown
+                && _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self))
             .Prepend(leader).MaxBy(server => _cluster.At(server).LeaderPriority);
         if (best != leader)
         {

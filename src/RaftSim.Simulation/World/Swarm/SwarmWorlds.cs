@@ -56,21 +56,7 @@ internal static class SwarmWorlds
             Configure = (server, options) => DrawnPolicies.AddTo(shape.ApplyTo(server, Configure(options)), server, draw),
         };
         Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
-        if (Has(SwarmTraits.Pace))
-        {
-            options = WithLatencies(options, draw);
-        }
-
-        if (!Has(SwarmTraits.Jitter))
-        {
-            options = WithoutJitter(options);
-        }
-
-        if (Has(SwarmTraits.Snapshots))
-        {
-            options = WithStateOnDisk(options, draw);
-        }
-
+        options = DrawMachines(options, draw, disabled);
         SimOptions adjusted = adjust(options);
         bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.IsApplicable(options, adjusted, plan);
         bool isCustom = adjusted.StateMachine != options.StateMachine;
@@ -91,21 +77,7 @@ internal static class SwarmWorlds
         // The bound is exactly the maximum drift of the clocks, so that leases are tested at their limit.
         ServerOptions Configure(ServerOptions options)
         {
-            if (Has(SwarmTraits.Timeouts))
-            {
-                options = WithTimeouts(options, draw);
-            }
-
-            if (Has(SwarmTraits.Snapshots))
-            {
-                options = WithSnapshots(options, draw);
-            }
-
-            if (Has(SwarmTraits.Limits))
-            {
-                options = WithLimits(options, draw);
-            }
-
+            options = DrawSettings(options, draw, disabled);
             return options with
             {
                 // A server with a fixed ID keeps it after its disk is wiped.
@@ -114,6 +86,46 @@ internal static class SwarmWorlds
                 ClockDriftPpmMax = driftPpmMax,
             };
         }
+    }
+
+    private static SimOptions DrawMachines(SimOptions options, Draw draw, SwarmTraits disabled)
+    {
+        if (!disabled.HasFlag(SwarmTraits.Pace))
+        {
+            options = WithLatencies(options, draw);
+        }
+
+        if (disabled.HasFlag(SwarmTraits.Jitter))
+        {
+            options = WithoutJitter(options);
+        }
+
+        if (!disabled.HasFlag(SwarmTraits.Snapshots))
+        {
+            options = WithStateOnDisk(options, draw);
+        }
+
+        return options;
+    }
+
+    private static ServerOptions DrawSettings(ServerOptions options, Draw draw, SwarmTraits disabled)
+    {
+        if (!disabled.HasFlag(SwarmTraits.Timeouts))
+        {
+            options = WithTimeouts(options, draw);
+        }
+
+        if (!disabled.HasFlag(SwarmTraits.Snapshots))
+        {
+            options = WithSnapshots(options, draw);
+        }
+
+        if (!disabled.HasFlag(SwarmTraits.Limits))
+        {
+            options = WithLimits(options, draw);
+        }
+
+        return options;
     }
 
     private static Workload DrawWorkload(Draw draw, FaultPlan plan, SwarmTraits disabled, bool hasLeases) => new()
