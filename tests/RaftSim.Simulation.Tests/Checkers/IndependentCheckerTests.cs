@@ -10,6 +10,7 @@ namespace RaftSim.Simulation.Tests.Checkers;
 public sealed class IndependentCheckerTests
 {
     // The members that checkers may call. They look up or decode the data of a server, or ask the user's state machine.
+    // The digest only compares the members of a user's state.
     private static readonly string[] _lookUps =
     [
         "AbsentServer.get_JoinedAs",
@@ -17,6 +18,7 @@ public sealed class IndependentCheckerTests
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
         "ConfiguredServer.get_JoinedAs",
+        "Digest.OfState",
         "ISnapshotSink.Commit", "ISnapshotSink.Write",
         "IStateMachine.GetStateChecksum",
         "IStateMachine.RequiredVersion", "IStateMachine.ValidateCommand", "IStateMachine.get_CodeVersion",
@@ -31,7 +33,7 @@ public sealed class IndependentCheckerTests
         "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout",
         "ServerOptions.get_ReadLease",
         "ServerOptions.get_UncommittedEntriesMax",
-        "SessionMap.Decode", "SnapshotMap.Decode",
+        "SessionMap.Decode", "SimpleStateMachine.StateToJson", "SnapshotMap.Decode",
         "WireCodec.DecodeCommand", "WireDecoder.DecodeCommand",
     ];
 

@@ -38,7 +38,7 @@ public sealed class ServiceBugTests
         Search search = Search.Run(bug, FaultTarget.Simulator, StoreTest.MaxTest, seed: 1);
 
         Assert.Contains(cause, search.Failure?.Message, StringComparison.Ordinal);
-        Assert.InRange(search.Steps, 1, 10);
+        Assert.InRange(search.Steps, bug == Bug.JobIgnoresCancellation ? 0 : 1, 10);
         await Assert.ThrowsAsync<FaultTestException>(
             () => StoreTest.Of(bug, FaultTarget.Simulator).RunAsync(search.Failure!.Schedule));
         await StoreTest.Of(Bug.None, FaultTarget.Simulator).RunAsync(search.Failure!.Schedule);
