@@ -666,7 +666,7 @@ public sealed class SimWorld
     {
         Options = Options.Network,
         EncodesMessages = Options.EncodesMessages,
-        OnSendAttempt = Has(Profile.Checked) ? Tracer.RecordSent : null,
+        OnSendAttempt = Has(Profile.Checked) ? Observer.ObserveAttempt : null,
         OnReroute = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
         OnSent = Observer.Observe,
         FaultFilter = Filter.TryRecordMessageFault,

@@ -40,6 +40,15 @@ internal sealed class Observer(SimWorld world)
         }
     }
 
+    public void ObserveAttempt(int from, in Envelope envelope)
+    {
+        world.Tracer.RecordSent(from, envelope);
+        if (envelope.Message.Kind == ServerMessageKind.ForwardReply && !world.IsClone(from))
+        {
+            world.Checkers.Replies?.OnReplyAttempt(from, (ForwardedReply)envelope.Message.Body!);
+        }
+    }
+
     public void Observe(int from, in Envelope envelope)
     {
         foreach (Listeners.MessageHandler check in world.Checkers.ListenersTo(world.At(from)).Sent)

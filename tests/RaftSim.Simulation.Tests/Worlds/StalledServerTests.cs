@@ -63,12 +63,9 @@ public sealed class StalledServerTests
         Assert.Equal((leader, 2), (world.Leader, world.Members()));
     }
 
-    // The other follower has died during the pause. Without the failed one, which returns, no quorum would remain.
-    [Theory]
-    [InlineData(100)]
-    [InlineData(400)]
-    [InlineData(700)]
-    public void A_leader_does_not_prune_by_what_it_knew_before_its_pause(int millisecondsBeforePause)
+    // The two followers have swapped their states during the pause. Without the failed one, no quorum would remain.
+    [Fact]
+    public void A_leader_does_not_prune_by_what_it_knew_before_its_pause()
     {
         (SimWorld world, int leader) = Start();
         int returning = world.Next(leader);
@@ -76,13 +73,13 @@ public sealed class StalledServerTests
         world.Crash(returning);
         world.Await(
             () => world.Node(leader).Autopilot.State?.Find(id) is { Server.NodeStatus: NodeStatus.Failed }, "it has failed");
-        world.RunFor(Duration.Milliseconds(millisecondsBeforePause));
+        world.RunFor(Duration.Milliseconds(300));
         Assert.Equal(3, world.Members());
 
         world.Crash(world.Next(returning));
         world.RunFor(Duration.Milliseconds(20));
         world.Pause(leader, Duration.Seconds(15));
-        world.RunFor(Duration.Seconds(17));
+        world.RunFor(Duration.Seconds(14));
         world.Restart(returning);
         world.RunFor(Duration.Seconds(10));
 

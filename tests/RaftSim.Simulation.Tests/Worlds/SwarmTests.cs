@@ -84,6 +84,11 @@ public sealed class SwarmTests(ITestOutputHelper output)
         }
     }
 
+    // The transport refuses a "busy" reply, and a duplicate of the write gets it after the backlog has gone.
+    [Fact]
+    public void A_cached_reply_is_checked_when_it_is_produced() =>
+        SimWorld.Swarm(9_301_432).Run(Duration.Seconds(60)).RequireSuccess();
+
     // If a fault was requested by name but could not be injected, the run fails instead of passing without a test.
     [Fact]
     public void A_requested_fault_that_never_occurs_fails_the_run()

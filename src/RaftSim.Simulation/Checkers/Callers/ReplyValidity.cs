@@ -90,6 +90,18 @@ internal sealed class ReplyValidity : IChecker
         }
     }
 
+    /// <summary>
+    /// Checks the reply to a forwarded write even if the transport refuses it. A duplicate gets it again, when its cause is gone.
+    /// </summary>
+    public void OnReplyAttempt(int server, ForwardedReply response)
+    {
+        if (_forwarded[server].TryFind((response.Command, response.Term), out TrackedCall call)
+            && ReferenceRules.IsNonIdempotent(call.Request))
+        {
+            CheckReply(call, response.Reply);
+        }
+    }
+
     /// <summary>Called after a step that the server has survived.</summary>
     public void AfterStep(SimServer server)
     {
