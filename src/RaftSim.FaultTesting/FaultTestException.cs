@@ -5,7 +5,8 @@ namespace RaftSim.Testing;
 public sealed class FaultTestException : Exception
 {
     internal FaultTestException(FaultSchedule schedule, string message, Exception cause)
-        : base(message, cause is CheckFailedException ? new CheckFailedException("a built-in check has failed") : cause) => Schedule = schedule;
+        : base(message, cause is CheckFailedException ? new CheckFailedException("a built-in check has failed") : cause) =>
+        Schedule = schedule;
 
     /// <summary>The schedule.</summary>
     public FaultSchedule Schedule { get; }

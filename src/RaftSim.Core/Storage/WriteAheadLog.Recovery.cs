@@ -21,10 +21,9 @@ public sealed partial class WriteAheadLog
     private RecoveryStep _recoveryStep;
     private byte[] _readBytes = [];
     private int _readLength;
-    private bool _previousContinued = true;
-    private ulong _previousNextOrdinal;
-    private long _previousPosition;
-    private long _previousAllocated;
+
+    // The end of the segment before the last, if a crash has left it without its Continued frame.
+    private (ulong NextOrdinal, long Position, long Allocated)? _unterminatedSegment;
 
     // The steps of recovery. Each one waits for the previous one.
     private enum RecoveryStep : byte
@@ -129,10 +128,7 @@ public sealed partial class WriteAheadLog
         }
         else
         {
-            _previousContinued = end.Continued;
-            _previousNextOrdinal = _chain.Replay.NextOrdinal;
-            _previousPosition = end.Offset;
-            _previousAllocated = _readLength;
+            _unterminatedSegment = end.Continued ? null : (_chain.Replay.NextOrdinal, end.Offset, _readLength);
             _chain.MoveNext();
             BeginReading();
         }
@@ -184,9 +180,9 @@ public sealed partial class WriteAheadLog
 
     private void OnRepaired()
     {
-        if (!_previousContinued)
+        if (_unterminatedSegment is { } previous)
         {
-            WriteContinued(_segmentNumber - 1, _previousNextOrdinal, _previousPosition, _previousAllocated);
+            WriteContinued(_segmentNumber - 1, previous.NextOrdinal, previous.Position, previous.Allocated);
         }
 
         OnOpened();
