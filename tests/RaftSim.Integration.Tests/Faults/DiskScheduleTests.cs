@@ -53,13 +53,13 @@ public sealed class DiskScheduleTests
         for (ulong seed = 1; seed <= 30; seed++)
         {
             Exception? failure = await Record.ExceptionAsync(() => test.RunAsync(new(servers, seed, PowerLosses(10))));
-            if (failure?.InnerException is CheckFailedException check
-                && losses.Any(loss => check.Message.Contains(loss, StringComparison.Ordinal)))
+            if (failure?.InnerException is CheckFailedException
+                && losses.Any(loss => failure.Message.Contains(loss, StringComparison.Ordinal)))
             {
                 return;
             }
 
-            others.Add(failure?.InnerException?.Message ?? "passed");
+            others.Add(failure?.Message ?? "passed");
         }
 
         Assert.Fail($"no check has found the loss:\n{string.Join('\n', others)}");
