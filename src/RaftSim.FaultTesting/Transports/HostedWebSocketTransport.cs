@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -14,6 +15,9 @@ namespace RaftSim.Testing;
 /// <summary>The WebSocket transport with a dedicated web server.</summary>
 internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposable
 {
+    private const int BindAttempts = 50;
+
+    private static readonly TimeSpan _bindInterval = TimeSpan.FromMilliseconds(100);
     private static readonly string _secret = RandomNumberGenerator.GetHexString(32);
 
     private readonly WebApplication _app;
@@ -21,20 +25,8 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
 
     public HostedWebSocketTransport(ServerAddress address, Action<Envelope> received, TimeProvider? systemTime = null)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
-        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
-            .AddRaftWebSockets(static options => options.Secrets.Add(_secret))
-            .Configure<RaftServerOptions>(options =>
-            {
-                options.Address = address;
-                options.Tcp = TestTransports.WithShortBackoff;
-                options.SystemTime = systemTime ?? TimeProvider.System;
-            });
-        _app = builder.Build();
-        _app.MapRaftWebSockets();
+        _app = Task.Run(() => StartAsync(address, systemTime ?? TimeProvider.System)).GetAwaiter().GetResult();
         RaftServerOptions server = _app.Services.GetRequiredService<IOptions<RaftServerOptions>>().Value;
-        Task.Run(() => _app.StartAsync()).GetAwaiter().GetResult();
         _transport = (IStreamTransport)server.Transport!(received);
     }
 
@@ -50,6 +42,42 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
         await TestTransports.DisposeAsync(_transport);
         await _app.StopAsync(new CancellationToken(canceled: true));
         await _app.DisposeAsync();
+    }
+
+    // A restart binds the port that was just closed. A child process that another test starts holds it from fork to exec.
+    private static async Task<WebApplication> StartAsync(ServerAddress address, TimeProvider time)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            WebApplication app = Build(address, time);
+            try
+            {
+                await app.StartAsync();
+                return app;
+            }
+            catch (IOException failure) when (failure.InnerException is AddressInUseException && attempt < BindAttempts)
+            {
+                await app.DisposeAsync();
+                await Task.Delay(_bindInterval, time);
+            }
+        }
+    }
+
+    private static WebApplication Build(ServerAddress address, TimeProvider time)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPEndPoint.Parse(address.Value)));
+        builder.Services.AddRoutingCore().AddSingleton<IHostLifetime, SignalFreeLifetime>()
+            .AddRaftWebSockets(static options => options.Secrets.Add(_secret))
+            .Configure<RaftServerOptions>(options =>
+            {
+                options.Address = address;
+                options.Tcp = TestTransports.WithShortBackoff;
+                options.SystemTime = time;
+            });
+        WebApplication app = builder.Build();
+        app.MapRaftWebSockets();
+        return app;
     }
 
     // The default lifetime would catch Ctrl+C for the whole test process.
