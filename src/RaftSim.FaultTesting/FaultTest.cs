@@ -73,7 +73,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     /// <summary>What the schedules that have passed so far have exercised.</summary>
     public FaultCoverage Coverage { get; private set; } = new();
 
-    internal TypedParts Typed { get; } = new();
+    internal TypedTestSetup Typed { get; } = new();
 
     FaultTest<TMachine> ITypedFaultTest<TMachine, TMachine>.Test => this;
 

@@ -69,7 +69,7 @@ public sealed class FaultScheduleGenerator
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
             from steps in Gen.Frequency(WeightedSteps(servers, scope).Concat(scope.IsRealTime ? HungDisks(servers) : []))
                 .ArrayOf(count)
-            from start in Openings.For(servers, scope, Clients(servers, scope))
+            from start in SchedulePrefixes.For(servers, scope, Clients(servers, scope))
             from last in scope.Settles ? AnyServer(servers).Select(FaultStep.Crash) : HealMajority(servers)
             let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
             select new FaultSchedule(servers, (ulong)seed, EndWith(last, fits ? [.. start, .. steps[start.Length..]] : steps));
@@ -214,7 +214,7 @@ public sealed class FaultScheduleGenerator
             FaultStepKind.CutStream =>
                 from sender in any
                 from receiver in numbered
-                from bytes in Openings.CutBytes
+                from bytes in SchedulePrefixes.CutBytes
                 select FaultStep.CutStream(sender, receiver, bytes),
             FaultStepKind.RefuseConnections => any.Zip(numbered, FaultStep.RefuseConnections),
             FaultStepKind.ResetConnections => Gen.Constant(FaultStep.ResetConnections()),

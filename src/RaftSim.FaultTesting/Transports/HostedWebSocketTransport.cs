@@ -44,7 +44,7 @@ internal sealed class HostedWebSocketTransport : IStreamTransport, IAsyncDisposa
         await _app.DisposeAsync();
     }
 
-    // A restart binds the port that was just closed. A child process that another test starts holds it from fork to exec.
+    // A restart binds the port that was just closed. A child process that another test starts can hold it from fork to exec.
     private static async Task<WebApplication> StartAsync(ServerAddress address, TimeProvider time)
     {
         for (int attempt = 1; ; attempt++)

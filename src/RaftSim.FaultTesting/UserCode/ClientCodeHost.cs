@@ -5,8 +5,8 @@ internal sealed class ClientCodeHost
 {
     private readonly ScheduleRun _run;
     private readonly ClientCode _code;
-    private readonly CodeRunner _runner;
-    private readonly CodeConnection _connection;
+    private readonly UserCodeRunner _runner;
+    private readonly UserCodeConnection _connection;
     private readonly FaultClient _client;
     private readonly AsyncLocal<Operation> _origin = new();
     private volatile Operation? _operation;
@@ -15,7 +15,7 @@ internal sealed class ClientCodeHost
     {
         _run = run;
         _code = code;
-        _runner = CodeRunner.For(run);
+        _runner = UserCodeRunner.For(run);
         _connection = new(run, _runner, _ => OperationOfCaller()) { FailsOver = true };
         _client = new(number, _connection, _runner.Time);
     }

@@ -71,8 +71,8 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
 
     private JobRun Start(int server, ulong fencingToken)
     {
-        JobRun job = new(fencingToken, CodeRunner.For(run), new());
-        CodeConnection connection = new(run, job.Runner, request => OperationOf(server, request)) { Server = server };
+        JobRun job = new(fencingToken, UserCodeRunner.For(run), new());
+        UserCodeConnection connection = new(run, job.Runner, request => OperationOf(server, request)) { Server = server };
         FaultClient client = new(run.Operations.NextClientNumber(), connection, job.Runner.Time);
         Tenure tenure = new(client.Raft, connection.Name, fencingToken, IsCurrent);
         if (!_cluster.IsSimulated)
@@ -131,7 +131,7 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
         return new(isLost ? RequestFaultKind.LoseResponse : RequestFaultKind.SlowRequest, DelayMilliseconds, Skip: 0);
     }
 
-    private sealed record JobRun(ulong FencingToken, CodeRunner Runner, CancellationTokenSource Cancellation)
+    private sealed record JobRun(ulong FencingToken, UserCodeRunner Runner, CancellationTokenSource Cancellation)
     {
         public Task Task { get; set; } = Task.CompletedTask;
 

@@ -5,7 +5,7 @@ namespace RaftSim.Testing;
 /// continues on the thread pool after a cancelled delay, and the simulator then waits for that thread. Anything else that the
 /// code awaits is an escape.
 /// </summary>
-internal sealed class SimulatedCodeRunner : CodeRunner
+internal sealed class SimulatedCodeRunner : UserCodeRunner
 {
     private const string AwaitsOutside = "awaits something other than a request or a timer of the simulation";
     private const string Blocks = "blocks its thread instead of awaiting";

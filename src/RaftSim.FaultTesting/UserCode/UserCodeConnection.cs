@@ -7,7 +7,8 @@ namespace RaftSim.Testing;
 /// <param name="run">The run.</param>
 /// <param name="runner">Runs the code.</param>
 /// <param name="operationOf">Returns the operation that a request belongs to; <see langword="null"/> for none.</param>
-internal sealed class CodeConnection(ScheduleRun run, CodeRunner runner, Func<ServerRequest, Operation?> operationOf) : IOperator
+internal sealed class UserCodeConnection(ScheduleRun run, UserCodeRunner runner, Func<ServerRequest, Operation?> operationOf)
+    : IOperator
 {
     public int Server { get; set; }
 

@@ -6,7 +6,7 @@ using RaftSim.Simulation.Checkers;
 namespace RaftSim.Testing;
 
 /// <summary>What <see cref="TypedFaultTestExtensions"/> has added to a test.</summary>
-internal sealed class TypedParts
+internal sealed class TypedTestSetup
 {
     public PayloadCodec Codec { get; set; } = new();
 

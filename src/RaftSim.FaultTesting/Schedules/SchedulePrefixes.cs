@@ -4,7 +4,7 @@ using FsCheck.Fluent;
 namespace RaftSim.Testing;
 
 /// <summary>The sequences with which generated schedules may begin. Independent steps seldom come in these orders.</summary>
-internal static class Openings
+internal static class SchedulePrefixes
 {
     // From inside the header of one message to after several messages.
     public static readonly Gen<int> CutBytes = Gen.OneOf(Gen.Choose(0, 500), Gen.Choose(0, 5_000));
@@ -13,10 +13,10 @@ internal static class Openings
     private static readonly FaultStep[] _deposedLeader =
         [FaultStep.Wait(200), FaultStep.Pause(FaultStep.Leader, 1_500), FaultStep.Wait(1_500)];
 
-    /// <summary>Returns the openings for a test, with the empty one.</summary>
+    /// <summary>Returns the prefixes for a test, with the empty one.</summary>
     public static Gen<FaultStep[]> For(int servers, ScheduleScope scope, Gen<FaultStep>? clients)
     {
-        List<(int Weight, Gen<FaultStep[]> Steps)> openings =
+        List<(int Weight, Gen<FaultStep[]> Steps)> prefixes =
         [
             (5, Gen.Constant<FaultStep[]>([])),
             (2, MissedChanges(servers)),
@@ -25,16 +25,16 @@ internal static class Openings
         ];
         if (scope.HasUpgrade && clients is not null)
         {
-            openings.Add((7, clients.Select(UpgradedLeader)));
+            prefixes.Add((7, clients.Select(UpgradedLeader)));
         }
 
         if (scope.CanApply(FaultStepKind.DelayJob) && clients is not null)
         {
-            openings.Add((7, clients.Select(SlowJob)));
-            openings.Add((7, clients.Select(OvertakenJob)));
+            prefixes.Add((7, clients.Select(SlowJob)));
+            prefixes.Add((7, clients.Select(OvertakenJob)));
         }
 
-        return Gen.Frequency(openings);
+        return Gen.Frequency(prefixes);
     }
 
     // A server misses two membership changes. Its first messages afterwards are cut off, and then it can reach only one other

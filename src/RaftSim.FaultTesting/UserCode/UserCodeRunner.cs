@@ -14,11 +14,12 @@ internal enum WakeSource
 }
 
 /// <summary>Runs the user's code of one client or job. On real nodes, that needs only the thread pool.</summary>
-internal class CodeRunner
+internal class UserCodeRunner
 {
     public virtual TimeProvider Time => TimeProvider.System;
 
-    public static CodeRunner For(ScheduleRun run) => run.Cluster.IsSimulated ? new SimulatedCodeRunner(run) : new CodeRunner();
+    public static UserCodeRunner For(ScheduleRun run) =>
+        run.Cluster.IsSimulated ? new SimulatedCodeRunner(run) : new UserCodeRunner();
 
     /// <summary>Starts code that does not throw.</summary>
     /// <param name="name">Names the code in a report.</param>
