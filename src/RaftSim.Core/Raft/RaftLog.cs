@@ -128,9 +128,8 @@ internal sealed class RaftLog(LogBudget budget)
     /// <summary>Returns the index range to read from disk next, if any.</summary>
     public bool TryBeginRead(out LogIndex first, out LogIndex last)
     {
-        LogIndex after = Start.Index;
         last = UnloadedThrough;
-        return _pages.TryBeginRead(after, last, out first);
+        return _pages.TryBeginRead(Start.Index, last, out first);
     }
 
     /// <summary>Caches the entries that were read from disk.</summary>

@@ -1,4 +1,3 @@
-using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Http;
@@ -97,7 +96,7 @@ internal sealed class StopCheckRequests(Func<ServerRequest, Task<ServerReply>> s
     private bool IsThisNonVoter(string name, AgentReply agent)
     {
         ServerId self = agent.Status.Self;
-        bool votes = agent.Status.Configuration.TryFind(self, out ConfiguredServer entry) && entry.Suffrage == Suffrage.Voter;
+        bool votes = agent.Status.Configuration.IsVoter(self);
         return !votes && !new ServerSelector(name, agent.Members.Where(member => member.Id == self).Select(LabelOf)).IsUnknown;
     }
 

@@ -92,9 +92,9 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
 
     private static string DetailsOf(ServerExplanation explained) => explained switch
     {
-        { Health.Healthy: false, Outlook: "nothing to do" } => explained.HealthReason,
+        { Health.Healthy: false, Outlook: ServerExplanation.NothingToDo } => explained.HealthReason,
         { Health.Healthy: false } => $"{explained.HealthReason}; {explained.Outlook}",
-        { Outlook: "nothing to do" } => "healthy",
+        { Outlook: ServerExplanation.NothingToDo } => "healthy",
         _ => explained.Outlook,
     };
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftSim.Autopilot;
 using RaftSim.Client;
 using static System.FormattableString;
 
@@ -21,7 +22,7 @@ internal static partial class AutopilotPlans
         string[] plans =
         [
             .. status.Peers.Select(server => (Server: server, Plan: PlanFor(server, status)))
-                .Where(static one => one.Plan is not ("" or "nothing to do"))
+                .Where(static one => one.Plan is not ("" or ServerExplanation.NothingToDo))
                 .GroupBy(static one => ElapsedPattern().Replace(one.Plan, ""), StringComparer.Ordinal)
                 .Select(static group => Expand(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))))
                 .Prepend(status.Responses.Explanation?["Problem"].Text ?? "").Where(static plan => plan.Length > 0),

@@ -18,7 +18,7 @@ internal sealed class LeadershipTransfers(
     /// <summary>Starts a transfer, leaves the request waiting, or refuses it.</summary>
     public void Begin(PendingRequest pending, TransferLeadershipRequest request, MonoTime now)
     {
-        ServerId? target = preference.ChooseSuccessor(autopilot.State, now);
+        ServerId? target = null;
         if (request.Id is not null || request.Address is not null)
         {
             if (!ServerLookup.TryFind(self.Raft.Configuration, request.Id, request.Address, out ConfiguredServer named))
@@ -36,6 +36,7 @@ internal sealed class LeadershipTransfers(
             return;
         }
 
+        target ??= preference.ChooseSuccessor(autopilot.State, now);
         ProposeOutcome outcome = self.Raft.TransferLeadership(target, now);
         switch (outcome.Result)
         {
@@ -45,7 +46,7 @@ internal sealed class LeadershipTransfers(
                 _transfer = pending;
                 _target = outcome.Server;
                 _attempts = 1;
-                preference.AnnounceChoice(_target, new Term(outcome.Term.Value + 1), now);
+                preference.AnnounceChoice(_target, outcome.Term.Next, now);
                 break;
             case ProposeResult.NoChange:
                 preference.AnnounceChoice(self.Id, self.Raft.Term, now);
