@@ -8,7 +8,7 @@ namespace RaftSim.ServiceBugs;
 /// <summary>The one property of the <see cref="Store"/>. It is the same for every bug, and has the default schedules.</summary>
 internal static class StoreTest
 {
-    /// <summary>The number of schedules in docs/FAULT_TESTS.md.</summary>
+    /// <summary>The number of schedules in docs/guides/FAULT_TESTS.md.</summary>
     public const int MaxTest = 20;
 
     private static readonly Gen<string> _keys = Gen.Elements("a", "b", "c");

@@ -2,7 +2,7 @@
 #   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
 #   kubectl apply -f raftsim.yaml
 #   kubectl exec raftsim-0 -- raftsim status
-# Clients use http://raftsim:4646. Every pod can, until you set up TLS and access control: see docs/SECURITY.md.
+# Clients use http://raftsim:4646. Every pod can, until you set up TLS and access control: see docs/guides/SECURITY.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -6,7 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Runs servers on the Raft implementation of DotNext.Net.Cluster. It has no read leases. docs/PRODUCTION.md compares the
+/// Runs servers on the Raft implementation of DotNext.Net.Cluster. It has no read leases. docs/guides/PRODUCTION.md compares the
 /// engines.
 /// </summary>
 public sealed class DotNextEngine : IRaftEngine

@@ -5,7 +5,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// A consensus engine on which servers can run instead of the built-in one. See <see cref="RaftServerOptions.Engine"/>
-/// and docs/EXTENDING.md.
+/// and docs/guides/EXTENDING.md.
 /// </summary>
 public interface IRaftEngine
 {

@@ -2,7 +2,8 @@ namespace RaftSim.Autopilot;
 
 /// <summary>
 /// Revalidates each planned action just before it is issued, because the cluster may have changed since the round was planned. It
-/// can only drop actions. This is stricter than raft-autopilot, which issues everything that it planned: see docs/AUTOPILOT.md.
+/// can only drop actions. This is stricter than raft-autopilot, which issues everything that it planned: see
+/// docs/reference/AUTOPILOT.md.
 /// </summary>
 internal static class ActionRecheck
 {

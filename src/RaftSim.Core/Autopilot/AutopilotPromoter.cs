@@ -5,8 +5,8 @@ namespace RaftSim.Autopilot;
 /// <summary>
 /// The complete policy. Stable servers are promoted, but read replicas never are. With redundancy zones, one server of each zone
 /// votes and the others are standbys. A newer version takes over once enough servers run it. Without tags, zones and versions,
-/// the policy is that of the community editions. Source: Nomad's and Consul's documentation of Autopilot, and docs/AUTOPILOT.md
-/// for cases that these do not cover.
+/// the policy is that of the community editions. Source: Nomad's and Consul's documentation of Autopilot, and
+/// docs/reference/AUTOPILOT.md for cases that these do not cover.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AutopilotPromoter : IPromoter

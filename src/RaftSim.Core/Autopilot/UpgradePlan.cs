@@ -3,8 +3,8 @@ using System.Globalization;
 namespace RaftSim.Autopilot;
 
 /// <summary>
-/// Determines the phase of the migration to the newest version, and its promotions and demotions. Rules: docs/AUTOPILOT.md,
-/// "Upgrade migration".
+/// Determines the phase of the migration to the newest version, and its promotions and demotions. Rules:
+/// docs/reference/AUTOPILOT.md, "Upgrade migration".
 /// </summary>
 internal sealed class UpgradePlan
 {

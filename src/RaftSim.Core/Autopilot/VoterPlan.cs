@@ -3,7 +3,7 @@ namespace RaftSim.Autopilot;
 /// <summary>A planned promotion or demotion, and the reason for it.</summary>
 internal readonly record struct SuffrageChange(PolicyServer Server, DecisionReason Reason);
 
-/// <summary>Decides which servers of a group should vote. Rules: docs/AUTOPILOT.md, "Redundancy zones".</summary>
+/// <summary>Decides which servers of a group should vote. Rules: docs/reference/AUTOPILOT.md, "Redundancy zones".</summary>
 internal sealed class VoterPlan
 {
     private readonly SortedSet<ServerId> _extra = [];

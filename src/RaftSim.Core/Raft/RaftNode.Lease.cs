@@ -1,7 +1,7 @@
 namespace RaftSim.Raft;
 
 // Lease reads: the leader serves reads without a heartbeat round, trusting the clocks. Dissertation §6.4.1. Off by default. For
-// what leases require and cost, see docs/RAFT.md, "Leases".
+// what leases require and cost, see docs/internals/RAFT.md, "Leases".
 //
 // Let E be ElectionTimeout, b be ClockDriftPpmMax as a fraction, and true time be the time that an ideal clock would show. Every
 // server promises not to vote or campaign for E after it has heard from a leader, and after its start (AreVotesBlocked). A

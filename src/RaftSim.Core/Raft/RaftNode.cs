@@ -2,7 +2,7 @@ namespace RaftSim.Raft;
 
 /// <summary>
 /// The Raft state of one server. Not thread-safe, never blocks, performs no I/O. Source: Raft dissertation, chapters 3,
-/// 4 and 9.6; docs/RAFT.md lists the deviations from it.
+/// 4 and 9.6; docs/internals/RAFT.md lists the deviations from it.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class RaftNode : IConsensus

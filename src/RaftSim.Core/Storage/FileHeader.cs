@@ -5,7 +5,7 @@ namespace RaftSim.Storage;
 
 /// <summary>
 /// The start of every file in a data directory: 8 bytes of magic, 4 bytes with the format version, and 4 bytes with the checksum
-/// of the whole header, which is computed with these last 4 bytes as zeros. See docs/STORAGE.md.
+/// of the whole header, which is computed with these last 4 bytes as zeros. See docs/internals/STORAGE.md.
 /// </summary>
 internal static class FileHeader
 {

@@ -46,7 +46,8 @@ internal readonly record struct SegmentHeader(
     ulong Number, ServerId Id, DiskId Disk, ulong FirstOrdinal, long AllocatedTo, LogCheckpoint LogCheckpoint);
 
 /// <summary>
-/// The binary format of the log: segments, their headers, and the headers of frames. Little-endian. See docs/STORAGE.md.
+/// The binary format of the log: segments, their headers, and the headers of frames. Little-endian. See
+/// docs/internals/STORAGE.md.
 /// </summary>
 internal static class LogFormat
 {

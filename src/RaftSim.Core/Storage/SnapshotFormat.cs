@@ -9,7 +9,7 @@ namespace RaftSim.Storage;
 /// <param name="Snapshot">The snapshot's identity and position in the log.</param>
 internal readonly record struct SnapshotHeader(ServerId Server, DiskId Disk, StoredSnapshot Snapshot);
 
-/// <summary>The binary format of a snapshot file: a header, then chunks. Little-endian. See docs/STORAGE.md.</summary>
+/// <summary>The binary format of a snapshot file: a header, then chunks. Little-endian. See docs/internals/STORAGE.md.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SnapshotFormat
 {

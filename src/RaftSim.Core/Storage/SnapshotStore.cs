@@ -42,8 +42,8 @@ public readonly record struct SnapshotStoreEvent(
 
 /// <summary>
 /// Stores the snapshots of a data directory: a complete one and, at times, one that is being written. That one is synced while it
-/// grows, so that the log, which shares the disk, never waits long. Not thread-safe. Format and rules: docs/STORAGE.md. Source:
-/// dissertation §5.1, crash-safe replacement by rename.
+/// grows, so that the log, which shares the disk, never waits long. Not thread-safe. Format and rules: docs/internals/STORAGE.md.
+/// Source: dissertation §5.1, crash-safe replacement by rename.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SnapshotStore

@@ -68,7 +68,7 @@ public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ul
 
 /// <summary>
 /// A write-ahead log with group commit: batches that arrive during a write share the next write and sync. A disk failure is
-/// fatal. Not thread-safe. Format and rules: docs/STORAGE.md.
+/// fatal. Not thread-safe. Format and rules: docs/internals/STORAGE.md.
 /// </summary>
 /// <remarks>
 /// This file handles batches and events, .Writing.cs writes to the disk, .Recovery.cs reads the log back, .Space.cs

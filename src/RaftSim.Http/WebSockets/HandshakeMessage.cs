@@ -7,7 +7,7 @@ namespace RaftSim.Http;
 /// <summary>
 /// A message of the mutual challenge and response: the connecting side's hello, or the listening side's challenge. Each MAC
 /// covers its role and all messages so far, so it is valid for one pair of nonces, one direction and one receiver.
-/// <c>docs/TRANSPORT.md</c> describes the protocol.
+/// <c>docs/internals/TRANSPORT.md</c> describes the protocol.
 /// </summary>
 internal sealed class HandshakeMessage
 {

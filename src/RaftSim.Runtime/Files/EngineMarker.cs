@@ -22,7 +22,7 @@ internal static class EngineMarker
     private const int VersionOffset = 8;
     private const int NameOffset = 16;
 
-    // The same as in docs/STORAGE.md.
+    // The same as in docs/internals/STORAGE.md.
     private static ReadOnlySpan<byte> Magic => "RTSIMLOG"u8;
 
     /// <summary>Returns the engine named in a directory's marker; <see langword="null"/> if there is no marker.</summary>

@@ -5,8 +5,8 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// The traces of one server: activities of the source <see cref="ServerHost.ActivitySourceName"/>. docs/METRICS.md lists
-/// them. Thread-safe.
+/// The traces of one server: activities of the source <see cref="ServerHost.ActivitySourceName"/>. docs/reference/METRICS.md
+/// lists them. Thread-safe.
 /// </summary>
 /// <param name="server">The server's name.</param>
 /// <param name="time">The source of time.</param>

@@ -10,8 +10,8 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// The backup file format for the replicated state. It has the same structure as Nomad's: a gzip'd tar of <c>meta.json</c>,
-/// <c>state.bin</c> and <c>SHA256SUMS</c>. docs/STORAGE.md describes the format. It is read as a stream, whatever its size,
-/// and <see cref="ArchiveWriter"/> writes it.
+/// <c>state.bin</c> and <c>SHA256SUMS</c>. docs/internals/STORAGE.md describes the format. It is read as a stream, whatever its
+/// size, and <see cref="ArchiveWriter"/> writes it.
 /// </summary>
 internal static class SnapshotArchive
 {

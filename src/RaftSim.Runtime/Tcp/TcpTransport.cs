@@ -9,7 +9,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// Carries messages over TCP, with one connection for each lane to each address, length-prefixed frames with checksums,
-/// bounded queues, and automatic reconnection. <c>docs/TRANSPORT.md</c> describes the format. Thread-safe.
+/// bounded queues, and automatic reconnection. <c>docs/internals/TRANSPORT.md</c> describes the format. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable

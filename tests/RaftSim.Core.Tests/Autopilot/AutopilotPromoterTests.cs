@@ -124,7 +124,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // An upgrade waits for as many new servers as there are old voters, then runs its steps: promote, demote,
-    // transfer leadership, demote. See docs/AUTOPILOT.md.
+    // transfer leadership, demote. See docs/reference/AUTOPILOT.md.
     [Fact]
     public void An_upgrade_goes_through_its_steps()
     {
@@ -251,7 +251,7 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["transfer to n1", "demote s1"], model.Settle().Done);
     }
 
-    // The policy follows the scenario drawn in docs/AUTOPILOT.md: the voter of a zone dies, then the whole zone,
+    // The policy follows the scenario drawn in docs/reference/AUTOPILOT.md: the voter of a zone dies, then the whole zone,
     // then the zone gets a new server.
     [Fact]
     public void A_zone_is_lost_and_comes_back()

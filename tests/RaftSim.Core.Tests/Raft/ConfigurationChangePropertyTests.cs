@@ -51,7 +51,7 @@ public sealed class ConfigurationChangePropertyTests
     }
 
     // After any changes, the servers and the answer to each change match the naive rules, even in a full
-    // configuration. §4.1, docs/RAFT.md.
+    // configuration. §4.1, docs/internals/RAFT.md.
     [Fact]
     public void Changes_match_a_naive_model()
     {
@@ -181,7 +181,7 @@ public sealed class ConfigurationChangePropertyTests
     private readonly record struct Event(EventKind Kind, int Amount);
 
     /// <summary>
-    /// The table "Membership changes" of docs/RAFT.md, implemented literally over plain values.
+    /// The table "Membership changes" of docs/internals/RAFT.md, implemented literally over plain values.
     /// </summary>
     private sealed class NaiveRules
     {

@@ -4,7 +4,7 @@ using RaftSim.Server;
 namespace RaftSim.Core.Tests.Server;
 
 /// <summary>
-/// The address from which a server counts, as s1 sees it (docs/decisions/0008-one-identity-one-place.md). In the
+/// The address from which a server counts, as s1 sees it (docs/internals/decisions/0008-one-identity-one-place.md). In the
 /// configuration s1, s2 and s3 are voters at a1, a2 and a3, added at index 1.
 /// </summary>
 public sealed class MemberAddressesTests

@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests when the requests of callers go to their server. Source: docs/ARCHITECTURE.md, Threads.</summary>
+/// <summary>Tests when the requests of callers go to their server. Source: docs/internals/ARCHITECTURE.md, Threads.</summary>
 public sealed class PendingCallsTests
 {
     // A command waits for earlier commands, a query for any caller, and both for a busy pool. A watch does not count as load.

@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests which forwarded reads confirm the leader. Source: docs/RAFT.md, Linearizable reads.</summary>
+/// <summary>Tests which forwarded reads confirm the leader. Source: docs/internals/RAFT.md, Linearizable reads.</summary>
 public sealed class ReadsTests
 {
     // A copy of a voter, or a voter with a new disk, does not know how that voter has voted. Its request needs a read round.

@@ -77,7 +77,7 @@ public sealed class LogFuzzTests
         return file;
     }
 
-    // The offsets are those of docs/STORAGE.md. The file gets back the length that its head and frames record.
+    // The offsets are those of docs/internals/STORAGE.md. The file gets back the length that its head and frames record.
     private static byte[] Sealed(byte[] corrupt)
     {
         byte[] file = SealedHead(corrupt, LogFormat.SegmentHeaderBytes);

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace RaftSim.Core.Tests.Tidy;
 
-/// <summary>The dependencies that directories and projects may have. docs/ARCHITECTURE.md has the picture.</summary>
+/// <summary>The dependencies that directories and projects may have. docs/internals/ARCHITECTURE.md has the picture.</summary>
 internal static partial class LayeringRules
 {
     // Inside Core, the engines use only the vocabulary at the root, and Server and Wire use the engines.

@@ -4,7 +4,7 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Core.Tests.Tidy;
 
-/// <summary>A server consists of small parts that own their state. docs/ARCHITECTURE.md has the picture.</summary>
+/// <summary>A server consists of small parts that own their state. docs/internals/ARCHITECTURE.md has the picture.</summary>
 public sealed class ServerPartsTests
 {
     private const int FieldsMax = 60;

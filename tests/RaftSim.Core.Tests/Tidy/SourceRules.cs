@@ -4,7 +4,7 @@ namespace RaftSim.Core.Tests.Tidy;
 
 /// <summary>
 /// The house rules that source text can be checked for. Each function returns the places in one file that break its
-/// rule. docs/HACKING.md describes them.
+/// rule. CONTRIBUTING.md describes them.
 /// </summary>
 internal static partial class SourceRules
 {

@@ -4,14 +4,14 @@ using System.Text.Json.Nodes;
 
 namespace RaftSim.Integration.Tests.Documents;
 
-/// <summary>Generates docs/ENDPOINTS.md from openapi.json. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
+/// <summary>Generates docs/reference/ENDPOINTS.md from openapi.json. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
 [Deterministic]
 public sealed class EndpointsPageTests
 {
     private const string Introduction = """
         # HTTP endpoints
 
-        This page is generated from [openapi.json](../src/RaftSim.Http/openapi.json) by `EndpointsPageTests`. Do not edit it:
+        This page is generated from [openapi.json](../../src/RaftSim.Http/openapi.json) by `EndpointsPageTests`. Do not edit it:
         change that file, and run the test with `RAFTSIM_UPDATE_GOLDEN=1`. [HTTP_API.md](HTTP_API.md) describes the behaviour,
         and [the texts of errors](HTTP_API.md#errors). openapi.json also has the schema of each response.
 
@@ -21,7 +21,8 @@ public sealed class EndpointsPageTests
 
     private const string AboutPermissions = """
         ## Permissions
-        Permissions apply with [access control](SECURITY.md#access-control). A client sends its token as `X-Nomad-Token` or as
+        Permissions apply with [access control](../guides/SECURITY.md#access-control).
+        A client sends its token as `X-Nomad-Token` or as
         `Authorization: Bearer`, and a management token has every permission. Without access control, every client has every
         permission, and the paths below `/v1/acl/` respond with 400, except `/v1/acl/token/self`.
 
@@ -64,7 +65,7 @@ public sealed class EndpointsPageTests
                 + $"| {Code(one.Value["rules"])} | {Code(one.Value["includedIn"])} |"),
         ];
 
-        Golden.Check("docs/ENDPOINTS.md", string.Join('\n', lines) + "\n");
+        Golden.Check("docs/reference/ENDPOINTS.md", string.Join('\n', lines) + "\n");
     }
 
     private static int SectionOf(ApiOperation operation) =>

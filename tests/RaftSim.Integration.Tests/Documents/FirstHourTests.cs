@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Documents;
 [TestGroup(TestGroup.Bursty)]
 public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
 {
-    private const string Page = "docs/LIBRARY.md";
+    private const string Page = "docs/guides/LIBRARY.md";
     private const string Run = "dotnet run --no-build ";
 
     // The ports on the page: three for Raft, and three for the web.
@@ -55,8 +55,8 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
 
     [Theory]
     [InlineData(Page, 1, null)]
-    [InlineData("docs/LOCK_SERVICE.md", 0, null)]
-    [InlineData("docs/SIMULATION.md", 1, "`CrashEnumeration`")]
+    [InlineData("docs/guides/LOCK_SERVICE.md", 0, null)]
+    [InlineData("docs/guides/SIMULATION.md", 1, "`CrashEnumeration`")]
     public async Task The_examples_run(string page, int firstBlock, string? end)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());

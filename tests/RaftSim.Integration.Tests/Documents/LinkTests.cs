@@ -16,7 +16,7 @@ public sealed partial class LinkTests
     // The rule above finds a missing file and a missing heading.
     [Theory]
     [InlineData("docs/NOTHING.md")]
-    [InlineData("docs/CLI.md#nothing")]
+    [InlineData("docs/reference/CLI.md#nothing")]
     [InlineData("#nothing")]
     public void A_broken_link_is_found(string link) => Assert.False(Resolves("README.md", link));
 

@@ -10,7 +10,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Documents;
 
-/// <summary>Generates docs/SETTINGS.md from <see cref="KnownSettings"/>. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.</summary>
+/// <summary>
+/// Generates docs/reference/SETTINGS.md from <see cref="KnownSettings"/>. RAFTSIM_UPDATE_GOLDEN=1 rewrites the page.
+/// </summary>
 [Deterministic]
 public sealed class SettingsPageTests
 {
@@ -25,7 +27,8 @@ public sealed class SettingsPageTests
         These are all settings of `raftsim server` and `raftsim cluster`. Each has a flag, an environment variable, and a key in
         the section `RaftSim` of appsettings.json. [CLI.md](CLI.md#settings) has their precedence and the format of durations.
 
-        A C# property belongs to `RaftServerOptions`, unless another type is named. The [engine](PRODUCTION.md#engines) `dotnext`
+        A C# property belongs to `RaftServerOptions`, unless another type is named.
+        The [engine](../guides/PRODUCTION.md#engines) `dotnext`
         refuses some settings, so that the server does not start, and ignores others with a warning. Both happen only if the value
         differs from the default.
 
@@ -79,7 +82,7 @@ public sealed class SettingsPageTests
                 .Select(static name => $"| `{name}` | {SummaryOf(name)} |"),
         ];
 
-        Golden.Check("docs/SETTINGS.md", string.Join('\n', lines) + "\n");
+        Golden.Check("docs/reference/SETTINGS.md", string.Join('\n', lines) + "\n");
     }
 
     private static Setting? Find(IEnumerable<Setting> settings, Setting setting) =>

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace RaftSim.Integration.Tests.Tidy;
 
-/// <summary>Tests that completion offers exactly the types that docs/TYPES.md lists.</summary>
+/// <summary>Tests that completion offers exactly the types that docs/reference/TYPES.md lists.</summary>
 [Deterministic]
 public sealed class TidySurfaceTests
 {
@@ -44,7 +44,7 @@ public sealed class TidySurfaceTests
 
     // Returns the words in backticks.
     private static string[] ListedTypes() =>
-        [.. Golden.Read("docs/TYPES.md").Split('`').Where(static (_, index) => index % 2 == 1)];
+        [.. Golden.Read("docs/reference/TYPES.md").Split('`').Where(static (_, index) => index % 2 == 1)];
 
     private static PublicType[] PublicTypes() =>
     [

@@ -6,7 +6,9 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checkers with forged autopilots that break the rules. Source: docs/AUTOPILOT.md, decision 4.</summary>
+/// <summary>
+/// Tests the checkers with forged autopilots that break the rules. Source: docs/reference/AUTOPILOT.md, decision 4.
+/// </summary>
 public sealed class AutopilotCheckerTests
 {
     private static readonly Duration Timeout = Duration.Seconds(5);

@@ -8,7 +8,7 @@ using static RaftSim.Simulation.Tests.Checkers.Forge;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checker with forged autopilots that fail to act. Source: docs/AUTOPILOT.md.</summary>
+/// <summary>Tests the checker with forged autopilots that fail to act. Source: docs/reference/AUTOPILOT.md.</summary>
 public sealed class AutopilotLivenessTests
 {
     private const int Enough = 30;

@@ -7,8 +7,8 @@ using RaftSim.Storage;
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>
-/// Reads a data directory as docs/STORAGE.md describes it. A server's writer and reader share code, so they would agree on a
-/// wrong checksum or name, but the next release would not. The tool that inspects directories must count the same.
+/// Reads a data directory as docs/internals/STORAGE.md describes it. A server's writer and reader share code, so they would agree
+/// on a wrong checksum or name, but the next release would not. The tool that inspects directories must count the same.
 /// </summary>
 internal static class StoredFormat
 {

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests how the first cluster forms: docs/decisions/0002-forming-a-cluster.md.</summary>
+/// <summary>Tests how the first cluster forms: docs/internals/decisions/0002-forming-a-cluster.md.</summary>
 public sealed class FormingTests
 {
     // The server that writes the first configuration becomes leader at once, because no other leader could exist

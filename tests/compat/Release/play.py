@@ -57,7 +57,7 @@ def missing_options(pages):
 
 
 def commands_of(pages):
-    texts = [*pages.values(), *(page.read_text() for page in sorted([OLD / "README.md", *OLD.glob("docs/*.md")]))]
+    texts = [*pages.values(), *(page.read_text() for page in sorted([OLD / "README.md", *OLD.glob("docs/**/*.md")]))]
     lines = [line.strip() for text in texts for line in re.findall(r"(?:^ *|\$ |`)raftsim ([a-z][^`\n]*)", text, re.MULTILINE)]
     lines = [re.sub(r" --?address[ =]\S+| --seeds? \S+", "", line) for line in lines if not SKIPPED.search(line)]
     # An example may wait for something that never happens here, such as a safe stop of two of the three servers.

@@ -21,7 +21,7 @@ public static class KnownSettings
     private const string Replication = "Replication";
     private const string Storage = "Log and snapshots";
     private const string General = "General";
-    private const string Tls = "TLS (docs/SECURITY.md shows how to create certificates)";
+    private const string Tls = "TLS (docs/guides/SECURITY.md shows how to create certificates)";
     private const string Limits = "Limits of the HTTP API";
     private const string Bytes = "BYTES";
 

@@ -6,7 +6,8 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// What a server needs, besides the client sessions, to continue from an on-disk state. The format is in docs/STORAGE.md.
+/// What a server needs, besides the client sessions, to continue from an on-disk state. The format is in
+/// docs/internals/STORAGE.md.
 /// </summary>
 /// <param name="Disk">The data directory that the state belongs to.</param>
 /// <param name="Cluster">Its cluster.</param>

@@ -3,7 +3,7 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Bootstraps a new cluster from the initial peers. See docs/decisions/0002-forming-a-cluster.md.</summary>
+/// <summary>Bootstraps a new cluster from the initial peers. See docs/internals/decisions/0002-forming-a-cluster.md.</summary>
 internal sealed class ClusterBootstrap(
     ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, DurableLog log, JoinState joinState)
 {

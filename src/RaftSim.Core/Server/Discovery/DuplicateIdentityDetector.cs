@@ -3,7 +3,8 @@ using RaftSim.Raft;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Detects a server running on a cloned data directory alongside the original. See docs/decisions/0008-one-identity-one-place.md.
+/// Detects a server running on a cloned data directory alongside the original. See
+/// docs/internals/decisions/0008-one-identity-one-place.md.
 /// </summary>
 internal sealed class DuplicateIdentityDetector(
     ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining)

@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// Decides when a cluster may be bootstrapped. The initial peer with the smallest address writes the initial configuration. It
 /// waits until every initial peer has reported an empty log, the same peer list and the same set of discovered identities. So a
 /// cluster can be bootstrapped only once: a server that is wiped later finds peers with non-empty logs. See
-/// docs/decisions/0002-forming-a-cluster.md.
+/// docs/internals/decisions/0002-forming-a-cluster.md.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FirstCluster

@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Joins an existing cluster by request, and invites other servers. An initial peer with join addresses first probes them, and
-/// bootstraps a cluster only if no member responds. For the rules, see docs/decisions/0009-joining-by-request.md.
+/// bootstraps a cluster only if no member responds. For the rules, see docs/internals/decisions/0009-joining-by-request.md.
 /// </summary>
 internal sealed class JoinCoordinator(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Compatibility compatibility,

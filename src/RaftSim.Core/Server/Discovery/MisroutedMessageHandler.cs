@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Handles messages that are meant for another server: one at another address, one in another cluster, or this server's
-/// predecessor (the server that previously had this address). See docs/decisions/0002-forming-a-cluster.md.
+/// predecessor (the server that previously had this address). See docs/internals/decisions/0002-forming-a-cluster.md.
 /// </summary>
 internal sealed class MisroutedMessageHandler(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinState joinState, Announcer announcer,

@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Transfers leadership to the available voter with the highest priority above the leader's. Every transfer raises the leader's
-/// priority, so there is no cycle without a fault. Rules: docs/AUTOPILOT.md, "Leader priority".
+/// priority, so there is no cycle without a fault. Rules: docs/reference/AUTOPILOT.md, "Leader priority".
 /// </summary>
 internal sealed class LeaderPreference(ThisServer self, MemberDirectory members, ClusterState cluster, AvailabilityProbe probe)
 {

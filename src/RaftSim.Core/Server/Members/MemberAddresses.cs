@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// Determines each configured server's effective address: the only address from which its votes and responses are accepted. Of
 /// several processes with clones of one data directory, only one may participate. The effective address is the configured one,
 /// unless the initial peer list shows that the server no longer runs there. For the rules and why they are safe, see
-/// docs/decisions/0008-one-identity-one-place.md.
+/// docs/internals/decisions/0008-one-identity-one-place.md.
 /// </summary>
 /// <param name="options">The settings of this server: its address and the initial peers.</param>
 /// <param name="members">The servers heard from.</param>

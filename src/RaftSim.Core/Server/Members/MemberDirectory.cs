@@ -4,7 +4,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Tracks the other servers: last contact, effective address, name and liveness. For servers that return at new addresses, see
-/// docs/decisions/0008-one-identity-one-place.md.
+/// docs/internals/decisions/0008-one-identity-one-place.md.
 /// </summary>
 internal sealed class MemberDirectory
 {

@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks autopilot's liveness, even during faults: it must attempt an <see cref="ExpectedChange">expected change</see> within
 /// one reconcile interval. An attempt is enough, because Raft may reject it, for example the promotion of a server that has
-/// not caught up. Source: docs/AUTOPILOT.md, "Cadence".
+/// not caught up. Source: docs/reference/AUTOPILOT.md, "Cadence".
 /// </summary>
 /// <param name="model">The model of autopilot.</param>
 /// <param name="contacts">Provides the clocks of a server.</param>

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// server only after the failure timeout without contact, and only while CleanupDeadServers is on. It never removes itself, and
 /// it leaves MinQuorum voters and a majority of them alive. It promotes only servers that are not read replicas and were
 /// healthy for the stabilization time. It never demotes itself, and a demotion leaves a majority alive. Source:
-/// docs/AUTOPILOT.md, decision 4.
+/// docs/reference/AUTOPILOT.md, decision 4.
 /// </summary>
 /// <param name="model">The model of autopilot.</param>
 /// <param name="settings">The history of the autopilot settings.</param>

@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Checkers;
 /// Checks the order of autopilot's steps: promotions come before demotions, except that one unhealthy voter of an odd number
 /// of voters is demoted first; unhealthy voters are demoted before healthy ones; and leadership is transferred last, to a
 /// server that remains a voter. A voter with a higher priority may get it at any time.
-/// Source: docs/AUTOPILOT.md, "Rules" and "Upgrade migration".
+/// Source: docs/reference/AUTOPILOT.md, "Rules" and "Upgrade migration".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
 internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker

@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that autopilot reports server health accurately: each server really sent the stats shown for it, under this leader;
 /// the leader has heard from each server that it lists as alive; and all derived values follow the documented rules. Clients
-/// get a state that some leader held between request and reply. Source: docs/AUTOPILOT.md.
+/// get a state that some leader held between request and reply. Source: docs/reference/AUTOPILOT.md.
 /// </summary>
 internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts) : IChecker
 {

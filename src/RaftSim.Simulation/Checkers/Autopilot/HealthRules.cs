@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// An independent implementation of the documented health rules, for the checkers. Source: docs/AUTOPILOT.md, Rules.
+/// An independent implementation of the documented health rules, for the checkers. Source: docs/reference/AUTOPILOT.md, Rules.
 /// </summary>
 internal static class HealthRules
 {

@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks that no configuration change records too few voters for an upgrade. A later leader knows only that number, so the
-/// next upgrade would lose voters. Source: docs/AUTOPILOT.md, "Upgrade in place".
+/// next upgrade would lose voters. Source: docs/reference/AUTOPILOT.md, "Upgrade in place".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
 internal sealed class RecordedVoterTarget(AutopilotModel model) : IChecker

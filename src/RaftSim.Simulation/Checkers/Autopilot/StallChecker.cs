@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Uses the successive autopilot states of one leader to check which servers it may report as stalled, and which it must.
-/// Source: docs/AUTOPILOT.md, Rules.
+/// Source: docs/reference/AUTOPILOT.md, Rules.
 /// </summary>
 internal sealed class StallChecker
 {

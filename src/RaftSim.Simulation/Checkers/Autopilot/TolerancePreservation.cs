@@ -2,8 +2,8 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks that no demotion lowers the failure tolerance below both its previous and its final value. In the final state, each
-/// zone with a healthy server has a voter, and each healthy server without a zone is a voter. Source: docs/AUTOPILOT.md,
-/// "Upgrade migration".
+/// zone with a healthy server has a voter, and each healthy server without a zone is a voter. Source:
+/// docs/reference/AUTOPILOT.md, "Upgrade migration".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
 internal sealed class TolerancePreservation(AutopilotModel model) : IChecker

@@ -23,7 +23,7 @@ internal readonly record struct VoterBounds(int Min, int Max, string? Upgrade = 
 /// <summary>
 /// Derives the number of voters that an upgrade must keep from the changes that leaders make, not from the number that they
 /// record. Each configuration entry has its own bounds, so a new leader continues from the entry in its log. Source:
-/// docs/AUTOPILOT.md, "Upgrade in place".
+/// docs/reference/AUTOPILOT.md, "Upgrade in place".
 /// </summary>
 /// <param name="registry">The actual properties of the servers.</param>
 internal sealed class VoterTargetTracker(ServerRegistry registry)

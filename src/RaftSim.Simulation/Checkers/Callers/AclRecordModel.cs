@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Every version of the cluster's ACL records, as the committed log defines them. Source: the comments of
-/// <see cref="WriteRecordsRequest"/>, and docs/OPERATIONS.md for restores.
+/// <see cref="WriteRecordsRequest"/>, and docs/guides/OPERATIONS.md for restores.
 /// </summary>
 internal sealed class AclRecordModel
 {

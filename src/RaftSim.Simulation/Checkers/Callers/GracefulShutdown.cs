@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks graceful shutdown. A server stops only on request or after leaving the cluster, and then within an election
 /// timeout. A leader in contact with another voter starts a leadership transfer. Until the timeout, it waits for the next
-/// leader, and any server waits for the client replies that it can still obtain. Source: docs/RAFT.md.
+/// leader, and any server waits for the client replies that it can still obtain. Source: docs/internals/RAFT.md.
 /// </summary>
 /// <param name="world">The world.</param>
 /// <param name="contacts">The last contacts of each server.</param>

@@ -7,7 +7,7 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Finds the restores that the committed log completes, by the rules of docs/STORAGE.md: parts in order, all steps in
+/// Finds the restores that the committed log completes, by the rules of docs/internals/STORAGE.md: parts in order, all steps in
 /// the term of the first one, and no other restore between them.
 /// </summary>
 internal sealed class RestoreHistory

@@ -6,7 +6,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks every step of a restore against the committed log. A step is reported as done only if the log has it, in order, and
 /// as rejected only if it is missing, out of order or invalid for the state machine. Only a state that was verified is
-/// committed. A leader drops a restore after it has been idle for 30 s, and no sooner. Source: docs/STORAGE.md, "Restoring".
+/// committed. A leader drops a restore after it has been idle for 30 s, and no sooner. Source: docs/internals/STORAGE.md,
+/// "Restoring".
 /// </summary>
 internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history, SnapshotSaveChecker saves) : IChecker
 {

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks the ACL cache that a server's API uses to accept or deny a token. The cache is one committed version. It
 /// includes what the server has applied, and the committed part of the log that it started with. Unless the leader was
-/// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/SECURITY.md.
+/// unreachable, a follower denies a request or allows a write based on the latest version. Source: docs/guides/SECURITY.md.
 /// </summary>
 internal sealed class TokenAuthChecker(CommitHistory history, AclRecordChecker records) : IChecker
 {

@@ -6,8 +6,8 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that a voter that hears from no leader starts an election, at the latest in its first step after two election
 /// timeouts of its own clock (dissertation §3.4). A server is a voter by its latest configuration or, while the latest change
-/// is not known to be committed, by the one before (§4.2.2; docs/RAFT.md, "Differences from the dissertation"). A cluster
-/// that makes no progress rarely reveals this defect, because another server may start the election instead.
+/// is not known to be committed, by the one before (§4.2.2; docs/internals/RAFT.md, "Differences from the dissertation"). A
+/// cluster that makes no progress rarely reveals this defect, because another server may start the election instead.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="timeoutOf">Returns a server's election timeout.</param>

@@ -5,9 +5,9 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks the promise behind leases: a server that follows a leader neither votes nor campaigns for one election timeout of
-/// its own clock after it last heard from that leader, and after its start (dissertation §6.4.1; docs/RAFT.md, "Leases").
-/// Requests from the leader itself and elections caused by its leadership transfer are allowed. A single broken promise does
-/// no harm and rarely leads to a stale read, so it is checked directly.
+/// its own clock after it last heard from that leader, and after its start (dissertation §6.4.1; docs/internals/RAFT.md,
+/// "Leases"). Requests from the leader itself and elections caused by its leadership transfer are allowed. A single broken
+/// promise does no harm and rarely leads to a stale read, so it is checked directly.
 /// </summary>
 /// <param name="clock">Returns a server's clock, by its number.</param>
 /// <param name="promiseOf">Returns how long a server's promise lasts; <see langword="null"/> without leases.</param>

@@ -342,7 +342,7 @@ internal sealed class ModelServer(int number)
         }
     }
 
-    // §3.5, and docs/RAFT.md (5): a response counts only if it comes from the disk that was added to the configuration.
+    // §3.5, and docs/internals/RAFT.md (5): a response counts only if it comes from the disk that was added to the configuration.
     private bool IsConfiguredDisk(ServerId server, DiskId disk) =>
         !Status.Configuration.TryFind(server, out ConfiguredServer known) || known.Disk == disk;
 

@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 // Rules for what a server sends: dissertation figure 3.1 and appendix B, §3.10, §9.6. A message depends on durable state
-// (docs/RAFT.md, "Messages"), and making it durable takes a separate step. So a message reflects only the state that was observed
-// before the current step.
+// (docs/internals/RAFT.md, "Messages"), and making it durable takes a separate step. So a message reflects only the state that
+// was observed before the current step.
 public sealed partial class Refinement
 {
     /// <inheritdoc/>

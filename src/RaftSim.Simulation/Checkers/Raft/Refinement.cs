@@ -170,7 +170,7 @@ public sealed partial class Refinement : IChecker
     private static bool IsSoleVoter(in RaftStatus status) =>
         status.Configuration.VoterCount == 1 && status.Configuration.IsVoter(status.Self);
 
-    // §4.2.2 and docs/RAFT.md (3): only a voter may campaign, or a server that was one before a change not known to be
+    // §4.2.2 and docs/internals/RAFT.md (3): only a voter may campaign, or a server that was one before a change not known to be
     // committed.
     private void RequireMayCampaign(ModelServer model, in RaftStatus now)
     {

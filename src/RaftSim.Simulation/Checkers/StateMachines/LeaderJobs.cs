@@ -26,7 +26,7 @@ internal readonly record struct JobObservation(int Server, ulong FencingToken, R
     public Duration ElectionTimeout { get; init; }
 }
 
-/// <summary>Checks the guarantees for leader jobs that docs/SERVICES.md lists.</summary>
+/// <summary>Checks the guarantees for leader jobs that docs/guides/SERVICES.md lists.</summary>
 /// <param name="history">The committed log.</param>
 internal sealed class LeaderJobs(CommitHistory history) : IChecker
 {

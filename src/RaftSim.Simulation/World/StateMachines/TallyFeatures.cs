@@ -1,6 +1,6 @@
 namespace RaftSim.Simulation;
 
-/// <summary>The services of docs/SERVICES.md that a <see cref="TallyMachine"/> uses.</summary>
+/// <summary>The services of docs/guides/SERVICES.md that a <see cref="TallyMachine"/> uses.</summary>
 [Flags]
 internal enum TallyFeatures
 {

@@ -5,7 +5,9 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests how a server gathers the commands and queries of its callers. Source: docs/ARCHITECTURE.md, Threads.</summary>
+/// <summary>
+/// Tests how a server gathers the commands and queries of its callers. Source: docs/internals/ARCHITECTURE.md, Threads.
+/// </summary>
 public sealed class BatchTests
 {
     private static readonly Duration _hour = Duration.Seconds(3_600);

@@ -6,7 +6,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests that both engines have the same metrics and warnings. Source: docs/PRODUCTION.md, "Engines".</summary>
+/// <summary>Tests that both engines have the same metrics and warnings. Source: docs/guides/PRODUCTION.md, "Engines".</summary>
 public sealed partial class EngineParityTests : IDisposable
 {
     private const int Writes = 60;

@@ -5,7 +5,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/METRICS.md.</summary>
+/// <summary>Tests the metrics that operators get through System.Diagnostics.Metrics. Source: docs/reference/METRICS.md.</summary>
 public sealed class MetricsTests
 {
     [Fact]

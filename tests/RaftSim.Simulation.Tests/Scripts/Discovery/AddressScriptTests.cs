@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Moves most members of a cluster that server 0 leads, so that only their initial peers show which addresses are valid
-/// (docs/decisions/0008-one-identity-one-place.md). Some moves are held before the configuration has them.
+/// (docs/internals/decisions/0008-one-identity-one-place.md). Some moves are held before the configuration has them.
 /// </summary>
 public sealed class AddressScriptTests : FormedClusterTests
 {

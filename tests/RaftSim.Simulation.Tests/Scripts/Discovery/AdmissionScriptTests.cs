@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Lets a server meet a cluster of three that server 0 leads. It must be admitted at once, or never, and then both sides must
-/// report why (docs/decisions/0002-forming-a-cluster.md and 0009-joining-by-request.md).
+/// report why (docs/internals/decisions/0002-forming-a-cluster.md and 0009-joining-by-request.md).
 /// </summary>
 public sealed class AdmissionScriptTests : FormedClusterTests
 {

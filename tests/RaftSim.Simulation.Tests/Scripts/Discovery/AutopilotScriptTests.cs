@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Compares what the autopilot of server 0 reports with docs/AUTOPILOT.md, word for word and exactly at its limits. Its rounds
-/// are short, so that a script has many.
+/// Compares what the autopilot of server 0 reports with docs/reference/AUTOPILOT.md, word for word and exactly at its limits. Its
+/// rounds are short, so that a script has many.
 /// </summary>
 public sealed class AutopilotScriptTests : FormedClusterTests
 {

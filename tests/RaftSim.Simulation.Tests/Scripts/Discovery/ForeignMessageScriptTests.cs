@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Sends messages of servers that do not belong to it to the cluster of server 0, which must stay as it is.</summary>
 public sealed class ForeignMessageScriptTests : FormedClusterTests
 {
-    // More than two parts of a roster, and more than a server remembers (docs/TRANSPORT.md, "The roster").
+    // More than two parts of a roster, and more than a server remembers (docs/internals/TRANSPORT.md, "The roster").
     private const int Crowd = 140;
     private const int RememberedMax = 2 * Limits.ConfigurationServersMax;
 

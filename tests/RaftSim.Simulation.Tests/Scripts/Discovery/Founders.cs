@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Lets servers form a first cluster. They must do so as soon as they may, and never while they disagree
-/// (docs/decisions/0002-forming-a-cluster.md).
+/// (docs/internals/decisions/0002-forming-a-cluster.md).
 /// </summary>
 /// <param name="cluster">Their world.</param>
 /// <param name="founders">The servers, from 0 on. So server 0 writes the first configuration, and leads.</param>

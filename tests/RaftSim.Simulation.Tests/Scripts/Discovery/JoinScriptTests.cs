@@ -4,7 +4,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Puts obstacles in the way of a server that joins the cluster of server 0. Answers and events must name each obstacle, and the
-/// server must be admitted when it is gone (docs/decisions/0009-joining-by-request.md).
+/// server must be admitted when it is gone (docs/internals/decisions/0009-joining-by-request.md).
 /// </summary>
 public sealed class JoinScriptTests : FormedClusterTests
 {

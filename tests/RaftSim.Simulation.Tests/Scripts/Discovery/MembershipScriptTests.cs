@@ -8,7 +8,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Sends an operator's requests that cannot succeed at once to the cluster of server 0. Each must wait for the documented time,
-/// and its error must name the cause (docs/HTTP_API.md).
+/// and its error must name the cause (docs/reference/HTTP_API.md).
 /// </summary>
 public sealed class MembershipScriptTests : FormedClusterTests
 {

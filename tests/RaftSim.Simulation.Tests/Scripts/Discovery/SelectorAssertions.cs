@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Names the servers that a leader lists, as operators do before they remove one or move leadership. Source: docs/CLI.md, "Naming
-/// a server".
+/// Names the servers that a leader lists, as operators do before they remove one or move leadership. Source:
+/// docs/reference/CLI.md, "Naming a server".
 /// </summary>
 internal static class SelectorAssertions
 {

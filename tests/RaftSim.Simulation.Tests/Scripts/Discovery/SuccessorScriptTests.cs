@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Lets a server claim the place of a follower of server 0. It gets that place when the follower has been silent for the failure
-/// timeout, and events say what the two have in common (docs/decisions/0008-one-identity-one-place.md).
+/// timeout, and events say what the two have in common (docs/internals/decisions/0008-one-identity-one-place.md).
 /// </summary>
 public sealed class SuccessorScriptTests : FormedClusterTests
 {

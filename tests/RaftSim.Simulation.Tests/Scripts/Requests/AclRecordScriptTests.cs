@@ -6,7 +6,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Checks how much a reader of ACL records gets, and what a check of a token waits for. Source: docs/SECURITY.md.
+/// Checks how much a reader of ACL records gets, and what a check of a token waits for. Source: docs/guides/SECURITY.md.
 /// </summary>
 public sealed class AclRecordScriptTests
 {

@@ -4,7 +4,7 @@ using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Checks when states are compared, and each report that follows. Source: docs/SERVICES.md, "Divergence".
+/// Checks when states are compared, and each report that follows. Source: docs/guides/SERVICES.md, "Divergence".
 /// </summary>
 public sealed class ChecksumScriptTests
 {

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Loses or repeats writes on their way to the log. Each must be applied once, as soon as its server can know that this is safe.
-/// Source: docs/RAFT.md, "In-doubt writes".
+/// Source: docs/internals/RAFT.md, "In-doubt writes".
 /// </summary>
 public sealed class LostWriteScriptTests
 {

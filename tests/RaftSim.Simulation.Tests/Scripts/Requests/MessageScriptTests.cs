@@ -6,7 +6,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Tests for messaging bugs that only add latency. The next heartbeat masks them, so no checker notices.</summary>
 public sealed class MessageScriptTests
 {
-    // Each kind has its lane, so that no heartbeat waits for entries. Source: docs/TRANSPORT.md, "Lanes".
+    // Each kind has its lane, so that no heartbeat waits for entries. Source: docs/internals/TRANSPORT.md, "Lanes".
     [Fact]
     public void Each_message_travels_in_its_lane()
     {

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Checks that a read waits for exactly the messages and entries that it needs. Source: docs/SERVICES.md, Reads.
+/// Checks that a read waits for exactly the messages and entries that it needs. Source: docs/guides/SERVICES.md, Reads.
 /// </summary>
 public sealed class ReadScriptTests
 {

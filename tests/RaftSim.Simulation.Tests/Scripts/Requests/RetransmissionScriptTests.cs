@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
 /// Loses forwarded requests or their replies while the leader stays. Each takes effect once, and returns its real result.
-/// Source: docs/RAFT.md, "Forwarded writes".
+/// Source: docs/internals/RAFT.md, "Forwarded writes".
 /// </summary>
 public sealed class RetransmissionScriptTests
 {

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Follows the cases of docs/SERVICES.md, "Poison commands", with the settings that errors name.
+/// Follows the cases of docs/guides/SERVICES.md, "Poison commands", with the settings that errors name.
 /// </summary>
 public sealed class SkipScriptTests
 {

@@ -4,7 +4,8 @@ using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Checks that each waiting caller gets its response as soon as its event or index is there. Source: docs/SERVICES.md, Watches.
+/// Checks that each waiting caller gets its response as soon as its event or index is there. Source: docs/guides/SERVICES.md,
+/// Watches.
 /// </summary>
 public sealed class WatchScriptTests
 {

@@ -5,8 +5,8 @@ using static RaftSim.Simulation.Tests.Scripts.ProbedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Lets a follower fetch a snapshot (docs/RAFT.md). Retries hide most bugs, so scripts count the requests for chunks and
-/// the time.
+/// Lets a follower fetch a snapshot (docs/internals/RAFT.md). Retries hide most bugs, so scripts count the requests for chunks
+/// and the time.
 /// </summary>
 public sealed class FetchScriptTests
 {

@@ -8,8 +8,8 @@ using RaftSim.Wire;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Writes a data directory by hand, with right checksums around any content (docs/STORAGE.md). It begins as a valid log, and
-/// remembers what a reader must find. Methods that write return the place, with the rule that is broken there.
+/// Writes a data directory by hand, with right checksums around any content (docs/internals/STORAGE.md). It begins as a valid
+/// log, and remembers what a reader must find. Methods that write return the place, with the rule that is broken there.
 /// </summary>
 internal sealed class ForgedDirectory
 {

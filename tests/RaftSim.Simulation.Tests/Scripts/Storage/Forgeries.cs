@@ -4,8 +4,8 @@ using static RaftSim.Simulation.Tests.Scripts.ForgedDirectory;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Folders that break one rule of docs/STORAGE.md, or only just keep it. No crash or flipped bit produces most of them, because
-/// their checksums are right. A forgery returns the place that a refusal must name, and a part of its text.
+/// Folders that break one rule of docs/internals/STORAGE.md, or only just keep it. No crash or flipped bit produces most of them,
+/// because their checksums are right. A forgery returns the place that a refusal must name, and a part of its text.
 /// </summary>
 internal static class Forgeries
 {

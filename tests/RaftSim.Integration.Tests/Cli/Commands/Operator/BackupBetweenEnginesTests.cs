@@ -7,7 +7,7 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the commands with which docs/OPERATIONS.md moves a cluster to the other engine.</summary>
+/// <summary>Tests the commands with which docs/guides/OPERATIONS.md moves a cluster to the other engine.</summary>
 public sealed class BackupBetweenEnginesTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
