@@ -46,23 +46,42 @@ public sealed class ApplicationClockTests
     public async Task A_jump_of_a_fake_clock_counts_against_a_dead_peer()
     {
         FakeTimeProvider time = new();
-        await using LocalCluster cluster = new(new() { Time = time, Configure = TestBed.KeepDeadServers });
+        LoopbackHub hub = new();
+        Dictionary<string, LoopbackTransport> transports = new(StringComparer.Ordinal);
+        await using LocalCluster cluster = new(new() { Time = time, Configure = Configure });
         await cluster.StartAsync();
+        LocalServer survivor = cluster.Servers[0];
+
+        // A silent server that is not in the survivor's configuration has left, not failed.
         await TestBed.UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromMilliseconds(100));
-            return cluster.Servers.All(static server => !server.Status.Leader.IsNone);
+            return survivor.Status is { Leader.IsNone: false, Configuration.VoterCount: 3 };
         });
         await cluster.Servers[1].KillAsync();
         await cluster.Servers[2].KillAsync();
 
-        // Their last messages may be handled after the first jump.
-        time.Advance(TimeSpan.FromMinutes(1));
-        await cluster.Servers[0].RequestAsync(new GetAgentRequest());
+        // Their last messages must not be handled after the jump. A disposed transport delivers no more of them, and the
+        // request is queued behind those that it has delivered.
+        await transports[survivor.Name].DisposeAsync();
+        await survivor.RequestAsync(new GetAgentRequest());
         time.Advance(TimeSpan.FromMinutes(1));
 
-        AgentReply agent = Assert.IsType<AgentReply>(await cluster.Servers[0].RequestAsync(new GetAgentRequest()));
-        Assert.Contains(agent.Members, static member => member.Status == NodeStatus.Failed);
+        AgentReply agent = Assert.IsType<AgentReply>(await survivor.RequestAsync(new GetAgentRequest()));
+        Assert.Equal(
+            [NodeStatus.Failed, NodeStatus.Failed],
+            agent.Members.Where(member => member.Id != survivor.Status.Id).Select(static member => member.Status));
+
+        void Configure(RaftServerOptions options)
+        {
+            TestBed.KeepDeadServers(options);
+            options.Address = new($"{options.Name}:1");
+            options.Transport = received =>
+            {
+                transports[options.Name] = hub.Connect(options.Address, received);
+                return transports[options.Name];
+            };
+        }
     }
 
     private async Task<IHost> StartAsync(string engine, TimeProvider time)
