@@ -33,10 +33,11 @@ public sealed class StarvationReportTests
     internal static async Task RunClustersAsync()
     {
         ListeningLogger[] logs = [new(), new(), new()];
-        await using LocalCluster tcp = await StartAsync(logs[0], static _ => { });
+        LoggerFactory[] loggers = Array.ConvertAll(logs, static log => new LoggerFactory([log.AsProvider()]));
+        await using LocalCluster tcp = await StartAsync(loggers[0], static _ => { });
         await using LocalCluster dotNext =
-            await StartAsync(logs[1], static options => options.Engine = Engines.Of(Engines.DotNext));
-        await using LocalCluster webSockets = await StartAsync(logs[2], static options =>
+            await StartAsync(loggers[1], static options => options.Engine = Engines.Of(Engines.DotNext));
+        await using LocalCluster webSockets = await StartAsync(loggers[2], static options =>
         {
             options.Address = LoopbackAddresses.Next();
             options.Transport = received => TestTransports.WebSockets(options.Address, received);
@@ -47,6 +48,7 @@ public sealed class StarvationReportTests
         Starve(() =>
         {
             lists = [.. webSockets.Servers.Concat(dotNext.Servers).Select(static one => one.RequestAsync(new GetAgentRequest()))];
+            Array.ForEach(loggers, WaitForQueuedEntries);
             warnings = string.Join(' ', logs.Select(static log =>
                 log.Lines.Count(static line => line.StartsWith("Warning: Thread-pool starvation", StringComparison.Ordinal))));
         });
@@ -56,12 +58,20 @@ public sealed class StarvationReportTests
         Console.WriteLine($"warnings: {warnings}, members alive: {alive}");
     }
 
-    private static async Task<LocalCluster> StartAsync(ListeningLogger log, Action<RaftServerOptions> configure)
+    private static async Task<LocalCluster> StartAsync(LoggerFactory loggers, Action<RaftServerOptions> configure)
     {
-        LocalCluster cluster = new(new() { Loggers = new LoggerFactory([log.AsProvider()]), Configure = configure });
+        LocalCluster cluster = new(new() { Loggers = loggers, Configure = configure });
         await cluster.StartAsync();
         await TestBed.SettledAsync(cluster);
         return cluster;
+    }
+
+    // The dispatcher's own flush needs the thread pool.
+    private static void WaitForQueuedEntries(LoggerFactory loggers)
+    {
+        ManualResetEventSlim written = new();
+        QueuedLoggerFactory.Of(loggers).Dispatcher.Post(written.Set);
+        written.Wait();
     }
 
     // Blocks every thread of the pool until the metric shows enough starvation, and the action has run.
