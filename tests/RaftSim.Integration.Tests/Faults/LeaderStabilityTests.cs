@@ -103,11 +103,14 @@ public sealed class LeaderStabilityTests
         {
             ServerReply? reply = await run.RequestAsync(start.Leader, SumMachine.Add(1), 30_000);
             await run.WaitAsync(300);
+
+            // Read first, so that every pause that can have changed these is measured.
+            (int? Leader, Term Term) current = (run.Cluster.Leader, run.Cluster.StateOf(start.Leader).Term);
             TimeSpan paused = Stopwatch.GetElapsedTime(start.Real) - RunningTime.Clock.GetElapsedTime(start.Running);
             if (target is not Engines.DotNext || paused <= _pauseMax)
             {
                 AssertEach([reply, .. replies ?? []], static one => Assert.IsType<CommandReply>(one));
-                Assert.Equal((start.Leader, start.Term), (run.Cluster.Leader, run.Cluster.StateOf(start.Leader).Term));
+                Assert.Equal((start.Leader, start.Term), (current.Leader, current.Term));
             }
         });
         FaultTest<SumMachine> test = new(static () => new())
