@@ -38,6 +38,9 @@ internal sealed record ApiOperation(IReadOnlyList<(string Method, string Path)> 
     /// <summary>Returns the permissions by name.</summary>
     public static JsonObject Permissions() => ReadDocument()["components"]!["x-permissions"]!.AsObject();
 
+    /// <summary>Returns a component, such as <c>Stale</c> of the kind <c>parameters</c>.</summary>
+    public static JsonNode Component(string kind, string name) => ReadDocument()["components"]![kind]![name]!;
+
     /// <summary>Returns all operations in the order of the document.</summary>
     public static IReadOnlyList<ApiOperation> All() =>
     [

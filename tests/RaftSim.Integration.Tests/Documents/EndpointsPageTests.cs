@@ -19,6 +19,14 @@ public sealed class EndpointsPageTests
         its response. The values are illustrative, and long lists are shortened.
         """;
 
+    private const string AboutCommon = """
+        ## Common parameters and errors
+        Each endpoint names those that apply to it. An ignored parameter is accepted for compatibility with Nomad.
+        """;
+
+    private const string ParameterHeader = "| parameter | in | type | description |\n|---|---|---|---|";
+    private const string ErrorHeader = "| error | meaning |\n|---|---|";
+
     private const string AboutPermissions = """
         ## Permissions
         Permissions apply with [access control](../guides/SECURITY.md#access-control).
@@ -38,6 +46,12 @@ public sealed class EndpointsPageTests
         "getAutopilotConfiguration", "setAutopilotConfiguration", "getAutopilotHealth", "getRaftConfiguration", "removeRaftPeer",
     ];
 
+    // The components of openapi.json that the page describes once.
+    private static readonly string[] _commonParameters = ["Stale", "Pretty", "Region", "BlockingIndex", "BlockingWait"];
+
+    private static readonly string[] _commonErrors =
+        ["BadRequest", "Forbidden", "TooSlow", "TooLarge", "TooManyQueries", "Failed", "Busy"];
+
     private static readonly (string Prefix, string Title)[] _sections =
     [
         ("/v1/operator/", "Operator"), ("/v1/status/", "Status"), ("/v1/agent/", "Agent"), ("/v1/var", "Variables"),
@@ -47,17 +61,14 @@ public sealed class EndpointsPageTests
     [Fact]
     public void The_page_shows_every_operation_of_the_OpenAPI_document()
     {
-        ApiOperation[] operations =
-        [
-            .. ApiOperation.All().OrderBy(SectionOf)
-                .ThenBy(static one => Array.IndexOf(_first, one.Id) is >= 0 and var rank ? rank : _first.Length),
-        ];
+        ApiOperation[] operations = [.. ApiOperation.All().OrderBy(SectionOf).ThenBy(RankOf)];
         string[] lines =
         [
             Introduction, "", "| endpoint | summary | [permission](#permissions) |", "|---|---|---|",
             .. operations.Select(static one =>
                 $"| [`{TitleOf(one)}`](#{AnchorOf(one)}) | {Text(one.Node["summary"])} | `{one.Permission}` |"),
             "",
+            .. CommonSection(operations),
             .. operations.GroupBy(SectionOf)
                 .SelectMany(static section => section.SelectMany(Entry).Prepend($"## {_sections[section.Key].Title}\n")),
             AboutPermissions,
@@ -71,6 +82,12 @@ public sealed class EndpointsPageTests
     private static int SectionOf(ApiOperation operation) =>
         Array.FindIndex(_sections, section => operation.Routes[0].Path.StartsWith(section.Prefix, StringComparison.Ordinal));
 
+    private static int RankOf(ApiOperation operation)
+    {
+        int rank = Array.IndexOf(_first, operation.Id);
+        return rank >= 0 ? rank : _first.Length;
+    }
+
     private static string TitleOf(ApiOperation operation) => $"{operation.Routes[0].Method} {operation.Routes[0].Path}";
 
     private static string AnchorOf(ApiOperation operation) => string.Concat(TitleOf(operation).Replace(' ', '-')
@@ -80,6 +97,17 @@ public sealed class EndpointsPageTests
 
     private static string Code(JsonNode? text) => text is null ? "" : $"`{text}`";
 
+    private static IEnumerable<string> CommonSection(ApiOperation[] operations)
+    {
+        IEnumerable<JsonNode> parameters = _commonParameters.Select(static name => ApiOperation.Component("parameters", name));
+        IEnumerable<string> errors = operations.SelectMany(static one => one.Responses)
+            .Where(static response => IsCommon(response.Node))
+            .Select(ErrorRow)
+            .Distinct(StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal);
+        return [AboutCommon, "", .. Table(ParameterHeader, parameters.Select(ParameterRow)), .. Table(ErrorHeader, errors)];
+    }
+
     private static IEnumerable<string> Entry(ApiOperation operation) =>
     [
         $"### {TitleOf(operation)}",
@@ -88,29 +116,51 @@ public sealed class EndpointsPageTests
         $"Permission: [`{operation.Permission}`](#permissions)."
             + string.Concat(operation.Routes.Skip(1).Select(static route => $" Also served as `{route.Method} {route.Path}`.")),
         "",
-        .. Parameters(operation),
+        CommonLine(operation),
+        "",
+        .. Table(ParameterHeader, operation.Parameters.Where(static one => !IsCommon(one) && !IsIgnored(one))
+            .Select(ParameterRow)),
         .. Fields(operation),
         "```sh", Command(operation), "```", "",
         .. Success(operation),
-        "| error | meaning |", "|---|---|",
-        .. operation.Responses.Skip(1).Select(static error => $"| {error.Status} | {Text(error.Node["description"])} |"),
-        "",
+        .. Table(ErrorHeader, operation.Responses.Skip(1).Where(static error => !IsCommon(error.Node)).Select(ErrorRow)),
     ];
 
-    private static IEnumerable<string> Parameters(ApiOperation operation)
+    private static string CommonLine(ApiOperation operation)
     {
-        ILookup<bool, JsonNode> byEffect =
-            operation.Parameters.ToLookup(static one => Text(one["description"]) is not "No effect");
-        string ignored = string.Join(", ", byEffect[false].Select(static one => Code(one["name"])));
-        return byEffect.Count == 0 ? ["No parameters.", ""] :
-        [
-            "| parameter | in | type | description |", "|---|---|---|---|",
-            .. byEffect[true].Select(static one => $"| {Code(one["name"])}{(IsRequired(one) ? " (required)" : "")} "
-                + $"| {one["in"]} | {TypeOf(one["schema"]!)} | {Text(one["description"])} |"),
-            .. ignored.Length > 0 ? [$"| {ignored} | query | | No effect |"] : Array.Empty<string>(),
-            "",
-        ];
+        IEnumerable<string> errors = operation.Responses.Where(static one => IsCommon(one.Node)).Select(static one => one.Status);
+        string line = Sentence("Common parameters", operation.Parameters.Where(IsCommon).Select(NameOf))
+            + Sentence("Ignored parameters", operation.Parameters.Where(IsIgnored).Select(NameOf))
+            + Sentence("[Common errors](#common-parameters-and-errors)", errors);
+        return line.TrimEnd();
     }
+
+    private static string Sentence(string label, IEnumerable<string> items)
+    {
+        string list = string.Join(", ", items);
+        return list.Length == 0 ? "" : $"{label}: {list}. ";
+    }
+
+    private static string[] Table(string header, IEnumerable<string> rows)
+    {
+        string body = string.Join('\n', rows);
+        return body.Length == 0 ? [] : [header, body, ""];
+    }
+
+    private static string ParameterRow(JsonNode parameter) =>
+        $"| {NameOf(parameter)}{(IsRequired(parameter) ? " (required)" : "")} "
+        + $"| {parameter["in"]} | {TypeOf(parameter["schema"]!)} | {Text(parameter["description"])} |";
+
+    private static string ErrorRow((string Status, JsonNode Node) error) =>
+        $"| {error.Status} | {Text(error.Node["description"])} |";
+
+    private static string NameOf(JsonNode parameter) => Code(parameter["name"]);
+
+    // An inline parameter is an item of an array, and so has no property name.
+    private static bool IsCommon(JsonNode node) => node.Parent is JsonObject
+        && _commonParameters.Concat(_commonErrors).Contains(node.GetPropertyName(), StringComparer.Ordinal);
+
+    private static bool IsIgnored(JsonNode parameter) => Text(parameter["description"]) is "No effect";
 
     private static bool IsRequired(JsonNode node) => (bool?)node["required"] ?? false;
 
