@@ -27,12 +27,25 @@ internal sealed class ClusterBootstrap(
     /// </summary>
     public bool AgreesToBootstrap => self.HasEmptyLog && self.Raft.Leader.IsNone && _hasDelayElapsed && !joinState.IsJoining;
 
+    /// <summary>When the formation delay ends, for a server that still waits for that.</summary>
+    public MonoTime DelayDeadline => _hasDelayElapsed || !self.HasEmptyLog
+        ? MonoTime.Never
+        : self.Listening.Deadline(self.StartedAt, self.Options.FormationDelay);
+
+    /// <summary>Ends the formation delay if it is due. The next announcement tells the designated writer.</summary>
+    public void Tick(MonoTime now)
+    {
+        if (now >= DelayDeadline)
+        {
+            _hasDelayElapsed = true;
+        }
+    }
+
     /// <summary>
     /// Writes the initial configuration if this server is the designated writer and all peers agree. Returns whether it did.
     /// </summary>
-    public bool TryBegin(bool canBootstrap, MonoTime now)
+    public bool TryBegin(bool canBootstrap)
     {
-        _hasDelayElapsed = self.Listening.Elapsed(self.StartedAt, now) >= self.Options.FormationDelay;
         if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
             || First.TryForm(out _) is not { } configuration || !CheckDistinctNames(configuration)
             || !(self.Options.BootstrapsWithoutVoter || CheckHasVoter(configuration)))

@@ -63,7 +63,7 @@ internal sealed class Discovery
     public DuplicateIdentityDetector Duplicates { get; }
 
     /// <summary>When <see cref="Tick"/> is due.</summary>
-    public MonoTime NextDeadline => MonoTime.Min(_announceAt, _peerUpdateAt);
+    public MonoTime NextDeadline => MonoTime.Min(MonoTime.Min(_announceAt, _peerUpdateAt), _bootstrap.DelayDeadline);
 
     /// <summary>Starts discovery. Returns whether this server has started to bootstrap a cluster.</summary>
     public bool Start(MonoTime now)
@@ -77,14 +77,16 @@ internal sealed class Discovery
                 + "in case it had one before");
         }
 
-        return _bootstrap.TryBegin(Joining.CanBootstrap, now);
+        _bootstrap.Tick(now);
+        return _bootstrap.TryBegin(Joining.CanBootstrap);
     }
 
     /// <summary>Announces this server. Returns whether it has started to bootstrap a cluster.</summary>
     public bool Tick(MonoTime now)
     {
+        _bootstrap.Tick(now);
         SendAnnouncements(now);
-        return _bootstrap.TryBegin(Joining.CanBootstrap, now);
+        return _bootstrap.TryBegin(Joining.CanBootstrap);
     }
 
     /// <summary>Handles the announcement of another server.</summary>
@@ -149,8 +151,7 @@ internal sealed class Discovery
         if (Joining.CanBootstrap && (announcement.Intent != JoinIntent.Asks || _members.IsInitialPeer(envelope.FromAddress)))
         {
             _bootstrap.ReportBlockedReason(envelope, announcement);
-            return _bootstrap.TryBegin(
-                Joining.CanBootstrap, now) ? AnnouncementOutcome.BootstrapStarted : AnnouncementOutcome.None;
+            return _bootstrap.TryBegin(Joining.CanBootstrap) ? AnnouncementOutcome.BootstrapStarted : AnnouncementOutcome.None;
         }
 
         return AnnouncementOutcome.None;

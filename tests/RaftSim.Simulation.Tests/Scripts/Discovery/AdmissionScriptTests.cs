@@ -17,6 +17,24 @@ public sealed class AdmissionScriptTests : FormedClusterTests
     [Seeds(40, 400)]
     public void Servers_form_a_cluster(ulong seed) => new Founders(new(seed), Members).Form();
 
+    // No periodic announcement is due then.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_cluster_forms_as_soon_as_the_last_formation_delay_ends(int last)
+    {
+        DiscoveryCluster cluster = new(seed: 1);
+        Duration delay = Duration.Seconds(3);
+        foreach (int server in Members.Where(server => server != last).Append(last))
+        {
+            cluster.World.RunFor(Soon * 2);
+            cluster.Start(server, Members, options => options with { FormationDelay = delay, AnnounceInterval = delay * 2 });
+        }
+
+        cluster.Forbid(() => !cluster.IsEmpty(0), delay - Soon, "a cluster forms before the delay has passed");
+        cluster.Await(() => !cluster.IsEmpty(0), Soon * 2, "no cluster forms at the end of the delay");
+    }
+
     // The check in ForeignClusterFaults detects that a foreign server was admitted.
     [Fact]
     public void An_admitted_foreign_server_fails_the_world()
