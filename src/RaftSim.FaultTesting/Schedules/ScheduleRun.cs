@@ -96,6 +96,10 @@ internal sealed class ScheduleRun
         await Cluster.StartAsync();
         await RequireAsync("the servers did not form a cluster", async () =>
             Cluster.Leader is int leader && Members.Length == Cluster.Count && await IsServingAsync(leader));
+
+        // A majority suffices for that, but the first check may look at any server's configuration.
+        await RequireAsync("a server did not apply the initial configuration", () =>
+            Task.FromResult(Array.TrueForAll(Members, server => Cluster.StateOf(server).Applied > LogIndex.Zero)));
         Array.ForEach(Members, Clients.Start);
     }
 
