@@ -2,6 +2,8 @@
 import argparse
 import json
 import re
+import resource
+import shutil
 import signal
 import subprocess
 import sys
@@ -31,6 +33,15 @@ class PlainNomad(NomadCluster):
         return [*command[:3], plain, *command[4:]]
 
 
+class DefaultRaftSim(RaftSimCluster):
+    """With the default timeouts, which the tests relax."""
+    options = ()
+
+    def command_of(self, server):
+        command = super().command_of(server)
+        return [*command[:command.index("--election-timeout")], *self.options]
+
+
 def fill(cluster):
     cluster.settle()
 
@@ -55,6 +66,38 @@ def milliseconds(cluster, program):
     start = time.perf_counter()
     assert cluster.run(cluster.roles["leader"], ["var", "get", "app/00001"], program).status == "exit 0"
     return (time.perf_counter() - start) * 1000
+
+
+def cpu_of_ended_children():
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def time_start(cluster):
+    """Returns the seconds until a new cluster is healthy, and the CPU time of each server until then."""
+    def is_healthy():
+        health = cluster.read(cluster.servers[0], "/v1/operator/autopilot/health")
+        return health and health["FailureTolerance"] == 1
+
+    cpu = cpu_of_ended_children()
+    start = time.perf_counter()
+    cluster.start()
+    cluster.wait_until("a healthy cluster", is_healthy)
+    elapsed = time.perf_counter() - start
+    cluster.kill(cluster.servers)
+    for server in cluster.servers:
+        shutil.rmtree(cluster.folder / server.name)
+    return elapsed, (cpu_of_ended_children() - cpu) / len(cluster.servers)
+
+
+def race_starts(clusters, given):
+    print_header(["healthy after, in s (CPU of each)", *(f"`{cluster.folder.name}`" for cluster in clusters)])
+    for flags in ((), ("--formation-delay", "0s")):
+        for cluster in clusters[1:]:
+            cluster.options = flags
+        turns = [[time_start(cluster) for cluster in clusters] for _ in range(given.turns)]
+        cells = [f"{median(one[0] for one in runs):.1f} ({median(one[1] for one in runs):.2f})" for runs in zip(*turns)]
+        print(f"| {' '.join(flags) or 'defaults'} | {' | '.join(cells)} |", flush=True)
 
 
 def print_header(titles):
@@ -91,14 +134,19 @@ if __name__ == "__main__":
         parser.add_argument(name)
     parser.add_argument("--turns", type=int, default=5)
     parser.add_argument("--against", action="append", default=[], type=lambda path: Path(path).resolve())
+    parser.add_argument("--start", action="store_true")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     builds = [("", options.program), *((f"-other{number}", path) for number, path in enumerate(options.against, 1))]
+    kind = DefaultRaftSim if options.start else RaftSimCluster
     contestants = [PlainNomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
-        RaftSimCluster(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
+        kind(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
         for suffix, program in builds for engine in ("builtin", "dotnext")]
     try:
-        race(contestants, options)
+        if options.start:
+            race_starts(contestants, options)
+        else:
+            race(contestants, options)
     finally:
         for one in contestants:
             one.kill(one.servers)
