@@ -14,7 +14,8 @@ public sealed class SqliteStore : IDiskStateMachine
 
     public byte[]? Open(string folder)
     {
-        string[] files = Directory.GetFiles(_folder = folder);
+        _folder = folder;
+        string[] files = Directory.GetFiles(folder);
         string state = files.Where(file => Path.GetExtension(file) is ".db").Max(StringComparer.Ordinal) ?? NewFile(".db");
         _lastFile = long.Parse(Path.GetFileNameWithoutExtension(state), provider: null);
         Array.ForEach(Array.FindAll(files, file => !file.StartsWith(state, StringComparison.Ordinal)), File.Delete);
@@ -62,10 +63,15 @@ public sealed class SqliteStore : IDiskStateMachine
     }
 
     // Setting the version is a write, so SQLite syncs the directory and whatever a killed process has left in the WAL.
-    private void Use(string file) => Run(_db = Connect(_state = file, "PRAGMA journal_mode = WAL"), """
-        CREATE TABLE IF NOT EXISTS items (key BLOB PRIMARY KEY, writes INTEGER, value BLOB);
-        CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, data BLOB); PRAGMA user_version = 1; BEGIN
-        """);
+    private void Use(string file)
+    {
+        _state = file;
+        _db = Connect(file, "PRAGMA journal_mode = WAL");
+        Run(_db, """
+            CREATE TABLE IF NOT EXISTS items (key BLOB PRIMARY KEY, writes INTEGER, value BLOB);
+            CREATE TABLE IF NOT EXISTS checkpoint (id INTEGER PRIMARY KEY, data BLOB); PRAGMA user_version = 1; BEGIN
+            """);
+    }
 
     // Without fullfsync, macOS leaves a commit in the cache of the drive.
     private static SqliteConnection Connect(string file, string sql)
@@ -85,7 +91,12 @@ public sealed class SqliteStore : IDiskStateMachine
     {
         private readonly string _source = store._state;
 
-        public int Read(Span<byte> buffer) => (file ??= Copy()).Read(buffer);
+        public int Read(Span<byte> buffer)
+        {
+            file ??= Copy();
+            return file.Read(buffer);
+        }
+
         public void Dispose() { file?.Dispose(); reader.Dispose(); File.Delete(spare); store.DeleteIfReplaced(_source); }
 
         private FileStream Copy()               // needed only while an earlier snapshot keeps the WAL from being emptied
