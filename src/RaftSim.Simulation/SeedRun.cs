@@ -242,7 +242,8 @@ internal sealed class SeedRun(SimWorld world)
         // A fatal command stops a cluster until all of its servers are back.
         bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
             && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
-        UnderFaults = _duringFaults = expectsProgress && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
+        _duringFaults = expectsProgress && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
+        UnderFaults = _duringFaults;
         world.RunFor(Length);
         world.Checkers.Times.End();
         if (QuietPeriod() is { Nanos: > 0 } quiet)

@@ -101,13 +101,18 @@ internal sealed class WorldCheckers(SimWorld world)
         new ConfigurationSafety(world.Configurations.Decode),
     ];
 
-    private IChecker[] StateMachineCheckers() =>
-    [
-        new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
-        new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
-        Watches = new(Order.ToLogIndex), Checksums = new(world), StatesOnDisk =
-            new(world), new FinalChecksumCheck(world), .. StartJobs(),
-    ];
+    private IChecker[] StateMachineCheckers()
+    {
+        Watches = new(Order.ToLogIndex);
+        Checksums = new(world);
+        StatesOnDisk = new(world);
+        return
+        [
+            new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
+            new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
+            Watches, Checksums, StatesOnDisk, new FinalChecksumCheck(world), .. StartJobs(),
+        ];
+    }
 
     private IChecker[] AutopilotCheckers(SettingsHistory settings)
     {
@@ -130,25 +135,30 @@ internal sealed class WorldCheckers(SimWorld world)
         .. world.Options.OldRelease is { } old ? [new MixedVersionChecker(world, old.Level)] : Array.Empty<IChecker>(),
     ];
 
-    private IChecker[] LivenessCheckers() =>
-    [
-        new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = world.AddressOf },
-        new CallersAnswered(ClockOf, TimeoutOf, IsApplying),
-        new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf),
-        new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue), new StepDownChecker(ClockOf, TimeoutOf),
-        Reconnections = new(world),
-    ];
+    private IChecker[] LivenessCheckers()
+    {
+        Reconnections = new(world);
+        return
+        [
+            new ElectionsBegin(ClockOf, TimeoutOf) { AddressOf = world.AddressOf },
+            new CallersAnswered(ClockOf, TimeoutOf, IsApplying),
+            new VoteLiveness(ClockOf, TimeoutOf, number => world.At(number).Options.ReadLease), new CommitLiveness(ClockOf),
+            new ResponseLiveness(ClockOf, TimeoutOf, CouldReply, IsRequestOverdue), new StepDownChecker(ClockOf, TimeoutOf),
+            Reconnections,
+        ];
+    }
 
     private IChecker[] ReplyCheckers(SettingsHistory settings)
     {
         AclRecordChecker records = new(world, History);
         Linearizability commands = Find<Linearizability>()!;
+        Replies = new(world, History, settings);
+        Saves = new(world, History, settings, records, commands);
         return
         [
             new ReadsSeeCommits(History), new OperatorReplyChecker(History, _lastObserved), new ReadQuorum(world),
-            Replies = new(world, History, settings), .. Replies.ReplyCheckers, new FaultFreeRequestCheck(world),
-            records, new TokenAuthChecker(History, records), Saves = new(world, History, settings, records, commands),
-            new RestoreReplyChecker(world, History, Saves),
+            Replies, .. Replies.ReplyCheckers, new FaultFreeRequestCheck(world),
+            records, new TokenAuthChecker(History, records), Saves, new RestoreReplyChecker(world, History, Saves),
         ];
     }
 

@@ -143,18 +143,24 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
             case 1:
                 files[name] = bytes[..at];
                 return $"{name} is truncated after {at} bytes";
-            case 2 when Pick(names, random) is var source && source != name:
+            case 2:
+                FileId source = Pick(names, random);
+                if (source == name)
+                {
+                    break;
+                }
+
                 files[name] = files[source];
                 return $"{name} is overwritten by {source}";
             case 3 when foreign.Keys.Where(IsFinished).ToArray() is [_, ..] others:
                 FileId foreignFile = others.Contains(name) ? name : Pick(others, random);
                 files[foreignFile] = foreign[foreignFile];
                 return $"{foreignFile} comes from another data directory";
-            default:
-                files[name] = [.. bytes];
-                files[name][at] ^= (byte)(1 << (int)random.Below(8));
-                return $"a bit of {name} is flipped at offset {at}";
         }
+
+        files[name] = [.. bytes];
+        files[name][at] ^= (byte)(1 << (int)random.Below(8));
+        return $"a bit of {name} is flipped at offset {at}";
     }
 
     private static bool IsFinished(FileId file) => !file.Name.EndsWith(".tmp", StringComparison.Ordinal);

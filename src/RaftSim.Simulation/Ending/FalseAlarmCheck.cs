@@ -44,7 +44,7 @@ internal sealed class FalseAlarmCheck(SimWorld world)
                 : Verdict.Keep;
         SimRequest transfer = world.Request(old, new TransferLeadershipRequest(null, null));
         AutopilotState? first = null;
-        bool hasEnded = world.RunUntil(() => transfer.Reply is ErrorReply || (first = FirstAfter(term)) is not null, _bound);
+        bool hasEnded = world.RunUntil(PollTransfer, _bound);
         world.Network.Rule = rule;
         if (hasEnded && first is not null)
         {
@@ -54,6 +54,17 @@ internal sealed class FalseAlarmCheck(SimWorld world)
                 world.Fail(Name, $"leadership moved from server {old} to server {world.Leader} in a healthy cluster, and the "
                     + $"first state of the new leader is unhealthy: {Liveness.Describe(world)}");
             }
+        }
+
+        bool PollTransfer()
+        {
+            if (transfer.Reply is ErrorReply)
+            {
+                return true;
+            }
+
+            first = FirstAfter(term);
+            return first is not null;
         }
     }
 

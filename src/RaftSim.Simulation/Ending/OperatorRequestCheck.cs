@@ -104,7 +104,8 @@ internal sealed class OperatorRequestCheck(SimWorld world)
             return null;
         }
 
-        SimRequest sent = _last = world.Request(server, request);
+        SimRequest sent = world.Request(server, request);
+        _last = sent;
         world.RunUntil(() => sent.IsOver, _timeout);
         return sent.Reply;
     }

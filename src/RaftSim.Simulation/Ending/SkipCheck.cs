@@ -65,7 +65,8 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
     private void StartWithBadSetting(int server)
     {
         World.Kill(server);
-        string setting = World.At(server).SkipCommands = random.Chance(1, 2) ? "1-00000000" : "999999999-00000000";
+        string setting = random.Chance(1, 2) ? "1-00000000" : "999999999-00000000";
+        World.At(server).SkipCommands = setting;
         _warningServer = null;
         World.Restart(server);
         Write(server);

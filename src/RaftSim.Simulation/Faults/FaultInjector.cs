@@ -64,11 +64,15 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     public bool MustInject(FaultKind kind) => !plan.IsSwarm && world.Faults[kind] == 0;
 
     /// <summary>Returns the access control of a server; null if the server is down.</summary>
-    public SimAccessControl? AccessControlOf(int server) => _accessControls[server] = _accessControls[server] switch
+    public SimAccessControl? AccessControlOf(int server)
     {
-        { IsRunning: true } open => open,
-        _ => world.IsUp(server) ? new SimAccessControl(world, server) : null,
-    };
+        if (_accessControls[server] is not { IsRunning: true })
+        {
+            _accessControls[server] = world.IsUp(server) ? new SimAccessControl(world, server) : null;
+        }
+
+        return _accessControls[server];
+    }
 
     /// <summary>Returns whether the remaining servers can make progress.</summary>
     public bool IsRecoverable() => _budget.IsRecoverable();

@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Faults;
@@ -78,10 +79,16 @@ internal static class PolicyFaults
         }
     }
 
-    private static bool HasLostVote(SimWorld world, ServerId id) => world.Leader is int leader
-        && world.Status(leader) is var status
-        && !status.Configuration.IsVoter(id)
-        && status.ConfigurationIndex <= status.Commit;
+    private static bool HasLostVote(SimWorld world, ServerId id)
+    {
+        if (world.Leader is not int leader)
+        {
+            return false;
+        }
+
+        RaftStatus status = world.Status(leader);
+        return !status.Configuration.IsVoter(id) && status.ConfigurationIndex <= status.Commit;
+    }
 
     // In half of the cases injects only during promotions, demotions or the leadership transfer; otherwise also while the upgrade
     // awaits new voters.

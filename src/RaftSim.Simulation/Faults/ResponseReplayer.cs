@@ -21,7 +21,13 @@ internal sealed class ResponseReplayer(SimWorld world)
             return;
         }
 
-        Queue<(int From, Envelope Envelope)> recorded = _sent[to] ??= new Queue<(int, Envelope)>(RecordedMax);
+        Queue<(int From, Envelope Envelope)>? recorded = _sent[to];
+        if (recorded is null)
+        {
+            recorded = new(RecordedMax);
+            _sent[to] = recorded;
+        }
+
         if (recorded.Count == RecordedMax)
         {
             recorded.Dequeue();

@@ -102,7 +102,7 @@ internal static class RestoreFaults
 
         private void Plan(LogIndex id)
         {
-            byte[] state = saved.Content[..^(_error == OperatorError.Truncates ? 1 : 0)].ToArray();
+            byte[] state = _error == OperatorError.Truncates ? saved.Content[..^1].ToArray() : saved.Content.ToArray();
             if (_error == OperatorError.Corrupts)
             {
                 // The last byte of the manifest's length, or its first tag. The archive's checksum covers all other corruption.
@@ -125,7 +125,12 @@ internal static class RestoreFaults
             }
 
             // One in three states counts as coming from another cluster, with a longer log.
-            LogIndex savedIndex = saved.Last.Index + (draw.PerMille(RestoreKey.IsForeign, 333) ? 100_000UL : 0);
+            LogIndex savedIndex = saved.Last.Index;
+            if (draw.PerMille(RestoreKey.IsForeign, 333))
+            {
+                savedIndex += 100_000UL;
+            }
+
             _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Commit, id, (ulong)parts) { SavedIndex = savedIndex }));
             int at = draw.Below(RestoreKey.LastStep, _steps.Count);
             switch (_error)

@@ -58,9 +58,10 @@ internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Dra
         return
         [
             .. Enumerable.Range(0, world.ServerCount)
-                .Where(server => world.IsUp(server) && world.Status(server).Self is var id
-                    && configuration.IsVoter(id) && (side.Voters.Contains(id) || side.NonVoters.Contains(id)))
+                .Where(server => world.IsUp(server) && IsVoterOnSide(world.Status(server).Self))
                 .OrderBy(server => server == leader).ThenBy(server => draw.At(server).Key),
         ];
+
+        bool IsVoterOnSide(ServerId id) => configuration.IsVoter(id) && (side.Voters.Contains(id) || side.NonVoters.Contains(id));
     }
 }

@@ -142,7 +142,10 @@ internal sealed class Links(SimWorld world)
         foreach (int server in servers)
         {
             world.At(server).Impairments++;
-            world.At(server).GrayFailures += isCut ? 0 : 1;
+            if (!isCut)
+            {
+                world.At(server).GrayFailures++;
+            }
         }
     }
 
@@ -151,7 +154,11 @@ internal sealed class Links(SimWorld world)
         foreach (int server in servers)
         {
             world.At(server).Impairments--;
-            world.At(server).GrayFailures -= isCut ? 0 : 1;
+            if (!isCut)
+            {
+                world.At(server).GrayFailures--;
+            }
+
             world.Processes.MarkDisturbed(world.At(server));
         }
     }

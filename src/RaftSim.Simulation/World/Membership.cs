@@ -213,7 +213,8 @@ internal sealed class Membership(SimWorld world)
         int upgradeBound = world.Options.Newcomers == 0
             ? world.ServerCount
             : Math.Min(world.ServerCount - world.Options.Newcomers, world.Options.Newcomers);
-        return zones.Count == 0 ? upgradeBound : Math.Min(upgradeBound, zones.Count + (unzoned > 0 ? 1 : 0));
+        int zoneBound = unzoned > 0 ? zones.Count + 1 : zones.Count;
+        return zones.Count == 0 ? upgradeBound : Math.Min(upgradeBound, zoneBound);
     }
 
     private ServerAddress AnyMember(int joining)

@@ -31,9 +31,16 @@ internal sealed class SharedConfigurations
         return ConfigurationWire.Encode(configuration);
     }
 
-    private Configuration Decode(ReadOnlyMemory<byte> bytes) => _decoded.TryFind(bytes, out Configuration cached)
-        ? cached
-        : _decoded[bytes.ToArray()] = ConfigurationWire.Decode(bytes, Intern);
+    private Configuration Decode(ReadOnlyMemory<byte> bytes)
+    {
+        if (!_decoded.TryFind(bytes, out Configuration configuration))
+        {
+            configuration = ConfigurationWire.Decode(bytes, Intern);
+            _decoded[bytes.ToArray()] = configuration;
+        }
+
+        return configuration;
+    }
 
     private string Intern(string text) => _interned.TryFind(text, out string cached) ? cached : text;
 

@@ -262,8 +262,15 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>
     /// Returns the server's monotonic time. The last result is cached, because many checkers read it in the same step.
     /// </summary>
-    public MonoTime TimeAt(long simTime) =>
-        (_cached.SimTime == simTime ? _cached : _cached = (simTime, Clock.At(simTime))).LocalTime;
+    public MonoTime TimeAt(long simTime)
+    {
+        if (_cached.SimTime != simTime)
+        {
+            _cached = (simTime, Clock.At(simTime));
+        }
+
+        return _cached.LocalTime;
+    }
 
     public void Enqueue(in ServerInput input)
     {

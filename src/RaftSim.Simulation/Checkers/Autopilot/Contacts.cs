@@ -176,7 +176,13 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
             ResetIfRestarted(incarnation);
             if (_last is null || _last.Key != key)
             {
-                _last = _senders.TryFind(key, out Sender sender) ? sender : _senders[key] = new Sender(key);
+                if (!_senders.TryFind(key, out Sender sender))
+                {
+                    sender = new Sender(key);
+                    _senders[key] = sender;
+                }
+
+                _last = sender;
             }
 
             _last.From = from;

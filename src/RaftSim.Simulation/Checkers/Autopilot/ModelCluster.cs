@@ -166,8 +166,11 @@ internal sealed class ModelCluster
     public bool IsOlder(ModelMember server) => server.IsOutdated && !Config.DisableUpgradeMigration;
 
     /// <summary>Returns whether a majority of the other voters is healthy.</summary>
-    public bool CanDemote(ModelMember voter) =>
-        HealthyVoters - (voter.IsHealthy ? 1 : 0) >= ReferenceRules.Majority(Voters.Length - 1);
+    public bool CanDemote(ModelMember voter)
+    {
+        int remainingHealthy = voter.IsHealthy ? HealthyVoters - 1 : HealthyVoters;
+        return remainingHealthy >= ReferenceRules.Majority(Voters.Length - 1);
+    }
 
     private static IEnumerable<IGrouping<string, ModelMember>> ByZone(IEnumerable<ModelMember> servers) => servers
         .Where(static one => one.Zone.Length > 0)

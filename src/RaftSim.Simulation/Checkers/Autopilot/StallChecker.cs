@@ -31,9 +31,12 @@ internal sealed class StallChecker
             if (_lags.TryGetValue(id, out Lag known) && known.Index == stats.LastIndex)
             {
                 // A report is certainly new if its LastContact differs.
-                lag = before.Find(id) is { } old
-                    ? known with { Reports = known.Reports + (old.Stats.LastContact == stats.LastContact ? 0 : 1) }
-                    : known with { Reports = 0 };
+                lag = before.Find(id) switch
+                {
+                    null => known with { Reports = 0 },
+                    { } old when old.Stats.LastContact == stats.LastContact => known,
+                    _ => known with { Reports = known.Reports + 1 },
+                };
             }
 
             if (stats.LastIndex < commit)

@@ -93,7 +93,12 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
     // An unhealthy voter may be demoted before its successor is promoted.
     private static string? QuorumError(ModelCluster view, ModelMember demoted)
     {
-        int remaining = view.Voters.Length - 1 + (demoted.IsHealthy ? 0 : view.Members.Count(static one => one.IsPromotable));
+        int remaining = view.Voters.Length - 1;
+        if (!demoted.IsHealthy)
+        {
+            remaining += view.Members.Count(static one => one.IsPromotable);
+        }
+
         bool isProtected = !demoted.IsHealthy || !(demoted.IsReadReplica || view.Config.EnableRedundancyZones);
         if (!view.CanDemote(demoted))
         {

@@ -97,9 +97,13 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
             throw new ViolationException(checker, $"{claim} the records of index {index}, where none were changed");
         }
 
-        return Model.AsOf(lowerBound).Index is var required && required > index
-            ? throw new ViolationException(checker, $"{claim} the records of index {index}, but misses the change at {required}")
-            : version;
+        LogIndex required = Model.AsOf(lowerBound).Index;
+        if (required > index)
+        {
+            throw new ViolationException(checker, $"{claim} the records of index {index}, but misses the change at {required}");
+        }
+
+        return version;
     }
 
     private static string Describe(IReadOnlyList<RecordWrite> writes) => "the write of " + string.Join(", ", writes.Select(
@@ -145,7 +149,8 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
     {
         for (int i = _deferred.Count - 1; i >= 0; i--)
         {
-            if (_deferred[i] is var (index, deferred) && index <= _replayed)
+            (LogIndex index, ReplyObservation deferred) = _deferred[i];
+            if (index <= _replayed)
             {
                 _deferred.RemoveAt(i);
                 HasJudged = true;

@@ -313,7 +313,9 @@ public static class HistorySearch
 
             if (changesState && _isProduced.Add((_firstEqual[operation], next), true))
             {
-                (_produced[_firstEqual[operation]] ??= []).Add(next);
+                List<TState> produced = _produced[_firstEqual[operation]] ?? [];
+                produced.Add(next);
+                _produced[_firstEqual[operation]] = produced;
             }
 
             Flip(operation);

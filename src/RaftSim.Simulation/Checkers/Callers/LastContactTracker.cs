@@ -78,7 +78,8 @@ internal sealed class LastContactTracker
     {
         if (!_byDisk.TryFind(envelope.FromDisk, out List<PeerContact> peers))
         {
-            _byDisk[envelope.FromDisk] = peers = [];
+            peers = [];
+            _byDisk[envelope.FromDisk] = peers;
         }
 
         foreach (PeerContact known in peers)

@@ -212,8 +212,9 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     private void ApplyRestores(LogIndex through)
     {
         while (KnowsResults && _restored < history.Restores.Committed.Count
-            && history.Restores.Committed[_restored] is var next && next.Index <= through)
+            && history.Restores.Committed[_restored].Index <= through)
         {
+            RestoreHistory.CompletedRestore next = history.Restores.Committed[_restored];
             _restored++;
             ReadOnlySpan<byte> state = next.State.AsSpan()[^TallyMachine.StateBytes..];
             using ISnapshotSink sink = _tally.BeginRestore();

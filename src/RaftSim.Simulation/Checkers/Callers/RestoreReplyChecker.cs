@@ -124,7 +124,12 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
     private void Replay(RestoreHistory.Step entry)
     {
         RestoreStep step = entry.Command.Step;
-        OpenRestore open = _open = step.Verb == RestoreVerb.Begin ? new(entry.Index, entry.Term, world.Now) : _open!;
+        if (step.Verb == RestoreVerb.Begin)
+        {
+            _open = new(entry.Index, entry.Term, world.Now);
+        }
+
+        OpenRestore open = _open!;
         bool? isValid = IsValid(entry, open);
         string described = Describe(step, entry.Command.Payload);
         if (isValid != false)
@@ -143,10 +148,14 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
             throw new ViolationException(Name, $"restore {open.Name} was committed at index {entry.Index} without verification");
         }
 
-        if (step.Verb == RestoreVerb.Abandon && !_abandoned.Contains(open.Name)
-            && open.LongestIdle(world.Now) is var idle && idle < _idleTimeoutMin)
+        if (step.Verb == RestoreVerb.Abandon && !_abandoned.Contains(open.Name))
         {
-            throw new ViolationException(Name, $"the leader dropped restore {open.Name} after a pause of only {idle.Rounded()}");
+            Duration idle = open.LongestIdle(world.Now);
+            if (idle < _idleTimeoutMin)
+            {
+                throw new ViolationException(
+                    Name, $"the leader dropped restore {open.Name} after a pause of only {idle.Rounded()}");
+            }
         }
 
         if (step.Verb == RestoreVerb.Verify && isValid != false && open.Verified?.Parts != step.Number)

@@ -58,7 +58,8 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
 
         if (_leaders[observation.Server] is not { } leader || leader.Status.Term != now.Term)
         {
-            leader = _leaders[observation.Server] = new Leader(observation.Disk) { HeardAt = clock(observation.Server) };
+            leader = new Leader(observation.Disk) { HeardAt = clock(observation.Server) };
+            _leaders[observation.Server] = leader;
         }
 
         leader.Update(observation);
@@ -118,8 +119,13 @@ internal sealed class CommitLiveness(Func<int, MonoTime> clock) : IChecker
         public bool TryAdvance(out LogIndex quorumIndex)
         {
             LogIndex before = _quorumIndex;
-            quorumIndex = _quorumIndex = _isDirty ? QuorumIndex() : before;
-            _isDirty = false;
+            if (_isDirty)
+            {
+                _quorumIndex = QuorumIndex();
+                _isDirty = false;
+            }
+
+            quorumIndex = _quorumIndex;
             return quorumIndex > before;
         }
 

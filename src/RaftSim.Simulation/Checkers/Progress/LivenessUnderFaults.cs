@@ -202,7 +202,12 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         }
 
         Array.Sort(_durable, 0, count);
-        ulong progress = world.Committed.Value + (count > 0 ? _durable[(count - 1) / 2] : 0);
+        ulong progress = world.Committed.Value;
+        if (count > 0)
+        {
+            progress += _durable[(count - 1) / 2];
+        }
+
         (int, int, LogIndex, Configuration)? progressOf =
             leader is null ? null : (leader.Number, leader.Incarnation, leader.Status.ConfigurationIndex, configuration!);
         if (progressOf != _progressOf)

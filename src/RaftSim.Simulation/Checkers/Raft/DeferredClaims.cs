@@ -92,7 +92,8 @@ internal sealed class DeferredClaims
         }
 
         HasAny = false;
-        Acknowledged = Commit = LogIndex.Zero;
+        Acknowledged = LogIndex.Zero;
+        Commit = LogIndex.Zero;
         ClaimsLeadership = false;
         TimeoutNowTarget = default;
         PreVotePosition = null;

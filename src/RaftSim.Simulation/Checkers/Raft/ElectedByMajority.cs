@@ -27,7 +27,8 @@ public sealed class ElectedByMajority : IChecker
         {
             if (!_grants.TryGetValue(vote.Term, out List<Grant>? grants))
             {
-                _grants[vote.Term] = grants = [];
+                grants = [];
+                _grants[vote.Term] = grants;
             }
 
             grants.Add(new Grant(vote.From, envelope.FromDisk, vote.To));

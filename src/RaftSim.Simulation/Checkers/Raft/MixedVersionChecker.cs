@@ -32,8 +32,13 @@ internal sealed class MixedVersionChecker(SimWorld world, int level) : IChecker
         (int Level, LogIndex Index) needed = default;
         for (LogIndex index = observation.ChangedFrom; index <= now.LastIndex; index = index.Next)
         {
-            if (log.EntryAt(index) is { Kind: EntryKind.Command } entry && RequiredLevel(entry) is var needs
-                && needs > needed.Level)
+            if (log.EntryAt(index) is not { Kind: EntryKind.Command } entry)
+            {
+                continue;
+            }
+
+            int needs = RequiredLevel(entry);
+            if (needs > needed.Level)
             {
                 needed = (needs, index);
             }

@@ -54,9 +54,16 @@ internal static class KnownCommands
         }
     }
 
-    private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command) =>
-        newest.CodeVersion > machine.CodeVersion && RejectionReason(newest, command) is null
-        && newest.RequiredVersion(command) is var required && required > machine.CodeVersion
+    private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command)
+    {
+        if (newest.CodeVersion <= machine.CodeVersion || RejectionReason(newest, command) is not null)
+        {
+            return null;
+        }
+
+        int required = newest.RequiredVersion(command);
+        return required > machine.CodeVersion
             ? $"requires version {required}, although the server has version {machine.CodeVersion}"
             : null;
+    }
 }

@@ -124,7 +124,11 @@ internal sealed class Watches(Func<LogIndex, LogIndex> toLogIndex) : IChecker
         }
     }
 
-    private int FirstAfter(LogIndex index) => _indexes.BinarySearch(index) is var at && at >= 0 ? at + 1 : ~at;
+    private int FirstAfter(LogIndex index)
+    {
+        int at = _indexes.BinarySearch(index);
+        return at >= 0 ? at + 1 : ~at;
+    }
 
     private ViolationException Error(int server, string message) => new(Name, $"server {server} {message}");
 

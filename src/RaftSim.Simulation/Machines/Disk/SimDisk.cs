@@ -56,7 +56,7 @@ public sealed partial class SimDisk : IDisk
     }
 
     /// <summary>The number of operations that are queued or executing.</summary>
-    public int InFlight => _queue.Count + (_isBusy ? 1 : 0);
+    public int InFlight => _isBusy ? _queue.Count + 1 : _queue.Count;
 
     /// <summary>Whether the disk is temporarily full, as if other programs had used all its space.</summary>
     public bool IsFull { get; set; }

@@ -79,6 +79,7 @@ internal sealed class SparseBytes
             Array.Resize(ref _pages, (number * 2) + 1);
         }
 
-        return (_pages[number] ??= new byte[PageBytes]).AsSpan(offset % PageBytes);
+        _pages[number] ??= new byte[PageBytes];
+        return _pages[number].AsSpan(offset % PageBytes);
     }
 }

@@ -67,10 +67,13 @@ internal sealed class DirectoryWatcher : IDisposable
                 {
                     isKnown = false;
                 }
-                else if (new FileChange(Path.Combine(_watched[MemoryMarshal.Read<int>(rest)], name), kind) is var change
-                    && (changes.Count == 0 || changes[^1] != change))
+                else
                 {
-                    changes.Add(change);
+                    FileChange change = new(Path.Combine(_watched[MemoryMarshal.Read<int>(rest)], name), kind);
+                    if (changes.Count == 0 || changes[^1] != change)
+                    {
+                        changes.Add(change);
+                    }
                 }
 
                 rest = rest[(HeaderBytes + nameBytes)..];

@@ -296,10 +296,11 @@ public sealed partial class SimNetwork
     }
 
     // Rewording a human-readable string must not change a run.
-    private int SizeWithoutStrings(in Envelope envelope, byte[] bytes) =>
-        TextRedactor.Of(envelope.Message) is var message && ReferenceEquals(message, envelope.Message)
-            ? bytes.Length
-            : Encode(envelope with { Message = message }).Length;
+    private int SizeWithoutStrings(in Envelope envelope, byte[] bytes)
+    {
+        ServerMessage message = TextRedactor.Of(envelope.Message);
+        return ReferenceEquals(message, envelope.Message) ? bytes.Length : Encode(envelope with { Message = message }).Length;
+    }
 
     private static int EstimateSize(in Envelope envelope)
     {
@@ -402,9 +403,13 @@ public sealed partial class SimNetwork
 
         public void Heal()
         {
-            CutEffect = BulkEffect = SlowEffect = BandwidthEffect = default;
+            CutEffect = default;
+            BulkEffect = default;
+            SlowEffect = default;
+            BandwidthEffect = default;
             ArmedReset = null;
-            IsBlocked = IsBulkStalled = false;
+            IsBlocked = false;
+            IsBulkStalled = false;
             Cuts = 0;
             Slowdown = 1;
             Delay = Duration.Zero;

@@ -257,7 +257,8 @@ public sealed partial class SimNetwork
         RecordSlowdown(link, arrival > last);
         if (!TryInject(draw.PerMille(MessageKey.IsReordered, options.ReorderPerMille), FaultKind.Reorder, link, envelope))
         {
-            arrival = last = Math.Max(arrival, last);
+            arrival = Math.Max(arrival, last);
+            last = arrival;
         }
         else if (arrival < last)
         {
@@ -340,7 +341,12 @@ public sealed partial class SimNetwork
     private Link LinkOf(int from, int to) =>
         _links[from] is { } row && to < row.Length && row[to] is { } link ? link : NewLink(from, to);
 
-    private Link NewLink(int from, int to) => RowOf(from)[to] = new Link(from, to, _draw.At(from).At(to));
+    private Link NewLink(int from, int to)
+    {
+        Link link = new(from, to, _draw.At(from).At(to));
+        RowOf(from)[to] = link;
+        return link;
+    }
 
     private readonly struct Message(
         int from, int to, in Envelope envelope, byte[]? bytes, int connection, FaultKind? clone = null)

@@ -42,5 +42,11 @@ public sealed class RunTimes
         ? $"none{period}"
         : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}{period}, {histogram}");
 
-    internal void RecordUnavailability(Duration duration) => Standstill = duration > Standstill ? duration : Standstill;
+    internal void RecordUnavailability(Duration duration)
+    {
+        if (duration > Standstill)
+        {
+            Standstill = duration;
+        }
+    }
 }

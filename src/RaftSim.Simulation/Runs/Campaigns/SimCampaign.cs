@@ -78,7 +78,11 @@ public sealed class SimCampaign
 
         foreach ((string checker, bool hasChecked) in result.Judged)
         {
-            _coverage[checker] = _coverage.GetValueOrDefault(checker) + (hasChecked ? 1UL : 0UL);
+            _coverage.TryAdd(checker, 0UL);
+            if (hasChecked)
+            {
+                _coverage[checker]++;
+            }
         }
 
         if (result.Violation is { } violation)

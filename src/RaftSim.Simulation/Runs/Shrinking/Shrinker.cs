@@ -54,7 +54,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         _checker = violation.Checker;
-        _best = _last = all;
+        _best = all;
+        _last = all;
         _initialCount = all.Decisions.Count;
         if (TryBegin())
         {

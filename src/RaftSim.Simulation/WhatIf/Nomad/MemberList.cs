@@ -118,10 +118,11 @@ internal sealed class MemberList
 
     private void Apply(Member? existing, GossipUpdate update)
     {
-        Member member = _members[update.Subject] = new(update, _process.Scheduler.Now)
+        Member member = new(update, _process.Scheduler.Now)
         {
             IsReaped = existing is { IsReaped: true } && update.Status != GossipStatus.Alive,
         };
+        _members[update.Subject] = member;
         _broadcast(update);
         if (update.Status == GossipStatus.Suspect)
         {

@@ -46,8 +46,11 @@ internal sealed class NomadNetwork(int servers)
     public void Block(int from, int to, bool isBlocked) => _isBlocked[(from * servers) + to] = isBlocked;
 
     /// <summary>Sets the extra delay of both directions of a link.</summary>
-    public void Delay(int one, int other, Duration span) =>
-        _delays[(one * servers) + other] = _delays[(other * servers) + one] = span;
+    public void Delay(int one, int other, Duration span)
+    {
+        _delays[(one * servers) + other] = span;
+        _delays[(other * servers) + one] = span;
+    }
 
     /// <summary>Ends all partitions, blocks and delays.</summary>
     public void Heal()

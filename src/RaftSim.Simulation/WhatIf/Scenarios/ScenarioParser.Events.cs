@@ -18,8 +18,8 @@ internal sealed partial class ScenarioParser
     {
         bool needsWorld = line.Words[0] is "swarm" or "calm" or "only" or "planned" or "require" or "leader-priority"
             || (line.Words[0] is "faults" && Scenario.Faults.ToString() is not "none");
-        return needsWorld && Scenario.Cluster.Product is not Product.RaftSim and var product
-            ? $"{line.Words[0]} is not modelled for {product.Title()}: it needs product raftsim"
+        return needsWorld && Scenario.Cluster.Product != Product.RaftSim
+            ? $"{line.Words[0]} is not modelled for {Scenario.Cluster.Product.Title()}: it needs product raftsim"
             : null;
     }
 

@@ -22,7 +22,7 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
     public override Configuration? RaftConfig => Leader is int leader ? world.Status(leader).Configuration : null;
 
     public override bool IsConfigCommitted =>
-        Leader is int leader && world.Status(leader) is var status && status.ConfigurationIndex <= status.Commit;
+        Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit;
 
     public override AutopilotState? Health => Leader is int leader ? world.Node(leader).AutopilotState : null;
 

@@ -154,8 +154,16 @@ internal sealed class WorldWarmUp(WorldBackend backend)
         int members = InitialServers.Count();
         _world.RunUntil(IsChecked, WaitTimeout + Options.FailureTimeout);
 
-        bool IsChecked() => backend.Health is { } state && !ReferenceEquals(last, last = state)
-            && state.Servers.Count == members && state.Servers.All(isAsExpected);
+        bool IsChecked()
+        {
+            if (backend.Health is not { } state || ReferenceEquals(last, state))
+            {
+                return false;
+            }
+
+            last = state;
+            return state.Servers.Count == members && state.Servers.All(isAsExpected);
+        }
     }
 
     // Waits until a whole autopilot round has changed neither the configuration nor the leader.

@@ -74,9 +74,14 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
 
     private RunStory Weakest => runs.MinBy(static run => (!run.IsDegraded, run.After.Tolerance, run.After.Voters))!;
 
-    private string Outage => runs.Max(static run => run.Standstill) is var longest && longest >= OutageTracker.ReportThreshold
-        ? $" with an outage of up to {RunStory.Round(longest)}"
-        : "";
+    private string Outage
+    {
+        get
+        {
+            Duration longest = runs.Max(static run => run.Standstill);
+            return longest >= OutageTracker.ReportThreshold ? $" with an outage of up to {RunStory.Round(longest)}" : "";
+        }
+    }
 
     private string Losses => (runs.All(static run => run.IsDegraded) ? "" : "at worst, ")
         + Invariant($"{Voters(After.Voters, "working ")} (was {Weakest.Before.Voters}), ")

@@ -23,7 +23,13 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
     public void OnTransfer(int to, string reason) => _transfer = (to, reason, backend.SinceStart);
 
     /// <summary>Records a stop or restart of the leader's process, which could fall between two polls.</summary>
-    public void OnProcessEvent(int server, string description) => _processEvent = server == _leader ? description : _processEvent;
+    public void OnProcessEvent(int server, string description)
+    {
+        if (server == _leader)
+        {
+            _processEvent = description;
+        }
+    }
 
     /// <summary>Records the changes since the last poll.</summary>
     public void Poll(int? leader)

@@ -64,7 +64,8 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
         bool canCommit = leader is int one && !backend.IsPaused(one) && members.QuorumMargin(one) >= 0;
         if (leader is null)
         {
-            _hadNoLeader = _awaitsCommit = true;
+            _hadNoLeader = true;
+            _awaitsCommit = true;
         }
         else if ((backend.Committed > _committed || (canCommit && !_awaitsCommit)) && _since is { } since)
         {

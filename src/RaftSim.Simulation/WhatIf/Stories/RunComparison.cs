@@ -82,7 +82,8 @@ internal static class RunComparison
                 }
 
                 last = item.At;
-                lastActions[item.Server] = lastActions[-1] = actions;
+                lastActions[item.Server] = actions;
+                lastActions[-1] = actions;
             }
 
             int cause = lastActions.GetValueOrDefault(SubjectOf(item), actions);

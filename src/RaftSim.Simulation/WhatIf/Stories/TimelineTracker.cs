@@ -46,7 +46,8 @@ internal sealed class TimelineTracker(SimBackend backend, MemberTracker members)
             TimelineStatus state = StateOf(server, leader);
             if (state != _states[server])
             {
-                _changes.Add((backend.SinceStart, server, _states[server] = state));
+                _states[server] = state;
+                _changes.Add((backend.SinceStart, server, state));
             }
         }
     }

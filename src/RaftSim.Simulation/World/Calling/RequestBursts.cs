@@ -27,8 +27,16 @@ internal sealed class RequestBursts(ulong seed, bool isOn)
         Draw burst => Duration.Microseconds(20L << burst.Below(BurstKey.Gap, 7)),
     };
 
-    private Draw? BurstOf(ulong request) =>
-        isOn && _draw.At(request / Size) is var burst && burst.PerMille(BurstKey.IsBurst, 200) ? burst : null;
+    private Draw? BurstOf(ulong request)
+    {
+        if (!isOn)
+        {
+            return null;
+        }
+
+        Draw burst = _draw.At(request / Size);
+        return burst.PerMille(BurstKey.IsBurst, 200) ? burst : null;
+    }
 
     // Draw keys for one group of requests.
     private static class BurstKey

@@ -130,15 +130,7 @@ internal sealed class RequestDispatcher(SimWorld world)
             }
 
             // Checkers compare replies with the log.
-            ServerReply inLog = (request.Request, reply) switch
-            {
-                (ProposeRequest, CommandReply done) when world.Checkers.Order.ToLogIndex(done.Index) is var index
-                    && index != done.Index =>
-                    done with { Index = index },
-                (_, QueryReply read) when world.Checkers.Order.ToLogIndex(read.Index) is var index && index != read.Index =>
-                    read with { Index = index },
-                _ => reply,
-            };
+            ServerReply inLog = WithLogIndex(request.Request, reply);
             ReplyObservation observation = new(server.Number, request.Request, inLog) { AskedAt = request.AskedAt };
             foreach (Listeners.Handler<ReplyObservation> check in world.Checkers.ListenersTo(server).Replied)
             {
@@ -156,6 +148,23 @@ internal sealed class RequestDispatcher(SimWorld world)
             {
                 HandleEvent(serverEvent);
             }
+        }
+
+        private ServerReply WithLogIndex(ServerRequest request, ServerReply reply)
+        {
+            if (request is ProposeRequest && reply is CommandReply done)
+            {
+                LogIndex index = world.Checkers.Order.ToLogIndex(done.Index);
+                return index == done.Index ? done : done with { Index = index };
+            }
+
+            if (reply is QueryReply read)
+            {
+                LogIndex index = world.Checkers.Order.ToLogIndex(read.Index);
+                return index == read.Index ? read : read with { Index = index };
+            }
+
+            return reply;
         }
 
         private void HandleEvent(in ServerEvent serverEvent)

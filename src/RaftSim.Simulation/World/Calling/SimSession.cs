@@ -105,9 +105,13 @@ internal sealed class SimSession
     {
         MonoTime sentAt = Now;
         ServerRequest request = _session.Attempt(call.State, sentAt);
-        if (request is ProposeRequest { Session.Number: var number } && number != (call.Number ??= number))
+        if (request is ProposeRequest { Session.Number: var number })
         {
-            throw new ViolationException("exactly-once", $"a client session retries its command {call.Number} as {number}");
+            call.Number ??= number;
+            if (number != call.Number)
+            {
+                throw new ViolationException("exactly-once", $"a client session retries its command {call.Number} as {number}");
+            }
         }
 
         call.Sent = _link.Send((_firstServer + call.State.Server) % _world.ServerCount, request, reply =>

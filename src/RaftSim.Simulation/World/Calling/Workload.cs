@@ -150,7 +150,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     public void Stop()
     {
-        _isStopped = world.Clients.HaveStopped = true;
+        _isStopped = true;
+        world.Clients.HaveStopped = true;
         Array.ForEach(_clients, static client => client.Abandon());
     }
 
@@ -209,7 +210,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
         if (!_sharedReads.TryFind(request, out SharedReaders readers))
         {
-            _sharedReads[request] = readers = new SharedReaders(world, request);
+            readers = new SharedReaders(world, request);
+            _sharedReads[request] = readers;
         }
 
         readers.Read(draw.At(ClientPart), server);

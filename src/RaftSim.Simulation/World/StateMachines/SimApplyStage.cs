@@ -230,7 +230,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
         if (op.Kind == SnapshotOpKind.CommitRestore && result.Error.Length == 0)
         {
-            LastApplied = RestoredIndex = op.Through;
+            LastApplied = op.Through;
+            RestoredIndex = op.Through;
             world.Observer.Observe(server, op.Through);
         }
 
@@ -239,7 +240,8 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
 
     private void RecordOpened(LogIndex index)
     {
-        LastApplied = RestoredIndex = index;
+        LastApplied = index;
+        RestoredIndex = index;
         if (index > LogIndex.Zero)
         {
             world.Observer.Observe(server, index);

@@ -55,7 +55,8 @@ internal sealed class SimJobs
             }
             else if (_world.IsUp(server))
             {
-                JobRun next = _runs[server] = new JobRun(_world.At(server).Incarnation);
+                JobRun next = new(_world.At(server).Incarnation);
+                _runs[server] = next;
                 _world.Calls.RequestLeadershipSession(server, next);
             }
         }

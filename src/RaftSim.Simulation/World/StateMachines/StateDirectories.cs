@@ -29,7 +29,8 @@ internal sealed class StateDirectories(SimWorld world)
     {
         if (machine is DiskTallyMachine tally)
         {
-            tally.StateDirectory = (TallyStateDirectory)(server.StateDirectory ??= new TallyStateDirectory(() => world.Now));
+            server.StateDirectory ??= new TallyStateDirectory(() => world.Now);
+            tally.StateDirectory = (TallyStateDirectory)server.StateDirectory;
         }
         else if (machine is IDiskStateMachine)
         {

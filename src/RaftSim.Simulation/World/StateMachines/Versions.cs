@@ -10,8 +10,20 @@ internal sealed class Versions(SimWorld world)
     private IStateMachine? _first;
 
     /// <summary>A state machine of the newest version, used only to read its properties and to validate commands.</summary>
-    public IStateMachine Validator =>
-        field ??= world.Options.UpgradedStateMachine?.Invoke() ?? (_first = world.Options.StateMachine());
+    public IStateMachine Validator
+    {
+        get
+        {
+            field ??= world.Options.UpgradedStateMachine?.Invoke();
+            if (field is null)
+            {
+                _first = world.Options.StateMachine();
+                field = _first;
+            }
+
+            return field;
+        }
+    }
 
     /// <summary>Whether servers have run several versions.</summary>
     public bool IsUpgraded { get; set; }

@@ -205,7 +205,8 @@ internal sealed record ClusterShape
 
         // The joining servers are just enough to take over, or one too few, or include standbys, or grow the cluster to the next
         // odd size.
-        int minJoining = zones == 0 ? initialSize : zones + (hasZoneless ? 1 : 0);
+        int zoneVoters = hasZoneless ? zones + 1 : zones;
+        int minJoining = zones == 0 ? initialSize : zoneVoters;
         (int standbys, int growth) = draw.Below(ShapeKey.ExtraJoining, 8) switch
         {
             0 => (losesDisks ? 0 : -1, 0),
@@ -237,13 +238,18 @@ internal sealed record ClusterShape
     private string ZoneOf(int server)
     {
         bool isNew = server >= InitialSize + Replicas;
-        int position = (isNew ? server - InitialSize - Replicas : server) - (HasZoneless ? 1 : 0);
+        int position = isNew ? server - InitialSize - Replicas : server;
+        if (HasZoneless)
+        {
+            position--;
+        }
+
         if (Zones == 0 || position < 0)
         {
             return "";
         }
 
-        int zones = Zones + (isNew ? NewZones : 0);
+        int zones = isNew ? Zones + NewZones : Zones;
         int zone = isNew && IsReversed ? zones - 1 - (position % zones) : position % zones;
         return string.Create(CultureInfo.InvariantCulture, $"z{zone}");
     }

@@ -72,7 +72,8 @@ internal sealed class OutputDigest
 
         if (!_announced.TryFind(envelope.FromDisk, out (Announcement What, uint Crc) last) || last.What != announcement)
         {
-            _announced[envelope.FromDisk] = last = (announcement, Of(envelope.Message));
+            last = (announcement, Of(envelope.Message));
+            _announced[envelope.FromDisk] = last;
         }
 
         return last.Crc;

@@ -10,14 +10,19 @@ namespace RaftSim.Simulation;
 internal static class TextRedactor
 {
     /// <summary>Returns the message with its strings redacted; the same instance if its kind has none.</summary>
-    public static ServerMessage Of(ServerMessage message) => message.Body switch
+    public static ServerMessage Of(ServerMessage message)
     {
-        Announcement { Rejection.Length: > 0 } announcement =>
-            ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection) }),
-        ForwardedReply forwarded when Of(forwarded.Reply) is var reply && !ReferenceEquals(reply, forwarded.Reply) =>
-            ServerMessage.Of(forwarded with { Reply = reply }),
-        _ => message,
-    };
+        switch (message.Body)
+        {
+            case Announcement { Rejection.Length: > 0 } announcement:
+                return ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection) });
+            case ForwardedReply forwarded:
+                ServerReply reply = Of(forwarded.Reply);
+                return ReferenceEquals(reply, forwarded.Reply) ? message : ServerMessage.Of(forwarded with { Reply = reply });
+            default:
+                return message;
+        }
+    }
 
     /// <summary>Returns the reply with its strings redacted; the same instance if its kind has none.</summary>
     public static ServerReply Of(ServerReply reply) => reply switch

@@ -92,11 +92,14 @@ internal sealed class WorldDescription(SimWorld world)
         _ => "",
     };
 
-    private string DescribeServices() =>
-        (TallyServices.Of(world.Versions.Validator) is { Features: not TallyFeatures.None and var used }
-            ? $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.ToKebabCase))}"
-            : "")
-        + (world.Checkers.Jobs is null ? "" : ", a job on the leader");
+    private string DescribeServices()
+    {
+        TallyFeatures used = TallyServices.Of(world.Versions.Validator)?.Features ?? TallyFeatures.None;
+        string features = used == TallyFeatures.None
+            ? ""
+            : $", a state machine with {string.Join(" and ", used.ToString().Split(", ").Select(FaultCounts.ToKebabCase))}";
+        return world.Checkers.Jobs is null ? features : $"{features}, a job on the leader";
+    }
 
     private string DescribeShape()
     {
