@@ -39,7 +39,8 @@ internal sealed class Simulator : IDisposable
     /// </summary>
     public Outcome Baseline(ulong seed)
     {
-        Outcome outcome = _baselines[seed] = _baselines.GetValueOrDefault(seed) ?? Run(seed);
+        Outcome outcome = _baselines.GetValueOrDefault(seed) ?? Run(seed);
+        _baselines[seed] = outcome;
         return outcome.Checker is null
             ? outcome
             : throw new InvalidOperationException(
@@ -63,7 +64,10 @@ internal sealed class Simulator : IDisposable
         while (!line.Wait(TimeSpan.FromSeconds(1)) && spent < timeout)
         {
             _worker.Refresh();
-            spent = _worker.HasExited ? spent : _worker.TotalProcessorTime - before;
+            if (!_worker.HasExited)
+            {
+                spent = _worker.TotalProcessorTime - before;
+            }
         }
 
         if (line is { IsCompleted: true, Result: { } response })

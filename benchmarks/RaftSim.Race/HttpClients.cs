@@ -72,7 +72,10 @@ internal sealed class HttpClients : IDisposable
             int count = socket.Receive(_response.AsSpan(received));
             received += count > 0 ? count : throw new InvalidOperationException("the server closed a connection");
             int head = length == int.MaxValue ? _response.AsSpan(0, received).IndexOf("\r\n\r\n"u8) : -1;
-            length = head < 0 ? length : head + 4 + BodyLength(_response.AsSpan(0, head));
+            if (head >= 0)
+            {
+                length = head + 4 + BodyLength(_response.AsSpan(0, head));
+            }
         }
 
         return Number(_response.AsSpan("HTTP/1.1 ".Length, 3));

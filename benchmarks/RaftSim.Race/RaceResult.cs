@@ -19,7 +19,8 @@ internal sealed class RaceResult
     {
         if (!lists.TryGetValue(key, out List<T>? list))
         {
-            lists.Add(key, list = []);
+            list = [];
+            lists.Add(key, list);
         }
 
         return list;

@@ -11,7 +11,8 @@ internal static class RandomBytes
         ulong state = Mix(seed);
         for (; bytes.Length >= sizeof(ulong); bytes = bytes[sizeof(ulong)..])
         {
-            BinaryPrimitives.WriteUInt64LittleEndian(bytes, Mix(state += 0x9E3779B97F4A7C15));
+            state += 0x9E3779B97F4A7C15;
+            BinaryPrimitives.WriteUInt64LittleEndian(bytes, Mix(state));
         }
 
         bytes.Fill((byte)state);

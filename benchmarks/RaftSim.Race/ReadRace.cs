@@ -76,7 +76,13 @@ internal sealed class ReadRace(RaceSettings settings, ICluster baseline, ICluste
     private static async Task<int> LeaderOfAsync(ICluster cluster)
     {
         int leader = -1;
-        await Polling.UntilAsync(async () => (leader = await cluster.LeaderAsync()) >= 0, $"{cluster.Name} has no leader");
+        await Polling.UntilAsync(TryFindLeaderAsync, $"{cluster.Name} has no leader");
         return leader;
+
+        async Task<bool> TryFindLeaderAsync()
+        {
+            leader = await cluster.LeaderAsync();
+            return leader >= 0;
+        }
     }
 }

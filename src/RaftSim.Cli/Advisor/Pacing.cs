@@ -26,7 +26,12 @@ internal static class Pacing
         foreach (StepGroup group in isOneAtATime ? Split(whatIf, stepGroups) : stepGroups)
         {
             now += group.Gap;
-            now = TimedLine.Clamp(group.HasOutage && previous is { } last && last + spacing > now ? last + spacing : now);
+            if (group.HasOutage && previous is { } last && last + spacing > now)
+            {
+                now = last + spacing;
+            }
+
+            now = TimedLine.Clamp(now);
             if (group.HasAction)
             {
                 previous = now;
@@ -100,7 +105,7 @@ internal static class Pacing
         {
             ["stop", "all"] when whatIf.Scenario.Cluster.Added == 0 =>
                 Enumerable.Range(0, whatIf.InitialSize).Select(whatIf.Scenario.Cluster.NameOf),
-            ["stop", "any", string count, .. ([] or ["voters"]) and var kind] => Enumerable.Repeat(
+            ["stop", "any", string count, .. var kind] when kind is [] or ["voters"] => Enumerable.Repeat(
                 string.Join(' ', ["any", "1", .. kind]), int.Parse(count, CultureInfo.InvariantCulture)),
             ["stop" or "kill", .. var names] when !names.Contains("any", StringComparer.Ordinal) => names,
             _ => null,

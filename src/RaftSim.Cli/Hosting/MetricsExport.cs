@@ -79,7 +79,8 @@ internal static class MetricsExport
                 $"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
         }
 
-        variables[GeneralPrefix + "PROTOCOL"] = variables[MetricsPrefix + "PROTOCOL"] = protocol;
+        variables[MetricsPrefix + "PROTOCOL"] = protocol;
+        variables[GeneralPrefix + "PROTOCOL"] = protocol;
         IConfiguration environment = new ConfigurationBuilder().AddInMemoryCollection(variables).Build();
         return Sdk.CreateMeterProviderBuilder()
             .ConfigureServices(services => services.AddSingleton(environment))

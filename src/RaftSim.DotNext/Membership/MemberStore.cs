@@ -35,7 +35,14 @@ internal sealed class MemberStore(MemberList initial, long initialVersion, Lock 
     public long Version => _stored.Version;
 
     /// <summary>The stored members together with their version.</summary>
-    public (MemberList List, long Version) Current => _stored is var (list, version) ? (list, version) : default;
+    public (MemberList List, long Version) Current
+    {
+        get
+        {
+            Stored stored = _stored;
+            return (stored.List, stored.Version);
+        }
+    }
 
     /// <summary>Stores members, unless this version or a later one is stored. Returns whether it did.</summary>
     public bool Save(MemberList list, long version)

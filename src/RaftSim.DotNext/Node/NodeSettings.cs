@@ -32,7 +32,8 @@ internal sealed class NodeSettings(ServerOptions options, StreamConnections conn
         double heartbeatThreshold = HeartbeatInterval / lower;
         if (role == StartRole.Successor)
         {
-            upper = lower /= SuccessorDivisor;
+            lower /= SuccessorDivisor;
+            upper = lower;
             heartbeatThreshold = Math.Min(HeartbeatInterval / lower, 0.5);
         }
 

@@ -72,7 +72,12 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     public long ConfirmedRead => ReachedByMajority(LatestRead, static member => member.ConfirmedRead);
 
     /// <summary>Creates the replicator of a member. Must be called between two rounds.</summary>
-    public MemberReplicator Add(IRaftClusterMember member) => _members[member.EndPoint] = new(member, this);
+    public MemberReplicator Add(IRaftClusterMember member)
+    {
+        MemberReplicator replicator = new(member, this);
+        _members[member.EndPoint] = replicator;
+        return replicator;
+    }
 
     /// <summary>Discards the progress of a former member.</summary>
     public void Remove(EndPoint member) => _members.TryRemove(member, out _);

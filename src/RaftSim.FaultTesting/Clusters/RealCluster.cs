@@ -211,8 +211,12 @@ internal class RealCluster : ClusterDriver
 
     public override void Block(int from, int to) => Link(from, to).Block();
 
-    public override void SetLatency(int one, int other, int milliseconds) =>
-        Link(one, other).Latency = Link(other, one).Latency = TimeSpan.FromMilliseconds(milliseconds);
+    public override void SetLatency(int one, int other, int milliseconds)
+    {
+        TimeSpan latency = TimeSpan.FromMilliseconds(milliseconds);
+        Link(one, other).Latency = latency;
+        Link(other, one).Latency = latency;
+    }
 
     public override void SetLoss(int percent)
     {

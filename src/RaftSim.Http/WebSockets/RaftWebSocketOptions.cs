@@ -65,8 +65,8 @@ public sealed class RaftWebSocketOptions
         { Path: not ['/', ..] } => $"Path \"{Path}\": must begin with a slash",
         { PeerPath: not (null or ['/', ..]) } => $"PeerPath \"{PeerPath}\": must begin with a slash",
         { Secret.Length: < SecretLengthMin } => $"Secret: must have at least {SecretLengthMin} characters, not {Secret.Length}",
-        _ when Secrets.Select(static secret => secret?.Length ?? 0).DefaultIfEmpty(SecretLengthMin).Min() is
-            < SecretLengthMin and var length => $"Secrets: each must have at least {SecretLengthMin} characters, not {length}",
+        _ when ShortestSecretLength() < SecretLengthMin =>
+            $"Secrets: each must have at least {SecretLengthMin} characters, not {ShortestSecretLength()}",
         { Secret: null, Secrets.Count: 0, ClientCertificate: null, AllowAnonymous: false } =>
             "Secret: must be set, unless ClientCertificate or AllowAnonymous is, or Secrets has one, because any client could "
             + "control the cluster",
@@ -76,4 +76,7 @@ public sealed class RaftWebSocketOptions
         { ClientCertificate: not null, UseTls: false } => "UseTls false: must not be set with ClientCertificate",
         _ => null,
     };
+
+    private int ShortestSecretLength() =>
+        Secrets.Select(static secret => secret?.Length ?? 0).DefaultIfEmpty(SecretLengthMin).Min();
 }
