@@ -9,8 +9,10 @@ public sealed class SqliteStore : IDiskStateMachine
     private string _folder = "";
     private volatile string _state = "";        // the file of _db
     private long _lastFile;                     // files are numbered, and the highest *.db is the state
+
     private SqliteConnection Db => SQLitePCL.raw.sqlite3_get_autocommit(_db.Handle) == 0
-        ? _db : throw new IOException("SQLite has rolled back after an error, so the server must restart");
+        ? _db
+        : throw new IOException("SQLite has rolled back after an error, so the server must restart");
 
     public byte[]? Open(string folder)
     {
@@ -28,8 +30,12 @@ public sealed class SqliteStore : IDiskStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         ReadOnlySpan<byte> command = entry.Payload.Span;
-        object? writes = Run(Db, "INSERT INTO items VALUES ($1, 1, $2) ON CONFLICT DO UPDATE SET writes = writes + 1, "
-            + "value = $2 RETURNING writes", command.Slice(1, command[0]).ToArray(), command[(1 + command[0])..].ToArray());
+        int keyLength = command[0];
+        byte[] key = command.Slice(1, keyLength).ToArray();
+        byte[] value = command[(1 + keyLength)..].ToArray();
+        object? writes = Run(Db, """
+            INSERT INTO items VALUES ($1, 1, $2) ON CONFLICT DO UPDATE SET writes = writes + 1, value = $2 RETURNING writes
+            """, key, value);
         result.Write(System.Text.Encoding.UTF8.GetBytes($"{writes}"));
     }
 
@@ -52,14 +58,26 @@ public sealed class SqliteStore : IDiskStateMachine
         this, new(NewFile(".tmp"), FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite, 8 << 20, FileOptions.WriteThrough));
 
     public void Dispose() => _db.Dispose();     // rolls back
+
     private string NewFile(string extension) => Path.Combine(_folder, $"{++_lastFile:D12}{extension}");
+
     private static FileStream OpenShared(string file) => new(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
 
-    // Windows does not delete a database while a snapshot reads it. The last of them tries again.
     private void DeleteIfReplaced(string file)
     {
-        if (file.Equals(_state, StringComparison.Ordinal)) { return; }
-        try { Array.ForEach([file, file + "-wal", file + "-shm"], File.Delete); } catch (IOException) { }
+        if (file.Equals(_state, StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        try
+        {
+            Array.ForEach([file, file + "-wal", file + "-shm"], File.Delete);
+        }
+        catch (IOException)
+        {
+            // Windows does not delete a database while a snapshot reads it. The last of them tries again.
+        }
     }
 
     // Setting the version is a write, so SQLite syncs the directory and whatever a killed process has left in the WAL.
@@ -77,7 +95,18 @@ public sealed class SqliteStore : IDiskStateMachine
     private static SqliteConnection Connect(string file, string sql)
     {
         SqliteConnection db = new(new SqliteConnectionStringBuilder { DataSource = file, Pooling = false }.ToString());
-        try { db.Open(); Run(db, "PRAGMA fullfsync = ON"); Run(db, sql); return db; } catch { db.Dispose(); throw; }
+        try
+        {
+            db.Open();
+            Run(db, "PRAGMA fullfsync = ON");
+            Run(db, sql);
+            return db;
+        }
+        catch
+        {
+            db.Dispose();
+            throw;
+        }
     }
 
     private static object? Run(SqliteConnection db, string sql, params byte[][] values)
@@ -97,11 +126,21 @@ public sealed class SqliteStore : IDiskStateMachine
             return file.Read(buffer);
         }
 
-        public void Dispose() { file?.Dispose(); reader.Dispose(); File.Delete(spare); store.DeleteIfReplaced(_source); }
+        public void Dispose()
+        {
+            file?.Dispose();
+            reader.Dispose();
+            File.Delete(spare);
+            store.DeleteIfReplaced(_source);
+        }
 
         private FileStream Copy()               // needed only while an earlier snapshot keeps the WAL from being emptied
         {
-            using (SqliteConnection copy = Connect(spare, "PRAGMA synchronous = OFF")) { reader.BackupDatabase(copy); }
+            using (SqliteConnection copy = Connect(spare, "PRAGMA synchronous = OFF"))
+            {
+                reader.BackupDatabase(copy);
+            }
+
             return File.OpenRead(spare);
         }
     }
@@ -109,20 +148,32 @@ public sealed class SqliteStore : IDiskStateMachine
     private sealed class Sink(SqliteStore store, FileStream file) : IDiskSnapshotSink
     {
         public void Write(ReadOnlySpan<byte> bytes) => file.Write(bytes);
-        public void Dispose() { file.Dispose(); File.Delete(file.Name); }
+
+        public void Dispose()
+        {
+            file.Dispose();
+            File.Delete(file.Name);
+        }
+
         public void Verify()
         {
             file.Flush();
             using SqliteConnection db = Connect(file.Name, "SELECT data FROM checkpoint");
             object? size = Run(db, "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
-            if (!file.Length.Equals(size)) { throw new InvalidDataException("the database is incomplete"); }
+            if (!file.Length.Equals(size))
+            {
+                throw new InvalidDataException("the database is incomplete");
+            }
         }
 
         public void Commit(byte[] checkpoint)
         {
             file.Dispose();
-            using (var db = Connect(file.Name, "PRAGMA journal_mode = DELETE"))
+            using (SqliteConnection db = Connect(file.Name, "PRAGMA journal_mode = DELETE"))
+            {
                 Run(db, "REPLACE INTO checkpoint VALUES (1, $1)", checkpoint);
+            }
+
             string old = store._state;
             string next = store.NewFile(".db");
             File.Move(file.Name, next);         // from here on, Open finds the new state

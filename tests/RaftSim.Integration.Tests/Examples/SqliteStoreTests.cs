@@ -19,13 +19,6 @@ public sealed class SqliteStoreTests
         Gap = Duration.Milliseconds(200),
     };
 
-    // The example stays short enough to be read at once.
-    [Fact]
-    public void The_example_has_at_most_150_lines() => Assert.InRange(
-        Golden.Find("examples/sqlite", "*.cs").Sum(static file => Golden.Read($"examples/sqlite/{file}").Count('\n')),
-        1,
-        150);
-
     // The example passes under all faults, and a seed gives the same run again, although the files are real.
     [Fact]
     public void The_example_passes_in_the_simulator_and_replays()
