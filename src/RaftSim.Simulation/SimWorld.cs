@@ -650,9 +650,12 @@ public sealed class SimWorld
 
     internal void RunChecked(Action action) => Loop.RunChecked(action);
 
-    internal void Log(string message) => Tracer.Report(message);
+    internal void Log(WorldEvent raised) => Tracer.Report(raised);
 
-    internal void Log(SimServer server, string message) => Tracer.Report(server, message);
+    internal void Log(string message) => Log(WorldEvent.Of(message));
+
+    internal void Log(SimServer server, string action, string? summary = null) =>
+        Log(WorldEvent.OfServer(server.Number, action, summary));
 
     internal SimRequest Call(int server, ServerRequest request) => Calls.Call(server, request);
 

@@ -137,11 +137,11 @@ internal static class LeadershipFaults
         Duration usual = network.Options.DelayMin + network.Options.DelayMean;
         int factor = (int)Math.Clamp(latency.Nanos / usual.Nanos, 2, 1 << 13);
         SetSlowdown(factor);
-        fault.World.Log($"links to s{server} take {factor} times as long");
+        fault.World.Log(WorldEvent.OfNetwork($"links to s{server} take {factor} times as long"));
         fault.Impair([server], () =>
         {
             SetSlowdown(1);
-            fault.World.Log($"links to s{server} are back to normal");
+            fault.World.Log(WorldEvent.OfNetwork($"links to s{server} are back to normal"));
         }, TimeoutOf(fault) + (latency * 2));
 
         void SetSlowdown(int factor)

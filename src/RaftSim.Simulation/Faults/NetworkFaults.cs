@@ -117,7 +117,8 @@ internal static class NetworkFaults
                 world.Network.Cut(from, to, count, onEffect);
             }
 
-            world.Log($"network {description} {string.Join(' ', links.Select(link => $"s{link.From}>s{link.To}"))}");
+            string names = string.Join(' ', links.Select(link => $"s{link.From}>s{link.To}"));
+            world.Log(WorldEvent.OfNetwork($"network {description} {names}"));
         }
     }
 
@@ -236,11 +237,11 @@ internal static class NetworkFaults
             int from = fault.LeaderOrServer;
             int to = fault.Other(from);
             apply(network, from, to, true);
-            fault.World.Log($"link s{from}>s{to} {description}");
+            fault.World.Log(WorldEvent.OfLink(from, to, description));
             fault.Impair([from, to], () =>
             {
                 apply(network, from, to, false);
-                fault.World.Log($"link s{from}>s{to} is back to normal");
+                fault.World.Log(WorldEvent.OfLink(from, to, "is back to normal"));
             });
         }
     }
@@ -252,7 +253,7 @@ internal static class NetworkFaults
             int one = fault.LeaderOrServer;
             int other = fault.Other(one);
             fault.World.Network.Reset(one, other, fault.OnEffect);
-            fault.World.Log($"connection between s{one} and s{other} breaks");
+            fault.World.Log(WorldEvent.OfNetwork($"connection between s{one} and s{other} breaks"));
             if (fault.MustInject)
             {
                 // Often no message is in flight at this moment.
@@ -265,11 +266,11 @@ internal static class NetworkFaults
     {
         SimNetwork network = fault.World.Network;
         network.SetSlowdown(4 << fault.Draw.Below(SeverityKey.Severity, 7), fault.OnEffect);
-        fault.World.Log($"network takes {network.Slowdown} times as long");
+        fault.World.Log(WorldEvent.OfNetwork($"network takes {network.Slowdown} times as long"));
         fault.Impair(fault.Shuffled(), () =>
         {
             network.SetSlowdown(1);
-            fault.World.Log("network speed is back to normal");
+            fault.World.Log(WorldEvent.OfNetwork("network speed is back to normal"));
         });
     }
 
@@ -277,11 +278,11 @@ internal static class NetworkFaults
     {
         SimNetwork network = fault.World.Network;
         network.SetBurstLoss(500 + fault.Draw.Below(SeverityKey.Severity, 501), fault.OnEffect);
-        fault.World.Log($"network loses {network.BurstLossPerMille} of 1000 messages");
+        fault.World.Log(WorldEvent.OfNetwork($"network loses {network.BurstLossPerMille} of 1000 messages"));
         fault.Impair(fault.Shuffled(), () =>
         {
             network.SetBurstLoss(0);
-            fault.World.Log("network stops losing messages");
+            fault.World.Log(WorldEvent.OfNetwork("network stops losing messages"));
         });
     }
 

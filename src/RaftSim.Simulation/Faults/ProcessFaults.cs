@@ -129,12 +129,12 @@ internal static class ProcessFaults
         SimServer server = fault.World.Servers[fault.LeaderOrServer];
         server.SlowStepEffect.Set(fault.OnEffect);
         server.StepMean = Duration.Milliseconds(1L << fault.Draw.Below(SeverityKey.Severity, 7));
-        fault.World.Log($"s{server.Number} takes {server.StepMean.Rounded()} per step");
+        fault.World.Log(server, $"takes {server.StepMean.Rounded()} per step");
         fault.Impair([server.Number], () =>
         {
             server.StepMean = Duration.Zero;
             server.SlowStepEffect.Set(null);
-            fault.World.Log($"s{server.Number} runs at normal speed again");
+            fault.World.Log(server, "runs at normal speed again");
         });
     }
 
@@ -143,12 +143,12 @@ internal static class ProcessFaults
         SimServer server = fault.World.Servers[fault.LeaderOrServer];
         server.SlowApplyEffect.Set(fault.OnEffect);
         server.ApplyMean = Duration.Milliseconds(1L << fault.Draw.Below(SeverityKey.Severity, 10));
-        fault.World.Log($"s{server.Number} takes {server.ApplyMean.Rounded()} to apply a batch");
+        fault.World.Log(server, $"takes {server.ApplyMean.Rounded()} to apply a batch");
         fault.Impair([server.Number], () =>
         {
             server.ApplyMean = Duration.Zero;
             server.SlowApplyEffect.Set(null);
-            fault.World.Log($"s{server.Number} applies batches at normal speed again");
+            fault.World.Log(server, "applies batches at normal speed again");
         });
     }
 

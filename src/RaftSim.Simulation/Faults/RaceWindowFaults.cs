@@ -174,11 +174,11 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
     {
         SetStalled(isStalled: true);
         string links = $"links from s{string.Join(", s", senders)}";
-        _world.Log($"{links} block bulk traffic");
+        _world.Log(WorldEvent.OfNetwork($"{links} block bulk traffic"));
         fault.Impair(senders, () =>
         {
             SetStalled(isStalled: false);
-            _world.Log($"{links} are back to normal");
+            _world.Log(WorldEvent.OfNetwork($"{links} are back to normal"));
         }, span);
 
         void SetStalled(bool isStalled)

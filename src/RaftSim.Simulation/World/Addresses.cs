@@ -66,7 +66,7 @@ internal sealed class Addresses(SimWorld world)
             world.Network.Move(moved.Number, moved.Options.Address, addresses[i]);
             moved.Options = moved.Options with { Address = addresses[i] };
             peers[moved.Number] = peers[moved.Number] with { Address = addresses[i] };
-            world.Log(moved, $"moves to {addresses[i]}");
+            world.Log(moved, $"moves to {addresses[i]}", summary: "moves to another address");
         }
 
         Peers = peers;

@@ -47,7 +47,7 @@ internal sealed class Clones(SimWorld world)
         copy.Disk.CloneFrom(original.Disk, draw.Stream());
         world.StateDirectories.CloneStateDirectory(original, copy);
         world.Faults.Increment(FaultKind.CopiedDisk);
-        world.Log(copy, $"is a copy of s{server} at {address}");
+        world.Log(copy, $"is a copy of s{server} at {address}", summary: $"is made of s{server}'s disk");
         world.Restart(number);
         return number;
     }

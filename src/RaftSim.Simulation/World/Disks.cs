@@ -125,7 +125,9 @@ internal sealed class Disks(SimWorld world)
             world.Timeline.Schedule(world.Timeline.Now, SimEventKind.Disk, server, 0, slow.DiskOperationId);
         }
 
-        world.Tracer.ReportChange(wasSlow || times > 1, $"s{server} has a disk that takes {times} times as long");
+        string? summary = times == 1 ? "has a disk of normal speed again" : null;
+        world.Tracer.ReportChange(
+            wasSlow || times > 1, WorldEvent.OfServer(server, $"has a disk that takes {times} times as long", summary));
     }
 
     /// <inheritdoc cref="SimWorld.FillDisk"/>
@@ -136,7 +138,8 @@ internal sealed class Disks(SimWorld world)
         full.Disk.IsFull = isFull;
         full.FullDiskEffect.Set(isFull ? world.CountOnce(FaultKind.FullDisk) : null);
         world.Processes.MarkDisturbed(full);
-        world.Tracer.ReportChange(wasFull || isFull, $"s{server} has {(isFull ? "a full disk" : "free disk space again")}");
+        world.Tracer.ReportChange(
+            wasFull || isFull, WorldEvent.OfServer(server, isFull ? "has a full disk" : "has free disk space again"));
     }
 
     /// <inheritdoc cref="SimWorld.StallDisk"/>
@@ -163,7 +166,8 @@ internal sealed class Disks(SimWorld world)
         if (failing.IsUp && failing.PendingLoss == PendingDiskLoss.None)
         {
             failing.Disk.FailNext(fault);
-            world.Log(failing, $"will have the fault {fault} in its next disk operation");
+            string? summary = fault == SimDiskFault.SyncFailure ? "will fail to sync its disk" : null;
+            world.Log(failing, $"will have the fault {fault} in its next disk operation", summary);
             bool isLost = fault is SimDiskFault.SyncLie or SimDiskFault.Misdirected;
             failing.PendingLoss = isLost ? PendingDiskLoss.Lost : PendingDiskLoss.None;
         }
@@ -266,7 +270,7 @@ internal sealed class Disks(SimWorld world)
         server.CrashPoint = null;
         if (server.IsUp)
         {
-            world.Processes.Stop(server, $"crashes; unsynced data: {point.Loss}");
+            world.Processes.Stop(server, WorldEvent.Crashed(server.Number, point.Loss));
         }
 
         Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(DiskKey.CrashAtPoint);

@@ -46,7 +46,7 @@ internal sealed class Links(SimWorld world)
         Action onEffect = world.CountOnce(FaultKind.CutLink);
         world.Network.Block(one, other, onEffect);
         world.Network.Block(other, one, onEffect);
-        world.Log($"s{one} and s{other} cannot reach each other");
+        world.Log(WorldEvent.LinkCut(one, other));
     }
 
     /// <inheritdoc cref="SimWorld.MendLink"/>
@@ -58,7 +58,7 @@ internal sealed class Links(SimWorld world)
         world.Network.Unblock(other, one);
         world.Processes.MarkDisturbed(world.At(one));
         world.Processes.MarkDisturbed(world.At(other));
-        world.Tracer.ReportChange(wasCut, $"s{one} and s{other} can reach each other again");
+        world.Tracer.ReportChange(wasCut, WorldEvent.LinkHealed(one, other));
     }
 
     /// <inheritdoc cref="SimWorld.ResetLink"/>
@@ -66,7 +66,7 @@ internal sealed class Links(SimWorld world)
     {
         RequireLink(one, other);
         world.Network.Reset(one, other, world.CountOnce(FaultKind.ConnectionReset));
-        world.Log($"connection between s{one} and s{other} breaks");
+        world.Log(WorldEvent.OfNetwork($"connection between s{one} and s{other} breaks"));
     }
 
     /// <summary>Adds latency to every message between two servers, in both directions. Zero removes it.</summary>
@@ -102,7 +102,7 @@ internal sealed class Links(SimWorld world)
     public void Isolate(int server)
     {
         world.Network.Split([world.ServerOf(server).Number], world.CountOnce(FaultKind.Isolate));
-        world.Log($"s{server} is cut off");
+        world.Log(WorldEvent.OfServer(server, "is cut off"));
     }
 
     /// <inheritdoc cref="SimWorld.Heal"/>
@@ -112,7 +112,7 @@ internal sealed class Links(SimWorld world)
         world.Network.Heal();
         ClearDegradations();
         world.Processes.MarkAllDisturbed();
-        world.Tracer.ReportChange(wasImpaired, "network heals");
+        world.Tracer.ReportChange(wasImpaired, WorldEvent.OfNetwork("network heals"));
     }
 
     /// <summary>
@@ -122,7 +122,7 @@ internal sealed class Links(SimWorld world)
     public int StartPartition(ReadOnlySpan<int> side, Action onEffect)
     {
         world.Network.Split(side, onEffect);
-        world.Log($"network splits: {string.Join(' ', side.ToArray().Select(server => $"s{server}"))} on one side");
+        world.Log(WorldEvent.Partitioned(side));
         return ++_partitionCount;
     }
 
@@ -133,7 +133,7 @@ internal sealed class Links(SimWorld world)
         {
             world.Network.Join();
             world.Processes.MarkAllDisturbed();
-            world.Log("network partition ends");
+            world.Log(WorldEvent.OfNetwork("network partition ends"));
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class Links(SimWorld world)
             Recover([from, to], isCut: false);
         }
 
-        world.Tracer.ReportChange(wasOn || isOn, $"link s{from}>s{to} {(isOn ? description : "is back to normal")}");
+        world.Tracer.ReportChange(wasOn || isOn, WorldEvent.OfLink(from, to, isOn ? description : "is back to normal"));
     }
 
     private void ClearDegradations()

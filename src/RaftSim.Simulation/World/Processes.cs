@@ -103,7 +103,7 @@ internal sealed class Processes(SimWorld world)
         crashed.RestartAt = long.MaxValue;
         if (crashed.IsUp)
         {
-            Stop(crashed, loss == SimDiskCrash.Any ? "crashes" : $"crashes; unsynced data: {loss}");
+            Stop(crashed, loss == SimDiskCrash.Any ? WorldEvent.Crashed(server) : WorldEvent.Crashed(server, loss));
             Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(crashed.Number).At(crashed.Incarnation);
             crashed.Disk.Crash(draw.At(Disks.DiskKey.Crash).Stream(), loss);
             world.Faults.Increment(FaultKind.Crash);
@@ -120,7 +120,7 @@ internal sealed class Processes(SimWorld world)
         SimServer started = world.ServerOf(server);
         if (!started.IsUp && world.IsPresent(server))
         {
-            world.Log(started, "starts");
+            world.Log(WorldEvent.Started(started.Number));
             Start(started);
         }
     });
@@ -172,7 +172,7 @@ internal sealed class Processes(SimWorld world)
             return;
         }
 
-        Stop(killed, "is killed");
+        Stop(killed, WorldEvent.Killed(killed.Number));
         killed.Disk.Kill(
             Draw.Of(world.Seed, RandomStream.Disk).At(server).At(killed.Incarnation).At(Disks.DiskKey.Kill).Stream());
         world.Faults.Increment(FaultKind.Kill);
@@ -193,7 +193,7 @@ internal sealed class Processes(SimWorld world)
             stopping.IsStopping = true;
             stopping.RestartsAfterStop = false;
             stopping.OnStopped += stopped;
-            world.Log(stopping, "is asked to stop");
+            world.Log(WorldEvent.StopRequested(stopping.Number));
             world.Clients.Hosts[stopping.Number].Post(ServerInput.StopRequested());
         }
     });
@@ -226,7 +226,7 @@ internal sealed class Processes(SimWorld world)
         }
         else
         {
-            Stop(server, "stops");
+            Stop(server, WorldEvent.Stopped(server.Number));
             server.Disk.Kill(
                 Draw.Of(world.Seed, RandomStream.Disk).At(server.Number).At(server.Incarnation).At(Disks.DiskKey.Kill).Stream());
         }
@@ -238,9 +238,9 @@ internal sealed class Processes(SimWorld world)
         }
     }
 
-    public void Stop(SimServer server, string description)
+    public void Stop(SimServer server, WorldEvent cause)
     {
-        world.Log(server, description);
+        world.Log(cause);
         world.Record?.RecordState(server.Number, RowState.Down);
         world.StateDirectories.EndStateMachine(server);
         server.Node = null;

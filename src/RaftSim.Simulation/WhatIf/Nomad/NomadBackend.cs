@@ -164,17 +164,17 @@ internal sealed class NomadBackend : SimBackend
 
     public override void Schedule(Duration span, Action action) => _scheduler.After(span, action);
 
-    public override void Log(string message) => Recorder?.OnLog(message);
+    public override void Log(WorldEvent raised) => Recorder?.OnLog(raised);
 
     // Nomad syncs before it responds, so a crash loses nothing that matters. The machine of a stopped server is switched off,
     // too.
     public override void Crash(int server, SimDiskCrash loss)
     {
-        StopProcess(server, "crashes");
+        StopProcess(server, WorldEvent.Crashed(server));
         Network.Detach(server, isPoweredOff: true);
     }
 
-    public override void Kill(int server) => StopProcess(server, "is killed");
+    public override void Kill(int server) => StopProcess(server, WorldEvent.Killed(server));
 
     public override void Shutdown(int server) => Shutdown(server, null);
 
@@ -192,7 +192,7 @@ internal sealed class NomadBackend : SimBackend
             NomadAgent agent = Launch(server);
             agent.Process.PausedUntil = Now + Scenario.StartDelay;
             agent.Start(JoinTargets);
-            Log($"s{server} starts");
+            Log(WorldEvent.Started(server));
         }
     }
 
@@ -206,10 +206,10 @@ internal sealed class NomadBackend : SimBackend
     {
         if (IsPresent(server))
         {
-            StopProcess(server, "crashes");
+            StopProcess(server, WorldEvent.Crashed(server));
             _wipes++;
             _disks[server] = NewDisk(server);
-            Log($"s{server} is wiped");
+            Log(WorldEvent.OfServer(server, "is wiped"));
         }
     }
 
@@ -222,7 +222,7 @@ internal sealed class NomadBackend : SimBackend
                 process.PausedUntil = Now + span;
             }
 
-            Log($"s{server} pauses for {span.Rounded()}");
+            Log(WorldEvent.OfServer(server, $"pauses for {span.Rounded()}"));
         }
     }
 
@@ -237,13 +237,13 @@ internal sealed class NomadBackend : SimBackend
     public override void Partition(int[] side)
     {
         Network.Split(side);
-        Log($"network splits: {string.Join(' ', side.Select(static server => $"s{server}"))} on one side");
+        Log(WorldEvent.Partitioned(side));
     }
 
     public override void Block(int from, int to)
     {
         Network.Block(from, to, isBlocked: true);
-        Log($"nothing from s{from} reaches s{to}");
+        Log(WorldEvent.Of($"nothing from s{from} reaches s{to}"));
     }
 
     public override void CutLink(int one, int other) => SetLink(one, other, isCut: true);
@@ -255,7 +255,7 @@ internal sealed class NomadBackend : SimBackend
     public override void Heal()
     {
         Network.Heal();
-        Log("network heals");
+        Log(WorldEvent.OfNetwork("network heals"));
     }
 
     public override void ForceLeave(int server) => LeaderAgent?.Gossip.Members.SetStatus(server, GossipStatus.Left);
@@ -309,7 +309,7 @@ internal sealed class NomadBackend : SimBackend
             return;
         }
 
-        Log($"s{server} is asked to stop");
+        Log(WorldEvent.StopRequested(server));
         if (agent.Leadership is { } leadership)
         {
             // A leader that leaves commits its own removal and steps down immediately.
@@ -319,18 +319,18 @@ internal sealed class NomadBackend : SimBackend
 
         agent.Terminate(() =>
         {
-            StopProcess(server, "stops");
+            StopProcess(server, WorldEvent.Stopped(server));
             stopped?.Invoke();
         });
     }
 
-    private void StopProcess(int server, string description)
+    private void StopProcess(int server, WorldEvent cause)
     {
         if (Network.AgentOf(server) is { } agent)
         {
             agent.End();
             Network.Detach(server, isPoweredOff: false);
-            Log($"s{server} {description}");
+            Log(cause);
         }
     }
 
@@ -338,7 +338,7 @@ internal sealed class NomadBackend : SimBackend
     {
         Network.Block(one, other, isCut);
         Network.Block(other, one, isCut);
-        Log($"s{one} and s{other} {(isCut ? "cannot reach each other" : "can reach each other again")}");
+        Log(isCut ? WorldEvent.LinkCut(one, other) : WorldEvent.LinkHealed(one, other));
     }
 
     private NomadAgent Launch(int server)

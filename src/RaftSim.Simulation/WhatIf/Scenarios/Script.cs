@@ -182,7 +182,7 @@ internal sealed class Script(SimBackend backend)
 
     private void Execute(ScenarioStep step)
     {
-        backend.Log($"scenario: {step}");
+        backend.Log(WorldEvent.Of($"scenario: {step}", WorldEventKind.ScenarioStep));
         RunGuarded(() => step.Execute(backend), step.IsAction ? step.Text : "");
         backend.Recorder?.EndSuppress();
     }

@@ -125,8 +125,8 @@ internal abstract class SimBackend
     /// <summary>Schedules an action.</summary>
     public abstract void Schedule(Duration span, Action action);
 
-    /// <summary>Logs a cluster event. Servers are named by number, such as s0.</summary>
-    public abstract void Log(string message);
+    /// <summary>Logs a cluster event.</summary>
+    public abstract void Log(WorldEvent raised);
 
     /// <inheritdoc cref="SimWorld.Crash(int, SimDiskCrash)"/>
     public abstract void Crash(int server, SimDiskCrash loss);

@@ -78,7 +78,7 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
 
     public override void Schedule(Duration span, Action action) => world.Runner.Schedule(span, action);
 
-    public override void Log(string message) => world.Log(message);
+    public override void Log(WorldEvent raised) => world.Log(raised);
 
     public override void Crash(int server, SimDiskCrash loss) => world.Crash(server, loss);
 

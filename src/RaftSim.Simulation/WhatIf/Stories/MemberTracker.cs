@@ -141,9 +141,7 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
             && _refused.Add((raised.Subject, action, reason)))
         {
             int server = backend.NumberOf(raised.Subject) ?? -1;
-            string message = TraceRewording.OfServer(raised.Text).Replace($" s{server}:", $" {Who}:", StringComparison.Ordinal)
-                .Replace("kept ", "autopilot keeps ", StringComparison.Ordinal)
-                .Replace("did not ", "autopilot does not ", StringComparison.Ordinal);
+            string message = AutopilotRewording.OfRefusal(raised.Text, server);
             log.Add(ReportEventKind.Refused, Rename(message, backend.NameOf), server, $" {action} {reason}");
         }
     }

@@ -88,25 +88,24 @@ internal sealed class ReportRecorder
     }
 
     /// <summary>Records a log message of the world, unless the report already contains its cause.</summary>
-    public void OnLog(string message)
+    public void OnLog(WorldEvent raised)
     {
         if (!_isListening)
         {
             return;
         }
 
-        string[] words = message.Split(' ', 2);
-        if (words[0] is "scenario:")
+        if (raised.Kind == WorldEventKind.ScenarioStep)
         {
             _outages.BeforeAction();
         }
-        else if (Decision.TryParseServer(words[0], out int server) && !words[1].StartsWith("and ", StringComparison.Ordinal))
+        else if (raised.Server is int server)
         {
-            OnServerAction(server, words[1]);
+            OnServerAction(server, raised);
         }
         else if (!_isSuppressed)
         {
-            _log.Add(ReportEventKind.Action, Rename(TraceRewording.OfNetwork(message), _backend.NameOf));
+            _log.Add(ReportEventKind.Action, Rename(raised.Summary, _backend.NameOf));
         }
     }
 
@@ -119,7 +118,7 @@ internal sealed class ReportRecorder
         }
         else if (raised is { Kind: ServerEventKind.Autopilot, Code: (EventAction.TransferLeadership, EventPhase.Issued, _) })
         {
-            string reason = Rename(TraceRewording.OfServer(raised.Reason!.Text), _backend.NameOf);
+            string reason = Rename(AutopilotRewording.WithoutRegion(raised.Reason!.Text), _backend.NameOf);
             _leaders.OnTransfer(_backend.NumberOf(raised.Subject) ?? -1, $"at autopilot's request, because {reason}");
         }
         else if (raised.Kind == ServerEventKind.Autopilot && (_isListening || !_log.IsRecording))
@@ -271,17 +270,18 @@ internal sealed class ReportRecorder
         }
     }
 
-    private void OnServerAction(int server, string action)
+    private void OnServerAction(int server, WorldEvent raised)
     {
-        if (action is "is asked to stop" or "starts")
+        bool hasStarted = raised.Kind == WorldEventKind.Started;
+        if (hasStarted || raised.Kind == WorldEventKind.StopRequested)
         {
-            _leaders.OnProcessEvent(server, action is "starts" ? "has restarted" : "is shutting down");
+            _leaders.OnProcessEvent(server, hasStarted ? "has restarted" : "is shutting down");
         }
 
         // The report already mentions a requested stop and a planned restart.
-        bool isReported = _isSuppressed || action is "stops" || action.StartsWith("receives request", StringComparison.Ordinal)
-            || (action is "starts" && _restarting.Remove(server, out Duration until) && _backend.SinceStart <= until);
-        string description = Rename(TraceRewording.OfAction(action), _backend.NameOf);
+        bool isReported = _isSuppressed || raised.Kind is WorldEventKind.Stopped or WorldEventKind.RequestReceived
+            || (hasStarted && _restarting.Remove(server, out Duration until) && _backend.SinceStart <= until);
+        string description = Rename(raised.Summary, _backend.NameOf);
         if (!isReported && server < _backend.ServerCount)
         {
             _log.Add(ReportEventKind.Action, $"{Who} {description}", server);

@@ -71,7 +71,7 @@ internal sealed class RequestDispatcher(SimWorld world)
         target.PendingRequests.Add(sent);
         if (world.Trace is not null || world.Filter.Cause is not null)
         {
-            world.Log(target, $"receives request {sent.Id}: {world.Commands.Summarize(request)}");
+            world.Log(WorldEvent.RequestReceived(target.Number, $"{sent.Id}: {world.Commands.Summarize(request)}"));
         }
 
         world.Tracer.Mix(world.Timeline.Now);

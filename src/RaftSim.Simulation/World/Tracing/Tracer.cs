@@ -41,10 +41,11 @@ internal sealed class Tracer(SimWorld world)
     }
 
     /// <summary>Reports an external event, such as a fault, as opposed to an action of its servers.</summary>
-    public void Report(string message)
+    public void Report(WorldEvent raised)
     {
+        string message = raised.Text;
         Trace?.Write($"{world.Now} {message}\n");
-        world.Runner.Backend?.Recorder?.OnLog(message);
+        world.Runner.Backend?.Recorder?.OnLog(raised);
         Record?.RecordWorldEvent(message, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)
         {
@@ -52,18 +53,16 @@ internal sealed class Tracer(SimWorld world)
         }
     }
 
-    public void Report(SimServer server, string message) => Report($"s{server.Number} {message}");
-
     /// <summary>Reports a fault or its end. One without effect appears only in what-if, which lists all steps.</summary>
-    public void ReportChange(bool hasEffect, string message)
+    public void ReportChange(bool hasEffect, WorldEvent raised)
     {
         if (hasEffect)
         {
-            Report(message);
+            Report(raised);
         }
         else
         {
-            world.Runner.Backend?.Recorder?.OnLog(message);
+            world.Runner.Backend?.Recorder?.OnLog(raised);
         }
     }
 
