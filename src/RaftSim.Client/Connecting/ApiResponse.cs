@@ -38,17 +38,12 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     public bool HasResult => Status is 200 || (Status is 429 && BodyContains("\"Healthy\"", "\"SafeToStop\""));
 
     /// <summary>Whether the request was definitely not executed, and may succeed later or on another server.</summary>
-    public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult) || (Status is 500 && BodyContains(
-        "No cluster leader", "Not ready to serve", "the query timed out", " is not running", "failed to get conn",
-        "keyring has not been initialized"));
+    public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult)
+        || (Status is 500 && BodyContains(ServerErrorText.NotExecuted));
 
-    /// <summary>
-    /// Whether the failure is transient: a retry may succeed later or on another server. The first two messages are RaftSim's,
-    /// the others Nomad's.
-    /// </summary>
-    public bool IsTransient => IsSafeToRetry || Status is NoResponse or > 501 || (Status is 500 && BodyContains(
-        "outcome unknown", "shutting down", "leadership", "not the leader", "EOF", "shutdown", "stream closed",
-        "connection reset", "broken pipe", "timeout", "timed out"));
+    /// <summary>Whether the failure is transient: a retry may succeed later or on another server.</summary>
+    public bool IsTransient => IsSafeToRetry || Status is NoResponse or > 501
+        || (Status is 500 && BodyContains(ServerErrorText.Interrupted));
 
     /// <summary>The index of a read.</summary>
     public ulong Index => NumberHeader("X-Nomad-Index");
@@ -98,10 +93,11 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     /// <summary>Returns the exception for a response that the caller did not expect.</summary>
     public ClusterException ToException() => this switch
     {
-        { IsOutcomeUnknown: true } =>
-            new(ClusterErrorKind.OutcomeUnknown, (BodyContains("outcome unknown") ? "" : "outcome unknown: ") + ErrorMessage),
+        { IsOutcomeUnknown: true } => new(
+            ClusterErrorKind.OutcomeUnknown,
+            (BodyContains(ServerErrorText.OutcomeUnknown) ? "" : "outcome unknown: ") + ErrorMessage),
         { IsTransient: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
         { Status: 401 or 403 } => new(ClusterErrorKind.Denied, ErrorMessage),
-        _ => new(ClusterErrorKind.Refused, ErrorMessage.Replace("RPC Error:: 400,", "", StringComparison.Ordinal)),
+        _ => new(ClusterErrorKind.Refused, ErrorMessage.Replace(ServerErrorText.BadRequestPrefix, "", StringComparison.Ordinal)),
     };
 }

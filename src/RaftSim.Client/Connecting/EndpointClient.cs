@@ -113,7 +113,7 @@ internal sealed class EndpointClient : IDisposable
         // These responses come from a proxy or a stopped server of `raftsim cluster`, and only mean that the server is
         // unavailable.
         bool isUnavailable = status is >= 502 and <= 504
-            || (status is not 200 && body.EndsWith(" is not running", StringComparison.Ordinal));
+            || (status is not 200 && body.EndsWith(ServerErrorText.NotRunning, StringComparison.Ordinal));
         string error = status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)})";
         return new(status, error, body, response.Headers) { Address = Address.Url, Hint = isUnavailable ? AddressHint : "" };
     }

@@ -44,7 +44,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
     /// <summary>Whether a response indicates that this ID does not hold the lock.</summary>
     public static bool IsLockLost(ApiResponse response) =>
-        response.Status is not 200 && (response.Status is VarClient.Conflict || response.BodyContains("variable doesn't "));
+        response.Status is not 200
+        && (response.Status is VarClient.Conflict || response.BodyContains(ServerErrorText.LockNotFound));
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
     public TimeSpan Remaining(double fraction) =>

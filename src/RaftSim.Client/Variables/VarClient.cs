@@ -21,7 +21,9 @@ internal sealed class VarClient(ServerPool servers)
 
     /// <summary>Returns the variable in the response to a read, or <see langword="null"/> if there is no such variable.</summary>
     public static VarData? ParseVariable(ApiResponse response) =>
-        response.Status is 404 && response.BodyContains("variable not found") ? null : WithHint(response).Read(VarData.Read);
+        response.Status is 404 && response.BodyContains(ServerErrorText.VariableNotFound)
+            ? null
+            : WithHint(response).Read(VarData.Read);
 
     /// <summary>Returns the variable that a write conflicted with. Its index is 0 if it is locked or missing.</summary>
     public static VarData ParseConflict(ApiResponse conflict) => (conflict with { Status = 200 }).Read(VarData.Read);

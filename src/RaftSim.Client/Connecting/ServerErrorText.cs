@@ -1,0 +1,36 @@
+namespace RaftSim.Client;
+
+/// <summary>
+/// The fragments by which the client recognizes an error. Nomad and released RaftSim servers report an error as plain text, and
+/// many errors share one status, so the text is the only contract.
+/// </summary>
+internal static class ServerErrorText
+{
+    /// <summary>Follows the name of a stopped server whose HTTP port is still served, as in <c>raftsim cluster</c>.</summary>
+    public const string NotRunning = " is not running";
+
+    public const string OutcomeUnknown = "outcome unknown";
+
+    /// <summary>Distinguishes a missing variable from an unknown route, which also has status 404.</summary>
+    public const string VariableNotFound = "variable not found";
+
+    /// <summary>The variable of a lock operation does not exist or has no lock.</summary>
+    public const string LockNotFound = "variable doesn't ";
+
+    /// <summary>Nomad's prefix for a bad request, which means nothing to a user.</summary>
+    public const string BadRequestPrefix = "RPC Error:: 400,";
+
+    /// <summary>The errors with status 500 whose request was definitely not executed.</summary>
+    public static string[] NotExecuted { get; } =
+    [
+        "No cluster leader", "Not ready to serve", "the query timed out", NotRunning, "failed to get conn",
+        "keyring has not been initialized",
+    ];
+
+    /// <summary>The other transient errors with status 500. The first two are RaftSim's, the others Nomad's.</summary>
+    public static string[] Interrupted { get; } =
+    [
+        OutcomeUnknown, "shutting down", "leadership", "not the leader", "EOF", "shutdown", "stream closed",
+        "connection reset", "broken pipe", "timeout", "timed out",
+    ];
+}
