@@ -51,7 +51,7 @@ internal static class CampaignReport
             : 0;
         if (campaign.Failures.Count == 0 && checksExitCode == 0)
         {
-            VerdictText.Print(terminal, string.Create(
+            VerdictText.Print(terminal, hasPassed: true, string.Create(
                 CultureInfo.InvariantCulture, $"passed: no violations in {campaign.Worlds} worlds"));
         }
 
@@ -65,7 +65,7 @@ internal static class CampaignReport
     {
         if (campaign.Failures.Count > 0)
         {
-            VerdictText.Print(terminal, string.Create(
+            VerdictText.Print(terminal, hasPassed: false, string.Create(
                 CultureInfo.InvariantCulture, $"FAILED: {campaign.Failures.Count} of {campaign.Worlds} seeds failed"));
         }
 

@@ -182,7 +182,7 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
     {
         TextWriter output = terminal.Out;
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {failure.Seed}"));
-        VerdictText.Print(terminal, failure.ToString());
+        VerdictText.Print(terminal, hasPassed: false, failure.ToString());
         output.WriteLine(progress);
         output.Flush();
         string confirmed = FreshProcess.Confirm(request, failure, SeedWorker.HangTimeout, terminal.Time);

@@ -67,7 +67,7 @@ internal sealed class SeedWorker(TimeProvider time)
     }
 
     /// <summary>Reports that the world in progress hangs.</summary>
-    public void ReportHang(string replay, Terminal terminal) => VerdictText.Print(terminal, string.Create(
+    public void ReportHang(string replay, Terminal terminal) => VerdictText.Print(terminal, hasPassed: false, string.Create(
         CultureInfo.InvariantCulture,
         $"FAILED after {Now.Rounded()}: hangs: a step has not finished within {HangTimeout.TotalSeconds:0}s\nreplay: {replay}"));
 }

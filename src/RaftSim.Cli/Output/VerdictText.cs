@@ -11,18 +11,19 @@ internal static class VerdictText
     private static readonly Style _failed = new(Color.Red, decoration: Decoration.Bold);
 
     /// <summary>Prints a line to standard output.</summary>
-    public static void Print(Terminal terminal, string text) => Print(terminal.Display, terminal.Out, text);
+    public static void Print(Terminal terminal, bool hasPassed, string text) =>
+        Print(terminal.Display, terminal.Out, hasPassed ? _passed : _failed, text);
 
-    /// <summary>Prints a line to standard error.</summary>
-    public static void PrintError(Terminal terminal, string text) => Print(terminal.ErrorDisplay, terminal.Error, text);
+    /// <summary>Prints a failure to standard error.</summary>
+    public static void PrintError(Terminal terminal, string text) => Print(terminal.ErrorDisplay, terminal.Error, _failed, text);
 
-    private static void Print(IAnsiConsole? display, TextWriter output, string text)
+    private static void Print(IAnsiConsole? display, TextWriter output, Style style, string text)
     {
         int end = text.IndexOfAny([' ', ':']);
         if (display is not null && end > 0)
         {
             output.Flush();
-            display.Write(new Text(text[..end], text.StartsWith("FAILED", StringComparison.Ordinal) ? _failed : _passed));
+            display.Write(new Text(text[..end], style));
             text = text[end..];
         }
 

@@ -252,7 +252,7 @@ public static class SimulateCommand
             return 1;
         }
 
-        VerdictText.Print(terminal, result.ToString());
+        VerdictText.Print(terminal, hasPassed: result.Violation is null, result.ToString());
         ShrinkOutput.ShrinkAndWrite(request, scenario(result), result, terminal);
         terminal.Out.WriteLine($"trace {result.TraceHash:x32}");
         return result.Violation is null ? 0 : 1;
