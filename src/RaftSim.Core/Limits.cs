@@ -1,7 +1,6 @@
 namespace RaftSim;
 
 /// <summary>Upper bounds for everything that could otherwise grow without limit.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class Limits
 {
     /// <summary>Maximum size of one user command: 1 MiB.</summary>

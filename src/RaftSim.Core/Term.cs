@@ -4,7 +4,6 @@ namespace RaftSim;
 
 /// <summary>A Raft term: 0 before the first election, and never decreasing. Source: Raft dissertation §3.3.</summary>
 /// <param name="Value">The number.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Term(ulong Value) : IComparable<Term>
 {
     /// <summary>The term before the first election.</summary>

@@ -6,7 +6,6 @@ namespace RaftSim.Http;
 /// ACL settings of the operator API. Unless <see cref="Enabled"/> is set, every client that can reach the port has all
 /// permissions.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AccessOptions
 {
     private volatile AccessSettings? _reloaded;

@@ -4,7 +4,6 @@ namespace RaftSim.Http;
 /// Resource limits for clients of the HTTP API. An application that maps the endpoints itself uses its own web server's limits;
 /// there, only <see cref="BodyBytesMax"/> and <see cref="RequestTimeout"/> apply, and only to request bodies.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HttpLimits
 {
     /// <summary>

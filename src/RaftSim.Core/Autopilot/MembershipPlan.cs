@@ -22,7 +22,6 @@ public enum MembershipChangeKind : byte
 public readonly record struct MembershipChange(MembershipChangeKind Kind, ServerId Server, ServerAddress Address);
 
 /// <summary>The steps that add or remove a server.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipPlan
 {
     /// <summary>The changes in order. Each one starts when the one before it is committed.</summary>

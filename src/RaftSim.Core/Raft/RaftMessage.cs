@@ -55,7 +55,6 @@ public enum RaftMessageKind : byte
 }
 
 /// <summary>A Raft message. Each kind uses only some of the fields.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct RaftMessage
 {
     /// <summary>The kind of message.</summary>

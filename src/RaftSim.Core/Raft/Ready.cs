@@ -1,7 +1,6 @@
 namespace RaftSim.Raft;
 
 /// <summary>The effects that the host must execute. Valid until the next call to the node that returned it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct Ready
 {
     /// <summary>

@@ -95,7 +95,6 @@ public readonly record struct ApplyResult(
 public sealed record QueryResult(ReadOnlyMemory<byte>? Result, string Error);
 
 /// <summary>One input to a server's event loop.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly struct ServerInput
 {
     private readonly Envelope _envelope;

@@ -13,7 +13,6 @@ namespace RaftSim.Server;
 /// This class passes each input to the responsible component, orders the effects, and finds the earliest deadline. The components
 /// own all mutable state. Each one references only components that were created before it.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ServerNode
 {
     // The IDs of the random streams. Each consumer has its own stream, so none depends on how often another one is read.

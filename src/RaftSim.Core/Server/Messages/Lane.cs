@@ -3,7 +3,6 @@ namespace RaftSim.Server;
 /// <summary>
 /// A traffic class. Each lane has its own queue and connection, so there is no head-of-line blocking between lanes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Lane : byte
 {
     /// <summary>Small, latency-sensitive messages: votes, heartbeats and their responses.</summary>

@@ -8,7 +8,6 @@ namespace RaftSim.Simulation;
 /// <param name="Checker">The name of the checker that found it.</param>
 /// <param name="Time">When it was found, since the start of the world.</param>
 /// <param name="Explanation">What happened.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Violation(string Checker, Duration Time, string Explanation);
 
 /// <summary>The result of a run.</summary>
