@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Transport;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -65,6 +66,14 @@ public sealed class ApplicationClockTests
         // request is queued behind those that it has delivered.
         await transports[survivor.Name].DisposeAsync();
         await survivor.RequestAsync(new GetAgentRequest());
+
+        // A leader that steps down trusts its own member list for another failure timeout.
+        while (survivor.Status.Role == RaftRole.Leader)
+        {
+            time.Advance(TimeSpan.FromMilliseconds(100));
+            await survivor.RequestAsync(new GetAgentRequest());
+        }
+
         time.Advance(TimeSpan.FromMinutes(1));
 
         AgentReply agent = Assert.IsType<AgentReply>(await survivor.RequestAsync(new GetAgentRequest()));
