@@ -142,8 +142,8 @@ public sealed record ServerOptions
 
     /// <summary>
     /// How long a server with an empty data directory listens before it bootstraps a cluster. If a cluster contacts the server
-    /// that had this address before, the server joins that cluster instead. 3 s are enough with the default timing. Not negative;
-    /// default 0.
+    /// that had this address before, the server joins that cluster instead. 3 s are enough with the default timing, if that
+    /// cluster's leader can reach the address. Not negative; default 0.
     /// </summary>
     [Description("How long a server with an empty data directory listens for its former cluster before it forms one")]
     public Duration FormationDelay { get; init; }

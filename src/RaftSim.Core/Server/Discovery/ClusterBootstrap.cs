@@ -27,18 +27,28 @@ internal sealed class ClusterBootstrap(
     /// </summary>
     public bool AgreesToBootstrap => self.HasEmptyLog && self.Raft.Leader.IsNone && _hasDelayElapsed && !joinState.IsJoining;
 
-    /// <summary>When the formation delay ends, for a server that still waits for that.</summary>
-    public MonoTime DelayDeadline => _hasDelayElapsed || !self.HasEmptyLog
-        ? MonoTime.Never
-        : self.Listening.Deadline(self.StartedAt, self.Options.FormationDelay);
+    /// <summary>When <see cref="TryEndDelay"/> is due.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Ends the formation delay if it is due. The next announcement tells the designated writer.</summary>
-    public void Tick(MonoTime now)
+    /// <summary>Ends the formation delay if the server has listened for that long. Returns whether this call ended it.</summary>
+    public bool TryEndDelay(MonoTime now)
     {
-        if (now >= DelayDeadline)
+        NextDeadline = MonoTime.Never;
+        if (_hasDelayElapsed || !self.HasEmptyLog)
         {
-            _hasDelayElapsed = true;
+            return false;
         }
+
+        MonoTime end = self.Listening.Deadline(self.StartedAt, self.Options.FormationDelay);
+        if (now < end)
+        {
+            // A server notices its own pause only by a missed deadline, and an empty one has hardly any others.
+            NextDeadline = MonoTime.Min(end, now + ListeningClock.Tolerance);
+            return false;
+        }
+
+        _hasDelayElapsed = true;
+        return true;
     }
 
     /// <summary>

@@ -63,7 +63,9 @@ internal sealed class Discovery
     public DuplicateIdentityDetector Duplicates { get; }
 
     /// <summary>When <see cref="Tick"/> is due.</summary>
-    public MonoTime NextDeadline => MonoTime.Min(MonoTime.Min(_announceAt, _peerUpdateAt), _bootstrap.DelayDeadline);
+    public MonoTime NextDeadline => MonoTime.Min(NextAnnouncement, _bootstrap.NextDeadline);
+
+    private MonoTime NextAnnouncement => MonoTime.Min(_announceAt, _peerUpdateAt);
 
     /// <summary>Starts discovery. Returns whether this server has started to bootstrap a cluster.</summary>
     public bool Start(MonoTime now)
@@ -77,15 +79,19 @@ internal sealed class Discovery
                 + "in case it had one before");
         }
 
-        _bootstrap.Tick(now);
+        _bootstrap.TryEndDelay(now);
         return _bootstrap.TryBegin(Joining.CanBootstrap);
     }
 
     /// <summary>Announces this server. Returns whether it has started to bootstrap a cluster.</summary>
     public bool Tick(MonoTime now)
     {
-        _bootstrap.Tick(now);
-        SendAnnouncements(now);
+        // The server that writes the initial configuration waits for the end of every peer's delay.
+        if (_bootstrap.TryEndDelay(now) || now >= NextAnnouncement)
+        {
+            SendAnnouncements(now);
+        }
+
         return _bootstrap.TryBegin(Joining.CanBootstrap);
     }
 

@@ -35,6 +35,20 @@ public sealed class AdmissionScriptTests : FormedClusterTests
         cluster.Await(() => !cluster.IsEmpty(0), Soon * 2, "no cluster forms at the end of the delay");
     }
 
+    // A message of the server's former cluster may still be in a socket when the pause ends.
+    [Fact]
+    public void A_pause_does_not_count_towards_the_formation_delay()
+    {
+        DiscoveryCluster cluster = new(seed: 1);
+        Duration delay = Duration.Seconds(3);
+        cluster.Start(0, [0], options => options with { FormationDelay = delay, AnnounceInterval = delay * 2 });
+        cluster.World.RunFor(delay / 2);
+        cluster.World.Pause(0, delay);
+
+        cluster.Forbid(() => !cluster.IsEmpty(0), delay + (delay / 2) - Soon, "the pause counts");
+        cluster.Await(() => !cluster.IsEmpty(0), Soon * 2, "no cluster forms at the end of the delay");
+    }
+
     // The check in ForeignClusterFaults detects that a foreign server was admitted.
     [Fact]
     public void An_admitted_foreign_server_fails_the_world()
