@@ -47,7 +47,8 @@ internal sealed class ReportRecorder
         _members.Poll(_backend.RaftConfig ?? _backend.StoredConfig);
         Poll();
         _before = _members.ResilienceOf(_backend.Leader);
-        _log.IsRecording = _isListening = true;
+        _isListening = true;
+        _log.IsRecording = true;
         _members.RecordEarlierRemovals();
         if (_backend.Leader is null)
         {
