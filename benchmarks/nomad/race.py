@@ -33,12 +33,23 @@ class PlainNomad(NomadCluster):
         return [*command[:3], plain, *command[4:]]
 
 
+class DefaultNomad(PlainNomad):
+    """With the default election timeout, which the tests relax."""
+
+    def command_of(self, server):
+        command = super().command_of(server)
+        command[3].write_text(command[3].read_text().replace("raft_multiplier = 5", ""))
+        return command
+
+
 class DefaultRaftSim(RaftSimCluster):
-    """With the default timeouts, which the tests relax."""
+    """With the default timeouts, too. Its program may be a self-contained executable."""
     options = ()
 
     def command_of(self, server):
         command = super().command_of(server)
+        if Path(self.program).suffix != ".dll":
+            command.remove("dotnet")
         return [*command[:command.index("--election-timeout")], *self.options]
 
 
@@ -138,9 +149,9 @@ if __name__ == "__main__":
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     builds = [("", options.program), *((f"-other{number}", path) for number, path in enumerate(options.against, 1))]
-    kind = DefaultRaftSim if options.start else RaftSimCluster
-    contestants = [PlainNomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
-        kind(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
+    nomad, raftsim = (DefaultNomad, DefaultRaftSim) if options.start else (PlainNomad, RaftSimCluster)
+    contestants = [nomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
+        raftsim(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
         for suffix, program in builds for engine in ("builtin", "dotnext")]
     try:
         if options.start:
