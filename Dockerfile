@@ -6,9 +6,11 @@ WORKDIR /source
 COPY . .
 # The commit that `raftsim --version` names: --build-arg SourceRevisionId=$(git rev-parse HEAD)
 ARG SourceRevisionId
-RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app
+# Only a composite image, which includes the runtime, has precompiled code for most generic collections and async methods.
+RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app \
+    --self-contained -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=true
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 COPY --from=build /app /opt/raftsim
 ENV PATH=/opt/raftsim:$PATH
 # A new volume gets the owner of this directory. Kubernetes needs the user as a number.
