@@ -53,7 +53,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     }
 
     /// <inheritdoc cref="IConsensusEngine.HasNonVoters"/>
-    public bool HasNonVoters =>
+    public bool SupportsNonVoters =>
         _protocolLevel >= PeerHeartbeat.NonVoterLevel && _peers.AllSupportNonVoters(_committed.Current, _start.Disk);
 
     /// <inheritdoc/>
@@ -234,7 +234,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         }
 
         ProposeResult result = HasCommittedThisTerm
-            ? _leadership!.Membership.Propose(change, HasNonVoters, _now)
+            ? _leadership!.Membership.Propose(change, SupportsNonVoters, _now)
             : ProposeResult.NoCommitThisTerm;
         if (result == ProposeResult.TransferInProgress && !TransferLeadership(null, now).IsAccepted)
         {
@@ -523,7 +523,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             }
         }
 
-        _leadership?.Reconcile(HasNonVoters, _now);
+        _leadership?.Reconcile(SupportsNonVoters, _now);
         if (_leadership?.StepDownIfUnfit(_now) == true)
         {
             EngineLog.DiskHangs(EngineLog.LoggerOf(_services), _services.Name);

@@ -84,7 +84,7 @@ internal sealed class OpenDotNextEngine(EngineServices services, DotNextEngine e
     private DotNextConsensus? _consensus;
 
     /// <inheritdoc/>
-    public bool HasNonVoters => _consensus?.HasNonVoters ?? true;
+    public bool HasNonVoters => _consensus?.SupportsNonVoters ?? true;
 
     /// <inheritdoc/>
     bool IConsensusEngine.IsLogPaged => true;

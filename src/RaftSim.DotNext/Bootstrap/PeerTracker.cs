@@ -70,7 +70,7 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
         peer.Server.Disk == localDisk
         || (_levels.TryGetValue(peer.Server.Disk, out ulong level)
             ? level >= PeerHeartbeat.NonVoterLevel
-            : configuration.HasNonVoters));
+            : configuration.SupportsNonVoters));
 
     /// <summary>
     /// Evicts the protocol levels of servers that are no longer configured. A follower evicts all of them: it rarely hears from

@@ -148,7 +148,7 @@ internal sealed class Leadership(
     }
 
     /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>
-    public void Reconcile(bool hasNonVoters, MonoTime now)
+    public void Reconcile(bool supportsNonVoters, MonoTime now)
     {
         // Until it commits an entry in its term, the leader may not have seen the latest configuration.
         if (!HasCommitted)
@@ -156,7 +156,7 @@ internal sealed class Leadership(
             return;
         }
 
-        if (TransferTargetAt(now).IsNone && !Membership.Reconcile(hasNonVoters))
+        if (TransferTargetAt(now).IsNone && !Membership.Reconcile(supportsNonVoters))
         {
             BeginTransfer(null, now);
         }

@@ -32,7 +32,7 @@ internal sealed class LoggedMembership(LogPosition snapshot)
     /// </summary>
     /// <remarks>Leaders without support for non-voters could append a configuration concurrently with a list.</remarks>
     public long ProvenCommit =>
-        ProvenCommitOf(Array.FindAll(_entries, static entry => entry.Configuration is not { HasNonVoters: false }));
+        ProvenCommitOf(Array.FindAll(_entries, static entry => entry.Configuration is not { SupportsNonVoters: false }));
 
     /// <summary>Returns <see cref="ProvenCommit"/> for these entries, which are in the order of their log.</summary>
     public static long ProvenCommitOf(IReadOnlyList<MembershipEntry> entries)

@@ -88,7 +88,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would remove this server as a voter,
     /// which only another leader can do.
     /// </summary>
-    public ProposeResult Propose(in ConfigurationChange change, bool hasNonVoters, MonoTime now)
+    public ProposeResult Propose(in ConfigurationChange change, bool supportsNonVoters, MonoTime now)
     {
         if (!IsIdle || node.Members.Version == MemberStore.Initial || OrphanedMember is not null)
         {
@@ -102,7 +102,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             return result;
         }
 
-        NamedConfiguration next = committed.Current.Next(changed, hasNonVoters);
+        NamedConfiguration next = committed.Current.Next(changed, supportsNonVoters);
         ConfigurationChange? unrecorded = UnrecordedChange;
         if (Members.HasExactly(next.VoterNames) || (unrecorded?.Kind, unrecorded?.Server) == (change.Kind, change.Server))
         {
@@ -139,7 +139,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// Starts the next engine-internal membership change. Returns false if that is the removal of this server, which only
     /// another leader can do.
     /// </summary>
-    public bool Reconcile(bool hasNonVoters)
+    public bool Reconcile(bool supportsNonVoters)
     {
         if (!IsIdle)
         {
@@ -147,9 +147,9 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
 
         NamedConfiguration current = committed.Current;
-        if (!committed.IsReplicated || current.HasNonVoters != hasNonVoters)
+        if (!committed.IsReplicated || current.SupportsNonVoters != supportsNonVoters)
         {
-            Append(current.Next(current.Configuration, hasNonVoters));
+            Append(current.Next(current.Configuration, supportsNonVoters));
         }
         else if (node.Members.Version == MemberStore.Initial)
         {

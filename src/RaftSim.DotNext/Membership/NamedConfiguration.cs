@@ -19,16 +19,16 @@ internal sealed class NamedConfiguration
     private static readonly uint _nonVotersTag = WireFormat.MakeTag(1_001, WireFormat.WireType.Varint);
 
     private NamedConfiguration(
-        Configuration configuration, IReadOnlyList<string> names, bool hasNonVoters, ReadOnlyMemory<byte> payload)
+        Configuration configuration, IReadOnlyList<string> names, bool supportsNonVoters, ReadOnlyMemory<byte> payload)
     {
-        HasNonVoters = hasNonVoters;
+        SupportsNonVoters = supportsNonVoters;
         Configuration = configuration;
         Servers = [.. names.Zip(configuration.Servers.ToArray())];
         Payload = payload;
     }
 
     /// <summary>The configuration without servers.</summary>
-    public static NamedConfiguration Empty { get; } = Encode(Configuration.Empty, [], hasNonVoters: false);
+    public static NamedConfiguration Empty { get; } = Encode(Configuration.Empty, [], supportsNonVoters: false);
 
     /// <summary>The configuration.</summary>
     public Configuration Configuration { get; }
@@ -44,7 +44,7 @@ internal sealed class NamedConfiguration
         Servers.Where(static pair => pair.Server.Suffrage == Suffrage.Voter).Select(static pair => pair.Name);
 
     /// <summary>Whether the leader that wrote it knew that all servers support non-voters.</summary>
-    public bool HasNonVoters { get; }
+    public bool SupportsNonVoters { get; }
 
     /// <summary>The encoded form, for an entry or a snapshot.</summary>
     public ReadOnlyMemory<byte> Payload { get; }
@@ -55,7 +55,7 @@ internal sealed class NamedConfiguration
         byte[] bytes = payload.ToArray();
         Configuration configuration = WireCodec.Configurations.Decode(bytes);
         List<string> names = [];
-        bool hasNonVoters = false;
+        bool supportsNonVoters = false;
 
         // The first byte is the version of the format.
         using CodedInputStream fields = new(bytes, 1, bytes.Length - 1);
@@ -67,7 +67,7 @@ internal sealed class NamedConfiguration
             }
             else if (tag == _nonVotersTag)
             {
-                hasNonVoters = fields.ReadBool();
+                supportsNonVoters = fields.ReadBool();
             }
             else
             {
@@ -76,7 +76,7 @@ internal sealed class NamedConfiguration
         }
 
         bool hasNames = names.Count == configuration.Servers.Length;
-        return new(configuration, hasNames ? names : AddressesOf(configuration), hasNonVoters, bytes);
+        return new(configuration, hasNames ? names : AddressesOf(configuration), supportsNonVoters, bytes);
     }
 
     /// <summary>Decodes a configuration from a message; <see langword="null"/> if it is not valid.</summary>
@@ -96,10 +96,10 @@ internal sealed class NamedConfiguration
     public static string NewName(ServerAddress address, DiskId disk) => $"{address}/{disk}";
 
     /// <summary>Assigns names to the servers of the next configuration. Existing servers keep their names.</summary>
-    public NamedConfiguration Next(Configuration changed, bool? hasNonVoters = null) => Encode(
+    public NamedConfiguration Next(Configuration changed, bool? supportsNonVoters = null) => Encode(
         changed,
         [.. changed.Servers.ToArray().Select(server => NameOf(server.Disk) ?? NewName(server.Address, server.Disk))],
-        hasNonVoters ?? HasNonVoters);
+        supportsNonVoters ?? SupportsNonVoters);
 
     /// <summary>
     /// Returns the name of the server with a data directory id; <see langword="null"/> if it is not configured.
@@ -113,7 +113,7 @@ internal sealed class NamedConfiguration
     private static string[] AddressesOf(Configuration configuration) =>
         [.. configuration.Servers.ToArray().Select(static server => server.Address.Value)];
 
-    private static NamedConfiguration Encode(Configuration configuration, string[] names, bool hasNonVoters)
+    private static NamedConfiguration Encode(Configuration configuration, string[] names, bool supportsNonVoters)
     {
         using MemoryStream payload = new();
         payload.Write(WireCodec.Configurations.Encode(configuration).Span);
@@ -125,13 +125,13 @@ internal sealed class NamedConfiguration
                 fields.WriteString(name);
             }
 
-            if (hasNonVoters)
+            if (supportsNonVoters)
             {
                 fields.WriteTag(_nonVotersTag);
                 fields.WriteBool(true);
             }
         }
 
-        return new(configuration, names, hasNonVoters, payload.ToArray());
+        return new(configuration, names, supportsNonVoters, payload.ToArray());
     }
 }

@@ -76,7 +76,8 @@ internal sealed partial class TcpPeerLane
         try
         {
             byte[] received = new byte[ReceiveBytes];
-            for (int count; (count = await channel.ReceiveAsync(received).ConfigureAwait(false)) > 0;)
+            int count = await channel.ReceiveAsync(received).ConfigureAwait(false);
+            while (count > 0)
             {
                 if (!channel.HasKeepAlives || received.AsSpan(0, count).ContainsAnyExcept(KeepAliveResponder.Ack))
                 {
@@ -86,6 +87,7 @@ internal sealed partial class TcpPeerLane
 
                 _isAcknowledged = true;
                 _keepAliveTimeout.Reset();
+                count = await channel.ReceiveAsync(received).ConfigureAwait(false);
             }
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException or OperationCanceledException)

@@ -1,6 +1,6 @@
 namespace RaftSim.Testing;
 
-/// <summary>The rules of "A transport" and "Streams" in docs/guides/EXTENDING.md.</summary>
+/// <summary>The contract of a transport and its streams.</summary>
 internal static class TransportRules
 {
     public static readonly ContractRule NeverBlocks = new("TrySend and Reroute return immediately.", Seconds: 5);

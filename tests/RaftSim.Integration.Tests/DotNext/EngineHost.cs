@@ -98,8 +98,8 @@ internal sealed class EngineHost : IAsyncDisposable
     }
 
     /// <summary>Names the servers like those of an initial configuration, or like release 0.5.0.</summary>
-    public static NamedConfiguration NamedByAddress(Configuration servers, bool hasNonVoters = false) =>
-        NamedConfiguration.Decode(WireCodec.Configurations.Encode(servers)).Next(servers, hasNonVoters);
+    public static NamedConfiguration NamedByAddress(Configuration servers, bool supportsNonVoters = false) =>
+        NamedConfiguration.Decode(WireCodec.Configurations.Encode(servers)).Next(servers, supportsNonVoters);
 
     /// <summary>Creates server 1 of two, with an empty log and a node that is not started.</summary>
     public static EngineHost WithNode(Func<ServerOptions, ServerOptions>? configure = null)

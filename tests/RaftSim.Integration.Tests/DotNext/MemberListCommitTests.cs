@@ -62,11 +62,11 @@ public sealed class MemberListCommitTests
     [InlineData(1, false, 0)]
     [InlineData(RecoveryTerm, true, 0)]
     public async Task A_configuration_proves_its_list_unless_a_recovery_or_an_early_release_wrote_it(
-        long term, bool hasNonVoters, long commit)
+        long term, bool supportsNonVoters, long commit)
     {
         await using EngineHost host = WithNode();
         Configuration servers = NamedConfiguration.Decode(ConfigurationOf(voters: 3).Payload).Configuration;
-        BufferedEntry configuration = EntryOf(NamedByAddress(servers, hasNonVoters), term);
+        BufferedEntry configuration = EntryOf(NamedByAddress(servers, supportsNonVoters), term);
         await host.ReceiveAsync(1, Command(1), List(term, "abc"));
 
         await host.ReceiveAsync(3, configuration);

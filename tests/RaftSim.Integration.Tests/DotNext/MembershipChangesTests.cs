@@ -32,8 +32,8 @@ public sealed class MembershipChangesTests
         MembershipChanges changes = new(leader.Node, committed, leader.Engine.Term, leader.Host.Options);
         LogIndex next = leader.Engine.LastIndex.Next;
 
-        changes.Reconcile(hasNonVoters: true);
-        changes.Reconcile(hasNonVoters: true);
+        changes.Reconcile(supportsNonVoters: true);
+        changes.Reconcile(supportsNonVoters: true);
 
         Assert.Equal((next, next), (changes.LastIndex, leader.Engine.LastIndex));
     }
@@ -138,21 +138,21 @@ public sealed class MembershipChangesTests
         SteppedServer leader = cluster.Leader;
         Configuration rest = new(leader.Engine.Configuration.Servers[1..]);
         CommittedConfiguration committed = new(DiskOf(1));
-        committed.Adopt(new(9), NamedByAddress(rest, hasNonVoters: true).Payload);
+        committed.Adopt(new(9), NamedByAddress(rest, supportsNonVoters: true).Payload);
         Leadership leadership = new(leader.Node, committed, leader.Engine.Term, leader.Host.StartAt(0), cluster.Now);
         LogIndex last = leader.Engine.LastIndex;
 
-        leadership.Reconcile(hasNonVoters: true, cluster.Now);
+        leadership.Reconcile(supportsNonVoters: true, cluster.Now);
         Assert.True(leadership.TransferTargetAt(cluster.Now).IsNone);
         ConfigurationChange add = new(AddNonVoter, IdOf(3), new(NameOf(3)), DiskOf(3));
-        Assert.Equal(ProposeResult.ChangePending, leadership.Membership.Propose(add, hasNonVoters: true, cluster.Now));
+        Assert.Equal(ProposeResult.ChangePending, leadership.Membership.Propose(add, supportsNonVoters: true, cluster.Now));
 
         leadership.HasCommitted = true;
-        leadership.Reconcile(hasNonVoters: true, cluster.Now);
+        leadership.Reconcile(supportsNonVoters: true, cluster.Now);
         Assert.Equal(IdOf(2), leadership.TransferTargetAt(cluster.Now));
 
         // It would record this, but the target must not fall behind.
-        leadership.Reconcile(hasNonVoters: false, cluster.Now);
+        leadership.Reconcile(supportsNonVoters: false, cluster.Now);
         Assert.Equal(last, leader.Engine.LastIndex);
     }
 

@@ -152,15 +152,15 @@ public sealed class NonVoterReplicationTests
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         await cluster.AddNonVoterAsync();
-        Assert.Equal((true, true), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+        Assert.Equal((true, true), (cluster.Leader.Engine.SupportsNonVoters, IsRecorded()));
 
         await cluster.AddNonVoterAsync(protocolLevel: 0);
-        Assert.Equal((false, false), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+        Assert.Equal((false, false), (cluster.Leader.Engine.SupportsNonVoters, IsRecorded()));
 
         await cluster.CommitAsync(cluster.Change(Remove, 3));
         await cluster.SettleAsync();
-        Assert.Equal((true, true), (cluster.Leader.Engine.HasNonVoters, IsRecorded()));
+        Assert.Equal((true, true), (cluster.Leader.Engine.SupportsNonVoters, IsRecorded()));
 
-        bool IsRecorded() => NamedConfiguration.Decode(cluster.Leader.Delivered[^1].Payload).HasNonVoters;
+        bool IsRecorded() => NamedConfiguration.Decode(cluster.Leader.Delivered[^1].Payload).SupportsNonVoters;
     }
 }

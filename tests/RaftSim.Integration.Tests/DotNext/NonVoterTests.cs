@@ -54,7 +54,7 @@ public sealed class NonVoterTests
         Configuration servers = new([
             new(new("s1"), new("s1:1"), disks[0], Suffrage.Voter, new(1)),
             new(new("s2"), new("s2:1"), disks[1], Suffrage.Voter, new(1))]);
-        NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, hasNonVoters: true);
+        NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, supportsNonVoters: true);
         PeerTracker peers = new("s1", NullLogger.Instance, Duration.Seconds(1));
         PeerHeartbeat old = new() { ProtocolLevel = 0 };
         peers.RecordHeartbeat(old.ToMessage(new("s2"), new("s1")) with { Disk = disks[1] }, old, default, default);
