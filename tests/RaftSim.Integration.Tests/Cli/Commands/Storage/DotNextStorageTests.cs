@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using RaftSim.Autopilot;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.DotNext;
 using RaftSim.Integration.Tests.Hosting;
@@ -208,6 +209,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
             await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(TestBed.Timeout);
         }
 
+        await FlushLogsAsync();
         await DisposeAsync();
         for (int i = 0; i < survivors; i++)
         {
@@ -345,6 +347,21 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
             addresses.Select(static address => $"{address} Voter"),
             _servers[0].Status.Configuration.Servers.ToArray().Select(static one => $"{one.Address} {one.Suffrage}")
                 .Order(StringComparer.Ordinal));
+    }
+
+    // A server that stops does not wait for its queued batches. They are durable once a later entry is.
+    private async Task FlushLogsAsync()
+    {
+        LogIndex last = _servers.Max(static server => server.Status.LastIndex);
+        await TestBed.RetryAsync(
+            () => _servers[0].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)),
+            static reply => reply is ErrorReply);
+        foreach (ServerHost server in _servers)
+        {
+            await TestBed.RetryAsync(
+                () => server.RequestAsync(new GetAgentRequest()),
+                reply => Assert.IsType<AgentReply>(reply).Status.DurableIndex <= last);
+        }
     }
 
     private ServerHost Open(string name, ServerAddress address)
