@@ -2,6 +2,7 @@
 import contextlib
 import hashlib
 import http.client
+import json
 import signal
 import socket
 import ssl
@@ -142,7 +143,16 @@ def headers_at(hosts, listener):
     return {header for port, _, header in hosts.nginx.requests() if port == listener}
 
 
+def set_upgrade_migration(hosts, is_enabled):
+    path = "/v1/operator/autopilot/configuration"
+    settings = hosts.read(hosts.leader, path) | {"DisableUpgradeMigration": not is_enabled}
+    answer = hosts.send(hosts.leader, "PUT", path, json.dumps(settings))
+    assert answer.status == "200", answer
+
+
 def join_old_cluster(hosts, new):
+    # A migration would promote no server of the new release before there are three.
+    set_upgrade_migration(hosts, is_enabled=False)
     with hosts.step("a new server joins the old cluster, and is pruned"):
         joiner = Server("dan")
         hosts.define(joiner, Address=address_of(joiner), Join=[address_of(hosts.follower)])
@@ -153,6 +163,7 @@ def join_old_cluster(hosts, new):
         hosts.settle()
         hosts.stop(joiner)
         hosts.servers.remove(joiner)
+    set_upgrade_migration(hosts, is_enabled=True)
 
 
 def upgrade(hosts, new):
