@@ -158,6 +158,30 @@ public sealed class StopRuleTests
         Assert.Equal(areTooFew ? StopVerdictKind.TooFewServers : StopVerdictKind.NotYet, Check(world, 0, 0).Kind);
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    public void Waiting_helps_at_every_step_of_an_upgrade_migration(int voters, bool hasZones)
+    {
+        SimWorld world = World(1, voters, newcomers: voters, hasZones);
+        world.RunFor(Duration.Seconds(2));
+
+        AssertNotYetUntilSafe(world, asked: voters, [.. Enumerable.Range(0, voters)]);
+    }
+
+    [Fact]
+    public void Waiting_helps_until_a_dead_voter_is_pruned()
+    {
+        SimWorld world = World(1, voters: 4, newcomers: 0);
+        int leader = world.AwaitLeader();
+        int dead = world.Next(leader);
+        world.Kill(dead);
+        world.Await(() => world.Node(leader).AutopilotState is { Healthy: false }, "the failure");
+
+        AssertNotYetUntilSafe(world, leader, [dead, world.Next(dead)]);
+    }
+
     // The followers cannot reach each other, so only the leader can tell each of the other's reservation.
     [Theory]
     [InlineData(0)]
@@ -312,6 +336,18 @@ public sealed class StopRuleTests
         world.RunFor(Duration.Seconds(13));
         world.Admit();
         return world;
+    }
+
+    private static void AssertNotYetUntilSafe(SimWorld world, int asked, int[] servers)
+    {
+        StopVerdict verdict = Check(world, asked, servers);
+        do
+        {
+            Assert.True(verdict.Kind == StopVerdictKind.NotYet && world.Now < Duration.Seconds(180), $"{world.Now}: {verdict}");
+            world.RunFor(Duration.Milliseconds(500));
+            verdict = Check(world, asked, servers);
+        }
+        while (!verdict.IsSafe);
     }
 
     private static void HangDisk(SimWorld world, int server) => world.StallDisk(server, Duration.Seconds(3_600));

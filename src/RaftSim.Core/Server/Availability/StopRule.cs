@@ -48,7 +48,8 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             return CheckChanges(preview, verdict);
         }
 
-        return IsTooSmall(preview.State) ? verdict with { Kind = StopVerdictKind.TooFewServers } : verdict;
+        bool isPermanent = IsTooSmall(preview.State) && !MayLowerQuorum(preview);
+        return isPermanent ? verdict with { Kind = StopVerdictKind.TooFewServers } : verdict;
     }
 
     private bool Remains(ServerId id) => !check.Stopping.Contains(id);
@@ -176,6 +177,14 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             .Concat(from member in agent.Members where member.Status == NodeStatus.Alive select member.Id);
         return state.Voters.Count(Remains) < AutopilotEngine.Quorum(state.Voters.Count)
             && known.Where(Remains).All(id => state.Voters.Contains(id) || state.ReadReplicas.Contains(id));
+    }
+
+    // A demotion lowers the quorum, and so does the pruning of a voter, which the others must be able to commit.
+    private static bool MayLowerQuorum(RoundPreview preview)
+    {
+        AutopilotState state = preview.State;
+        bool mayPrune = state.Voters.Count > 2 && state.Voters.Any(id => state.Find(id) is { Health.Healthy: false });
+        return mayPrune || preview.PlanChanges().Actions.Count > 0;
     }
 
     private string NameOf(ServerId id)
