@@ -6,8 +6,10 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.Bursty)]
 public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 {
-    // Reports each signal. It has a worker, which must get none.
+    // Reports each signal. It has a worker, which must get none. A background job ignores SIGINT only once it has been
+    // scheduled, so the worker inherits that instead.
     private const string Command = """
+        trap '' INT
         sleep 600 & worker=$!
         for signal in HUP INT USR1 USR2 ALRM ABRT WINCH; do trap "echo got $signal" $signal; done
         trap 'kill $worker && echo got TERM beside the worker; exit 7' TERM
