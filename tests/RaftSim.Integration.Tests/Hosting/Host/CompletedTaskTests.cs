@@ -150,11 +150,12 @@ public sealed class CompletedTaskTests
     }
 
     // Another server may act on a message at once, and complete a transfer before the sender's event loop iteration ends.
+    // Only the first message of a term counts: a leader that steps down still sends those that it has queued.
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_server_publishes_its_role_before_it_sends_a_message_as_leader(string engine)
     {
-        ConcurrentQueue<RaftRole> roles = [];
+        ConcurrentDictionary<Term, RaftRole> roleAtFirstMessage = [];
         LoopbackHub hub = new();
         FaultyNetwork network = new();
         await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
@@ -164,17 +165,19 @@ public sealed class CompletedTaskTests
             options.Engine = Engines.Of(engine);
         });
         (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        LocalServer target = others[0];
         network.Sent = (from, envelope) =>
         {
-            if (IsFromLeader(envelope.Message))
+            if (from == target.Address && IsFromLeader(envelope.Message))
             {
-                roles.Enqueue(cluster.Servers.Single(server => server.Address == from).Status.Role);
+                roleAtFirstMessage.TryAdd(envelope.Message.Raft.Term, target.Status.Role);
             }
         };
 
-        await TestBed.LeadAsync(cluster, others[0]);
+        await TestBed.LeadAsync(cluster, target);
+        await TestBed.UntilAsync(cluster, () => !roleAtFirstMessage.IsEmpty);
 
-        Assert.Equal([RaftRole.Leader], roles.Distinct());
+        Assert.Equal([RaftRole.Leader], roleAtFirstMessage.Values.Distinct());
 
         bool IsFromLeader(ServerMessage message) => message.Kind == ServerMessageKind.Raft && (engine == Engines.Builtin
             ? message.Raft.Kind == RaftMessageKind.Append
