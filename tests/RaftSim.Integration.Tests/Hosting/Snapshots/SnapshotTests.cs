@@ -28,6 +28,7 @@ public sealed class SnapshotTests
         LocalServer away = cluster.Servers.First(server => server != leader);
         await away.StopAsync().WaitAsync(TestBed.Timeout);
         await TestBed.AddAsync(leader, times: 100);
+        await UntilSnapshotIsNeededAsync(cluster, away);
 
         Task fetched = Heard(cluster, away, "fetched from the leader");
         await away.StartAsync().WaitAsync(TestBed.Timeout);
@@ -107,6 +108,7 @@ public sealed class SnapshotTests
         LocalServer away = cluster.Servers.First(server => server != leader);
         await away.StopAsync().WaitAsync(TestBed.Timeout);
         await TestBed.AddAsync(leader, times: 100);
+        await UntilSnapshotIsNeededAsync(cluster, away);
 
         takesNone = true;
         Task stopped = Heard(
@@ -143,6 +145,10 @@ public sealed class SnapshotTests
         });
         return heard.Task;
     }
+
+    // Commands do not wait for snapshots, so the others may still have their whole logs.
+    private static Task UntilSnapshotIsNeededAsync(LocalCluster cluster, LocalServer away) => TestBed.UntilAsync(
+        cluster, () => cluster.Servers.All(server => server == away || server.Status.LogStart.Index > away.Status.LastIndex));
 
     private static Task<object> UntilSumAsync(LocalCluster cluster, LocalServer server, long sum) =>
         TestBed.UntilAsync(cluster, async () =>
