@@ -35,9 +35,10 @@ public sealed class SnapshotTests
         await fetched.WaitAsync(TestBed.Timeout);
         await UntilSumAsync(cluster, away, 100);
 
+        // Old snapshots are deleted. A stop may interrupt that, so this is checked before it.
+        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(server =>
+            Directory.GetFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories) is [_]));
         await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
-        AssertEach(cluster.Servers, server => Assert.Single(
-            Directory.EnumerateFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories)));
         Task[] restored =
             [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
