@@ -81,8 +81,10 @@ public sealed class MetricsTests
         LocalServer other = cluster.Servers.First(server => server != leader && server != victim);
         CommandReply added = await AddAsync(leader);
 
+        // The gauges are read one by one, so they agree only once the match index cannot advance.
         IReadOnlyList<MetricSample> level = await TestBed.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
             && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
+            && Has(shown, "match_index", other, value => value == leader.Status.LastIndex.Value)
             && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
 
         AssertEach(level, measured => Assert.Equal(leader.Name, measured.Server));
