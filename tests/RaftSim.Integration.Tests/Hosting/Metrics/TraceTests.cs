@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using RaftSim.Integration.Tests.Grpc;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -84,6 +85,8 @@ public sealed class TraceTests : IDisposable
         await using ServerHost host = TestBed.Single(new SumMachine(), options => options.Name = OwnName);
         await host.StartAsync().WaitAsync(TestBed.Timeout);
 
+        // A command that waits for the election has no activity for its commit.
+        await TestBed.UntilAsync(() => host.Status.Role == RaftRole.Leader);
         Activity.Current = null;
         await host.RequestAsync(new GetAgentRequest()).WaitAsync(TestBed.Timeout);
         await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
