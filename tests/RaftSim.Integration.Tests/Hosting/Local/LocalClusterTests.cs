@@ -172,6 +172,12 @@ public sealed class LocalClusterTests
         await using (LocalCluster other = await TestBed.StartAsync(directory: foreign, hub: hub, engine: engine))
         {
             await TestBed.HealthAsync(other, other.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
+
+            // A healthy built-in follower may have its log only in memory. The target of a transfer has it on disk.
+            if (engine is Engines.Builtin)
+            {
+                await TestBed.LeadAsync(other, other.Servers[1]);
+            }
         }
 
         await using LocalCluster cluster = await TestBed.StartAsync(directory: own, hub: hub, engine: engine);
