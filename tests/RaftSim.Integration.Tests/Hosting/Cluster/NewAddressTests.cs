@@ -200,7 +200,16 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
         long before = SumMachine.SumOf(await servers[0].RequestAsync(SumMachine.Add(0)).WaitAsync(TestBed.Timeout));
         Assert.Equal(times - 1, before);
-        Assert.Equal(times, SumMachine.SumOf(await servers[^1].RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        CommandReply written =
+            Assert.IsType<CommandReply>(await servers[^1].RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.Equal(times, SumMachine.SumOf(written));
+
+        // A follower forwards writes even while its log is empty. If it moved then, it would be removed and added again.
+        foreach (ServerHost server in servers)
+        {
+            await UntilAsync(async () => await server.RequestAsync(new GetAgentRequest()) is AgentReply agent
+                && agent.Status.DurableIndex >= written.Index);
+        }
     }
 
     private static Task<IEnumerable<string>> AddressesAsync(ServerHost server) => ServersAsync(server, votersOnly: false);
