@@ -145,7 +145,9 @@ public sealed partial class ClusterCommandTests : IDisposable
             addresses = [.. lab["Servers"]!.AsArray().Select(server => $"http://{server!["Http"]}")];
             Assert.Equal(2, addresses.Length);
             Assert.EndsWith($"s2  was added: {addresses[1]}", await run.Out.WaitForAsync("was added"), StringComparison.Ordinal);
-            await run.Out.WaitForAsync("promoted s2.global");
+
+            // The server joins while its HTTP port opens, so its promotion may be printed before that line.
+            await TestBed.UntilAsync(() => run.Out.Text.Contains("promoted s2.global", StringComparison.Ordinal));
             Assert.Equal(0, await run.InterruptAsync());
         }
 
