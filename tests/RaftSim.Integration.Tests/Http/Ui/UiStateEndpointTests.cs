@@ -81,8 +81,9 @@ public sealed class UiStateEndpointTests
         {
             JsonNode first = await page.NextAsync("Now");
             await clock.PassAsync(1);
-            JsonNode second = await page.NextAsync("Now");
-            Assert.True((long)second["Time"]! > (long)first["Time"]!);
+
+            // Opening the page may cause two polls, which have the same time.
+            await page.UntilAsync(now => (long)now["Time"]! > (long)first["Time"]!);
         }
 
         await clock.SlowDownAsync(1, 5);
