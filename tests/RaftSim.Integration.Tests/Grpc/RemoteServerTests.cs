@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftSim.Grpc;
+using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -134,7 +135,7 @@ public sealed class RemoteServerTests
     public async Task A_lost_connection_ends_requests_with_the_correct_outcome()
     {
         SilentOperator silent = new();
-        GrpcPort port = await GrpcPort.StartAsync(silent);
+        GrpcPort port = await GrpcPort.StartAsync(silent, listen: $"127.0.0.1:{ChildServer.FreePorts(1)[0]}");
         await using RemoteServer remote = new(port.Url);
         Task<ServerReply> write = remote.RequestAsync(SumMachine.Add(1));
         Task<ServerReply> read = remote.RequestAsync(new QueryRequest(default));
