@@ -43,6 +43,7 @@ internal sealed partial class SampleCluster : IAsyncDisposable
         if (!_hasFailed)
         {
             await ActAsync("lead", "s1");
+            await WaitUntilHealthyAsync();
             await _screen.WaitForAsync(static text => Row().Count(text) == 3 && FirstLeads().IsMatch(text));
         }
 
@@ -83,6 +84,11 @@ internal sealed partial class SampleCluster : IAsyncDisposable
             _addresses.Add(($"127.0.0.1:{4647 + (10 * i)}", (string)server["Address"]!));
         }
     }
+
+    // Asks the leader, because the screen may still show the health from an earlier term of s1.
+    private Task<string> WaitUntilHealthyAsync() => TestBed.RetryAsync(
+        () => SampleShell.RunAsync($"curl http://{_http[0]}/v1/operator/autopilot/health", _http),
+        static health => !health.StartsWith("""{"FailureTolerance":1,"Healthy":true""", StringComparison.Ordinal));
 
     private Task<string> ActAsync(string action, string server) =>
         SampleShell.RunAsync($$"""curl http://{{_http[0]}}/ui/lab -d '{"Action":"{{action}}","Server":"{{server}}"}'""", _http);
