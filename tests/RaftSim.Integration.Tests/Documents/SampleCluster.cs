@@ -106,7 +106,8 @@ internal sealed partial class SampleCluster : IAsyncDisposable
     [GeneratedRegex(@"MinQuorum.*s1  leader", RegexOptions.Singleline)]
     private static partial Regex Refusal();
 
-    // Autopilot may refuse the removal before its next health check reports the failure.
-    [GeneratedRegex("the cluster is unhealthy.*s1  leader", RegexOptions.Singleline)]
+    // Autopilot may refuse the removal before its next health check reports the failure. An event from before the kill does not
+    // count: a new leader reports a follower as unhealthy that is slow to store its first entry.
+    [GeneratedRegex("was killed.*the cluster is unhealthy.*s1  leader", RegexOptions.Singleline)]
     private static partial Regex Unhealthy();
 }
