@@ -35,7 +35,7 @@ public sealed class LeaderStabilityTests
                 $"CutStream({one}, {bytes})",
                 one,
                 (run, server) => FaultStep.CutStream(FaultStep.Leader, server, bytes).Run(run))),
-            Gen.Choose(0, 4).Select(server => FaultStep.SlowSync(server, SyncLatencyOf(target))),
+            Gen.Choose(0, 4).Select(server => SlowSync(server, target)),
             Gen.Constant(CrashFirstFollower()),
             Gen.Constant(FaultStep.Heal()));
         Gen<(int, FaultStep[])> schedules = Gen.Elements(3, 3, 5).Zip(fault.ArrayOf(5));
@@ -51,8 +51,11 @@ public sealed class LeaderStabilityTests
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public Task Slow_syncs_on_all_servers_only_delay_writes(string engine) =>
-        RunAsync(engine, 3, [.. Enumerable.Range(0, 3).Select(server => FaultStep.SlowSync(server, SyncLatencyOf(engine)))]);
+    public Task Slow_syncs_on_all_servers_only_delay_writes(string engine) => RunAsync(engine, 3,
+    [
+        SlowSync(0, engine), SlowSync(1, engine), SlowSync(2, engine),
+        FaultStep.SlowSync(FaultStep.Leader, SyncLatencyOf(engine)),
+    ]);
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -76,6 +79,13 @@ public sealed class LeaderStabilityTests
 
     // On DotNext, a sync outlasts the timeout of its request.
     private static int SyncLatencyOf(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
+
+    // A leader yields to faster followers if its sync takes an election timeout, so its latency stays well below that.
+    private static FaultStep SlowSync(int server, string target) => new($"SlowSync({server})", run =>
+    {
+        bool leads = run.Resolve(server) == run.Resolve(FaultStep.Leader);
+        return FaultStep.SlowSync(server, leads ? SyncMilliseconds : SyncLatencyOf(target)).Run(run);
+    });
 
     private static FaultStep MoveAway(int follower) => OnFollower($"MoveAway({follower})", follower, static (run, server) =>
     {
