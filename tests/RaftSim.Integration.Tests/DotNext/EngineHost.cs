@@ -195,10 +195,16 @@ internal sealed class EngineHost : IAsyncDisposable
     }
 
     /// <summary>Keeps DotNext from using the lists that are stored from now on, as if its thread for that were delayed.</summary>
-    public void HoldMemberLists()
+    public async Task HoldMemberListsAsync()
     {
         _heldHandlers = _memberHandlers.GetValue(Node.Members);
         _memberHandlers.SetValue(Node.Members, null);
+
+        // For a change that is still in its queue, DotNext would read the latest list.
+        var enqueue = (Func<ObservedMemberList, CancellationToken, ValueTask>)_heldHandlers!;
+        ObservedMemberList last = new(Node.Members.List);
+        await enqueue(last, CancellationToken.None);
+        await last.Taken.WaitAsync(TestBed.Timeout);
     }
 
     public void ReleaseMemberLists()

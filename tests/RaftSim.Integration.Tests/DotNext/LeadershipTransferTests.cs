@@ -212,7 +212,7 @@ public sealed class LeadershipTransferTests
     public async Task A_leader_does_not_step_down_between_a_member_list_and_its_configuration()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
-        cluster.Leader.Host.HoldMemberLists();
+        await cluster.Leader.Host.HoldMemberListsAsync();
         LogIndex reserved = cluster.Change(ConfigurationChangeKind.Demote, 4).First;
         await cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[2].Name)?.Match == (long)reserved.Previous.Value);
 

@@ -79,12 +79,8 @@ public sealed class MemberListCommitTests
     {
         await using EngineHost host = WithNode();
         await host.ReceiveAsync(1, Command(1), EntryOf(MembersOf(1, 2, 3)));
-        host.Node.Members.Override(MembersOf(1));
         await host.StartAsync(StartRole.StandBy);
-
-        // The end of the override shows that DotNext has no change left in its queue, for which it would read the latest list.
-        await TestBed.UntilAsync(() => host.Node.UsesStoredMembers);
-        host.HoldMemberLists();
+        await host.HoldMemberListsAsync();
         host.Log.CommitAsFollower(2);
         long early = await CampaignAsync(host);
         host.ReleaseMemberLists();

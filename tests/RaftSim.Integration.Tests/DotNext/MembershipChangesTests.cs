@@ -56,7 +56,7 @@ public sealed class MembershipChangesTests
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         SteppedServer leader = cluster.Leader;
-        leader.Host.HoldMemberLists();
+        await leader.Host.HoldMemberListsAsync();
         cluster[2].Host.DiskHangs = !isCommitted;
 
         ProposeOutcome demotion = cluster.Change(Demote, 2);
@@ -80,7 +80,7 @@ public sealed class MembershipChangesTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         SteppedServer leader = cluster.Leader;
         Assert.True(leader.Node.UsesStoredMembers);
-        leader.Host.HoldMemberLists();
+        await leader.Host.HoldMemberListsAsync();
 
         leader.Node.AppendMembers(MembersOf(1, 2), leader.Engine.Term);
         await cluster.UntilAsync(() => leader.Node.Members.List.Members.Count == 2);
