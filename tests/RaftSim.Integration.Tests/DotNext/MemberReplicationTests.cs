@@ -127,6 +127,12 @@ public sealed class MemberReplicationTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
         await cluster.StopLastAsync();
         await cluster.StopLastAsync();
+
+        // Silence also counts from the failure of a request. Without server 2, a round ends only when both others have failed.
+        await cluster.BlockRequestsAsync(2);
+        long round = cluster.Leader.Node.Replicators.LatestRound;
+        await cluster.UntilAsync(() => cluster.Leader.Node.Replicators.LatestRound >= round + 2);
+        cluster.OpenGates();
         ProposeOutcome write = cluster.Propose();
         cluster.Leader.Engine.RequestRead(7, cluster.Now);
         await cluster.AwaitRequestsAsync(2);
