@@ -40,7 +40,10 @@ public sealed class ServerView
     /// <summary>Whether autopilot reports it as healthy; <see langword="null"/> if there is no report on it.</summary>
     public bool? IsHealthy { get; }
 
-    /// <summary>The voters in the latest configuration in its log, by their numbers.</summary>
+    /// <summary>
+    /// The voters in the latest configuration in its log, by their numbers. Empty while it has none: it is new, or has crashed
+    /// before its first one was durable.
+    /// </summary>
     public IReadOnlyList<int> Voters { get; }
 
     /// <summary>The non-voters in that configuration.</summary>
