@@ -121,12 +121,12 @@ public sealed class DotNextClusterTests : IDisposable
                 cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])) as CommandReply);
         }
 
-        await cluster.DisposeAsync();
-        AssertEach(cluster.Servers, server =>
-        {
-            long bytes = new DirectoryInfo(Path.Combine(_directory.Path, server.Name))
-                .EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length);
-            Assert.InRange(bytes, 1, Writes * WriteBytes * 3 / 4);
-        });
+        // A leader postpones its next snapshot after a lagging follower has fetched one.
+        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(server =>
+            server.Status.Applied.Value >= Writes && BytesOf(server) is > 0 and <= Writes * WriteBytes * 3 / 4));
+
+        // A file may be deleted after it was listed. Exists also caches its length.
+        long BytesOf(LocalServer server) => new DirectoryInfo(Path.Combine(_directory.Path, server.Name))
+            .EnumerateFiles("*", SearchOption.AllDirectories).Where(static file => file.Exists).Sum(static file => file.Length);
     }
 }
