@@ -22,7 +22,7 @@ public sealed class NonVoterReplicationTests
 
         Assert.Equal((index.Previous, index.Previous), (replica.Engine.LastIndex, cluster.Leader.Engine.Commit));
         cluster.OpenGates();
-        await cluster.UntilAsync(() => replica.Engine.Commit == index);
+        await cluster.UntilAsync(() => replica.Engine.Commit == index && cluster.Leader.Engine.Commit == index);
         Assert.Equal(Describe(cluster.Leader), Describe(replica));
 
         static IEnumerable<(LogIndex, Term, EntryKind)> Describe(SteppedServer server) =>
