@@ -112,6 +112,14 @@ internal static class VariableWrites
             + (text.All(char.IsAsciiDigit) ? "value out of range" : "invalid syntax")),
     };
 
+    // The values of Go's strconv.ParseBool, as for stale.
+    private static bool KeepsItems(ApiCall call) => call.Parameter(KeepItems) switch
+    {
+        "" or "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
+        null or "0" or "f" or "F" or "false" or "False" or "FALSE" => false,
+        _ => throw new FormatException($"Expect `true` or `false` for `{KeepItems}` query string parameter"),
+    };
+
     // Nomad puts the status before the message of these errors.
     private static FormatException Invalid(ApiCall call, string error)
     {
@@ -131,7 +139,7 @@ internal static class VariableWrites
             return ToResponse(call, client, ns, command, ResultInOtherNamespace(call, ns, command), LogIndex.Zero);
         }
 
-        (VariableResult result, LogIndex index) = command is AcquireLock acquire && call.Parameter(KeepItems) is not null
+        (VariableResult result, LogIndex index) = command is AcquireLock acquire && KeepsItems(call)
             ? await AcquireKeepingItemsAsync(call, acquire).ConfigureAwait(false)
             : await ProposeAsync(call, command).ConfigureAwait(false);
         return ToResponse(call, client, ns, command, result, index);

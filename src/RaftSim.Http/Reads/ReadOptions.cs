@@ -11,21 +11,12 @@ internal static class ReadOptions
     /// </summary>
     public static bool TryRead(GoQuery query, out bool isStale, out string error)
     {
-        isStale = false;
         error = "";
-
-        // "stale" without a value means true.
-        if (query.First("stale") is { } stale)
+        if (!query.TryGetBool("stale", out isStale))
         {
-            isStale = true;
-            if (stale.Length > 0 && !Strconv.TryParseBool(stale, out isStale))
-            {
-                error = "Expect `true` or `false` for `stale` query string parameter";
-                return false;
-            }
+            error = "Expect `true` or `false` for `stale` query string parameter";
         }
-
-        if (query.NonEmpty("per_page") is { } perPage && !Strconv.IsInt32(perPage))
+        else if (query.NonEmpty("per_page") is { } perPage && !Strconv.IsInt32(perPage))
         {
             error = "Expect a number for `per_page` query string parameter";
         }

@@ -72,6 +72,29 @@ public sealed class VariableApiTests
         static string ItemsOf(string json) => System.Text.Json.Nodes.JsonNode.Parse(json)!["Items"]!.ToJsonString();
     }
 
+    [Fact]
+    public async Task Locking_keeps_the_items_only_if_the_parameter_is_true()
+    {
+        (string Value, int Status, string Item)[] cases =
+        [
+            ("", 200, "stored"), ("true", 200, "stored"), ("1", 200, "stored"),
+            ("false", 200, "sent"), ("False", 200, "sent"), ("0", 200, "sent"), ("no", 400, "stored"),
+        ];
+        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+
+        foreach ((string value, int status, string item) in cases)
+        {
+            string path = $"/v1/var/a{value}";
+            await api.SendAsync("PUT", path, """{"Items":{"n":"stored"}}""");
+
+            Reply reply = await api.SendAsync("PUT", $"{path}?lock-acquire&keep-items={value}", """{"Items":{"n":"sent"}}""");
+
+            JsonNode stored = JsonNode.Parse((await api.SendAsync("GET", path)).Text)!;
+            Assert.Equal((value, status, item), (value, reply.Status, (string?)stored["Items"]!["n"]));
+        }
+    }
+
     // Each invalid request gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
     [Fact]
     public async Task Invalid_requests_get_the_status_and_text_of_Nomad()

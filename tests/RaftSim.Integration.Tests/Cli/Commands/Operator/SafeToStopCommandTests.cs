@@ -3,6 +3,7 @@ using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -47,6 +48,31 @@ public sealed class SafeToStopCommandTests
         string error = await RunAsync(api, 1, arguments);
 
         Assert.Contains(message, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", 200, false)]
+    [InlineData("&reserve", 200, true)]
+    [InlineData("&reserve=", 200, true)]
+    [InlineData("&reserve=true", 200, true)]
+    [InlineData("&reserve=1", 200, true)]
+    [InlineData("&reserve=false", 200, false)]
+    [InlineData("&reserve=False", 200, false)]
+    [InlineData("&reserve=0", 200, false)]
+    [InlineData("&reserve=no", 400, false)]
+    public async Task A_check_reserves_only_if_the_parameter_is_true(string parameter, int status, bool reserves)
+    {
+        FakeOperator server = new() { Servers = 3 };
+        AgentReply agent = (AgentReply)await server.RequestAsync(new GetAgentRequest());
+        server.Script = request => request is GetAgentRequest { StopCheck: not null }
+            ? agent with { StopVerdict = new(StopVerdictKind.Safe, "a reason") }
+            : null;
+        await using ApiServer api = await ApiServer.StartAsync(server);
+
+        Reply reply = await api.SendAsync("GET", "/v1/operator/safe-to-stop?server=s2" + parameter);
+
+        Assert.Equal(status, reply.Status);
+        Assert.Equal(reserves, server.Requests.Any(static request => request is GetAgentRequest { StopCheck.Reserves: true }));
     }
 
     [Fact]
