@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.RegularExpressions;
 using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Settings;
@@ -8,7 +7,7 @@ namespace RaftSim.Cli.Settings;
 /// Reads settings from environment variables: <c>RAFTSIM_ELECTION_TIMEOUT</c>, or as in .NET <c>RaftSim__ElectionTimeout</c> and
 /// <c>RaftSim__Peers__0</c>. Letter case and separators do not matter.
 /// </summary>
-internal static partial class EnvironmentSettings
+internal static class EnvironmentSettings
 {
     /// <summary>Returns the settings. An unknown variable is only a warning, because other programs may use the prefix.</summary>
     public static List<SourcedSetting> Read(IReadOnlyDictionary<string, string> environment, SettingWarnings warnings)
@@ -29,7 +28,8 @@ internal static partial class EnvironmentSettings
             if (setting is null || (item is not null && setting.ValuePlaceholder is not Setting.List))
             {
                 string key = string.Concat(segments.Skip(hasHostPrefix ? 2 : 1));
-                BootstrapInput lost = ServiceLink().IsMatch(name) ? BootstrapInput.None : BootstrapKeys.OfOwn(key, value);
+                BootstrapInput lost =
+                    BootstrapKeys.ServiceLink().IsMatch(name) ? BootstrapInput.None : BootstrapKeys.OfOwn(key, value);
                 warnings.Add(Warning($"{name} is not a setting and is ignored", lost));
             }
             else
@@ -44,10 +44,6 @@ internal static partial class EnvironmentSettings
                 .OfType<SourcedSetting>(),
         ];
     }
-
-    // Kubernetes sets these in every pod for a service named raftsim or raftsim-peers.
-    [GeneratedRegex(@"_(SERVICE_(HOST$|PORT)|PORT($|_\d+_))", RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
-    private static partial Regex ServiceLink();
 
     private static SettingWarning Warning(string text, BootstrapInput lost) =>
         new($"the environment variable {text}", SettingSource.Environment, lost);

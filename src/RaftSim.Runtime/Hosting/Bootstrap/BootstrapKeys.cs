@@ -17,8 +17,7 @@ internal static partial class BootstrapKeys
             return BootstrapInput.None;
         }
 
-        bool listsServers = Address().IsMatch(value) && !OtherAddressWord().IsMatch(LettersOf(name));
-        return listsServers ? BootstrapInput.OtherServers : OfName(name);
+        return ListsServers(name, value) ? BootstrapInput.OtherServers : OfName(name);
     }
 
     /// <summary>
@@ -31,7 +30,7 @@ internal static partial class BootstrapKeys
     public static BootstrapInput OfMisplaced(string path, string? value, string section)
     {
         Match key = TrailingKey().Match(path);
-        if (!key.Success || value is null)
+        if (!key.Success || value is null || ServiceLink().IsMatch(path))
         {
             return BootstrapInput.None;
         }
@@ -59,9 +58,37 @@ internal static partial class BootstrapKeys
     public static BootstrapInput Combine(IEnumerable<BootstrapInput> inputs) =>
         inputs.Where(static input => input != BootstrapInput.None).Order().FirstOrDefault();
 
+    /// <summary>Matches the variables that Kubernetes and Docker's links set for a service such as raftsim-peers.</summary>
+    [GeneratedRegex(@"_(SERVICE_(HOST$|PORT)|PORT($|_\d+_)|ENV_)", RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
+    public static partial Regex ServiceLink();
+
+    // One address may be that of anything, so the name must suggest other servers, too.
+    private static bool ListsServers(string name, string value)
+    {
+        string letters = LettersOf(name);
+        if (!Address().IsMatch(value) || OtherAddressWord().IsMatch(letters))
+        {
+            return false;
+        }
+
+        if (value.StartsWith('-') || value.Contains(" -", StringComparison.Ordinal))
+        {
+            return ServersOption().IsMatch(value);
+        }
+
+        // The underscore allows a typo in the first letter, too.
+        return SecondAddress().IsMatch(value) || SecondItem().IsMatch(name) || ClusterWord().IsMatch(letters)
+            || Resembles($"_{letters}", "_JOIN") || Resembles($"_{letters}", "_PEERS");
+    }
+
     private static BootstrapInput OfName(string name)
     {
         string letters = LettersOf(name);
+        if (OtherValueWord().IsMatch(letters))
+        {
+            return BootstrapInput.None;
+        }
+
         if (ServersWord().IsMatch(letters) || Resembles(letters, "PEERS") || Resembles(letters, "JOIN"))
         {
             return BootstrapInput.OtherServers;
@@ -93,20 +120,42 @@ internal static partial class BootstrapKeys
         return isTransposed || (left.Length <= 1 && right.Length <= 1);
     }
 
-    [GeneratedRegex("^DATA($|D|FOLDER|PATH)", Matching, matchTimeoutMilliseconds: -1)]
+    [GeneratedRegex("^DATA($|DIR|FOLDER|PATH)", Matching, matchTimeoutMilliseconds: -1)]
     private static partial Regex DataWord();
 
     // Includes Nomad's retry_join and bootstrap_expect.
     [GeneratedRegex("PEER|JOIN|EXPECT|^SERVERS$", Matching, matchTimeoutMilliseconds: -1)]
     private static partial Regex ServersWord();
 
+    // Words for other servers, also those of other products, and JOIN with a typo.
+    [GeneratedRegex(
+        "PEER|SEED|NODES|MEMBER|VOTER|CLUSTER|SERVERS|LEADER|CONTACT|BOOTSTRAP|DISCOVER|J[OIN]{2}",
+        Matching,
+        matchTimeoutMilliseconds: -1)]
+    private static partial Regex ClusterWord();
+
+    // As in JOIN_TIMEOUT, whose value is neither a server nor a directory.
+    [GeneratedRegex("(TIMEOUT|DELAY|INTERVAL|PORT|VERSION)$", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex OtherValueWord();
+
     // The server's own addresses, and those that are not Raft's.
-    [GeneratedRegex("HTTP|RPC|BIND|LISTEN|ADVERT|OTLP|IMAGE|^ADDR(ESS)?$", Matching, matchTimeoutMilliseconds: -1)]
+    [GeneratedRegex("HTTP|RPC|BIND|LISTEN|ADVERT|OTLP|IMAGE|PROXY|ALLOWED|^ADDR(ESS)?$", Matching, matchTimeoutMilliseconds: -1)]
     private static partial Regex OtherAddressWord();
 
     // HOST:PORT, also in a list, but not in a URL.
     [GeneratedRegex(@"^[^/]*[\w\]]:\d{3,5}($|[,;\s])", Matching, matchTimeoutMilliseconds: -1)]
     private static partial Regex Address();
+
+    // Docker's port mappings, such as 4646:4646, are no addresses.
+    [GeneratedRegex(@":\d{3,5}[,;\s]+(?!\d+:)[^-/\s][^/\s]*:\d{3,5}", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex SecondAddress();
+
+    // The key of any item of an array but the first.
+    [GeneratedRegex(@":[1-9]\d*($|:)", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex SecondItem();
+
+    [GeneratedRegex(@"-(peers|join)[=\s]", Matching, matchTimeoutMilliseconds: -1)]
+    private static partial Regex ServersOption();
 
     [GeneratedRegex(
         @"(peers?|(wait_?to_?|retry_?)?join|bootstrap_?expect|data[-_]?(dir|folder))([-_:.]+\d+([_:]+address)?)?$",

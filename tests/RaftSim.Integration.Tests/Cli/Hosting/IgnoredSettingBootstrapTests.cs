@@ -22,6 +22,8 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
     [InlineData(Production, "{ 'RaftSim': [ { 'Peers': '$ALL' } ] }")]
     [InlineData(Production, "{ 'RaftSim': { 'Pers': '$ALL' } }")]
     [InlineData(Production, "{ 'RaftSim': { 'Nodes': [ '$OTHER' ] } }")]
+    [InlineData(Production, "{ 'RaftSim': { 'Jion': '$OTHER' } }")]
+    [InlineData(Production, "{ 'RaftSim': { 'Machines': [ '$SELF', '$OTHER' ] } }")]
     [InlineData(Production, "{ 'RaftSim': { 'BootstrapExpect': 3 } }")]
     [InlineData(Production, "{ 'RaftSim': { 'Server': { 'Join': 'none' } } }")]
     [InlineData(Production, "{ 'RaftSim': { 'Peers': [ { 'Name': 's2', 'Address': '$OTHER' } ] } }")]
@@ -45,6 +47,13 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
     [Theory]
     [InlineData("RAFTSIM_PEER=$ALL")]
     [InlineData("RAFTSIM_JION=none")]
+    [InlineData("RAFTSIM_JION=$OTHER")]
+    [InlineData("RAFTSIM_HOIN=$OTHER")]
+    [InlineData("RAFTSIM_JION_ADDR=$OTHER")]
+    [InlineData("RAFTSIM_JOIN_ADDR=$OTHER")]
+    [InlineData("RAFTSIM_MACHINES=$ALL")]
+    [InlineData("RAFTSIM_HOSTS=$SELF,$OTHER")]
+    [InlineData("RAFTSIM_OPTS=--join=$OTHER")]
     [InlineData("RAFTSIM_SEEDS=$OTHER")]
     [InlineData("RAFTSIM_BOOTSTRAP_EXPECT=3")]
     [InlineData("RAFTSIM_SERVERS=3")]
@@ -127,6 +136,7 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
     [InlineData(MissingComma, "RAFTSIM_PEERS=$SELF")]
     [InlineData(MissingComma, "RAFTSIM_NON_VOTING_SERVER=true")]
     [InlineData("{ 'RaftSim': { 'Peers': '$ALL' } }", "RAFTSIM_PERS=$ALL")]
+    [InlineData("{ 'RaftSim': { 'Host': 'localhost:4646', 'Cache': { 'Endpoint': '$OTHER' } } }", "COLOUR=red")]
     [InlineData("{ 'RaftSim': { 'Colour': 'red', 'Join': [] } }", "RAFTSIM_REGION= RAFTSIM_JOIN=")]
     [InlineData("{ 'Name': 'shop', 'DataDir': 'd', 'Servers': [ '$OTHER' ], 'Cache': { 'Peers': '$ALL' } }", "PEERS=$ALL")]
     [InlineData("{}", "RAFTSIM_SERVICE_HOST=127.0.0.1 RAFTSIM_PORT=tcp://$OTHER RAFTSIM_PORT_4647_TCP_PORT=4647")]
@@ -138,6 +148,27 @@ public sealed class IgnoredSettingBootstrapTests : IDisposable
         Set(variables);
 
         Assert.Contains("is ignored", await RunAsync("--data-dir=data"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("RAFTSIM_HOST", "localhost:4646")]
+    [InlineData("RAFTSIM_SERVER", "localhost:4646")]
+    [InlineData("RAFTSIM_ENDPOINT", "localhost:4646")]
+    [InlineData("RAFTSIM_DB", "db:5432")]
+    [InlineData("RAFTSIM_OPTS", "--http 127.0.0.1:4646")]
+    [InlineData("RAFTSIM_OPTS", "--http=127.0.0.1:4646 --rpc=127.0.0.1:4647")]
+    [InlineData("RAFTSIM_PUBLISH", "4646:4646,4647:4647")]
+    [InlineData("RAFTSIM_NO_PROXY", "localhost:4646,localhost:4656")]
+    [InlineData("RAFTSIM_JOIN_TIMEOUT", "30s")]
+    [InlineData("RAFTSIM_EXPECTED_VERSION", "0.6.0")]
+    [InlineData("RAFTSIM_DATADOG_SITE", "eu")]
+    [InlineData("RAFTSIM_ENV_RAFTSIM_PEERS", "$ALL")]
+    public async Task A_variable_of_another_program_does_not_prevent_the_bootstrap(string name, string value)
+    {
+        Write(Base, "{ 'RaftSim': { 'DataDir': 'data' } }");
+        _environment[name] = Expand(value);
+
+        Assert.Contains($"{name} is not a setting and is ignored", await RunAsync(""), StringComparison.Ordinal);
     }
 
     [Fact]

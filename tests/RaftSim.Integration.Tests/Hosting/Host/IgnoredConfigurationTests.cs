@@ -31,6 +31,7 @@ public sealed class IgnoredConfigurationTests : IDisposable
     [InlineData("{ 'Peers': 5, 'DataFolder': 'd', 'Cache': { 'Peers': 'b:4647' }, 'Draft': { 'Join': 'yes' } }", "")]
     [InlineData("{ 'Raft2': { 'Name': 's2', 'Join': [ 'a:4647' ] } }", "")]
     [InlineData("{}", "--RAFT_PEERS_PORT=tcp://b:4647 --RAFT_SERVICE_HOST=b --RaftSim:Address=b:4646")]
+    [InlineData("{}", "--RAFTSIM_ENV_Raft:Peers=a:4647,b:4647 --RAFTSIM_HOST=localhost:4646")]
     [InlineData("{ 'Peers': 'b:4647' }", "--Raft:Peers=s1=a:4647")]
     [InlineData("{ 'Peers': 'b:4647' }", "--Raft:Join=b:4647")]
     [InlineData("{}", "--Raft_DataFolder=data --Raft:Ephemeral=true")]
