@@ -58,7 +58,13 @@ public sealed partial class ServerMetrics
 
     private void ObserveQueues()
     {
-        Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () => _sources.InboxDepth());
+        Observe("raftsim.inbox.depth", "{input}", "Inputs waiting for the server's loop.", () =>
+        {
+            // An alert on a counter's increase needs a sample from before it. A collector misses what was recorded before it
+            // subscribed, and may evict an idle series, so every collection adds zero.
+            RecordStarvation(Duration.Zero);
+            return _sources.InboxDepth();
+        });
         Observe("raftsim.requests.waiting", "{request}", "Requests waiting for a reply.", () => _sources.PendingRequests());
         Observe("raftsim.disk.queue.depth", "{operation}", "Operations waiting for the disk thread.",
             () => _sources.Disk()?.QueueDepth);

@@ -24,7 +24,8 @@ public sealed partial class MetricsPageTests
 
         ## Instruments
         Each has the tag `server`. Only the leader reports on autopilot, and on followers with the tags `follower.id` and
-        `follower.name`. In Prometheus, a histogram has the suffixes `_bucket`, `_sum` and `_count`.
+        `follower.name`. In Prometheus, a histogram has the suffixes `_bucket`, `_sum` and `_count`. A histogram, or a
+        counter by kind, has no sample until its first measurement.
 
         | instrument, name in Prometheus | kind | unit | description | with `dotnext` |
         |---|---|---|---|---|

@@ -1,14 +1,19 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Http;
 
 /// <summary>Tests that the metrics mean what Prometheus takes them to mean. Source: Prometheus, "Exposition formats".</summary>
-public sealed class PrometheusTests
+public sealed partial class PrometheusTests
 {
     private const string Path = "/v1/metrics?format=prometheus";
+
+    // As in PrometheusText.
+    private static readonly TimeSpan _gaugeTtl = TimeSpan.FromSeconds(5);
 
     // After a restart, the counter of applied entries begins again. It does not count the log that is replayed, which
     // would look like a burst of writes. A stopped server has no value.
@@ -59,6 +64,44 @@ public sealed class PrometheusTests
             ValueAsync(api, "nomad_raft_leader_lastContact{quantile=\"0.99\"}");
     }
 
+    // An alert on an increase needs a sample from before it. The certificate counts whichever port uses it.
+    [Theory]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, true)]
+    [InlineData(Engines.Builtin, false)]
+    public async Task The_first_scrape_has_every_metric_of_the_recommended_alerts(string engine, bool encryptsRpc)
+    {
+        string[] alerted = [.. AlertedMetric().Matches(Golden.Read("docs/guides/PRODUCTION.md")).Select(static one => one.Value)];
+        Assert.Contains("raftsim_raftsim_threadpool_starvation", alerted);
+        using TestAuthority authority = new();
+        TlsOptions tls = authority.Issue();
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: options =>
+        {
+            // A scrape also has the servers of other tests.
+            options.Name = $"alerts-{options.Name}";
+            (options.Tls.CaFile, options.Tls.CertFile, options.Tls.KeyFile) = (tls.CaFile, tls.CertFile, tls.KeyFile);
+            options.Tls.Rpc = encryptsRpc;
+            options.Tls.Http = true;
+        });
+        await TestBed.SettledAsync(cluster);
+
+        // Only the leader reports autopilot's metrics, and it may change between two scrapes.
+        await TestBed.UntilAsync(cluster, async () =>
+        {
+            List<string[]> missing = [];
+            foreach (LocalServer server in cluster.Servers)
+            {
+                string[] lines = await FirstScrapeAsync(server);
+                missing.Add(Array.FindAll(alerted, name => !lines.Any(line =>
+                    line.StartsWith($"{name} ", StringComparison.Ordinal)
+                    || line.StartsWith($"{name}{{server=\"{server.Name}\"", StringComparison.Ordinal))));
+                Assert.DoesNotContain(missing[^1], static name => !name.Contains("_autopilot_", StringComparison.Ordinal));
+            }
+
+            return missing.Find(static names => names is []);
+        });
+    }
+
     [Fact]
     public async Task Counters_are_declared_as_counters()
     {
@@ -85,6 +128,24 @@ public sealed class PrometheusTests
 
         Assert.Contains(
             """raftsim_escaped{server="a\"b\\c\nd\\u000d\\u001b[2J"} 1""", (await api.SendAsync("GET", Path)).Text.Split('\n'));
+    }
+
+    // A name in the first column of a table.
+    [GeneratedRegex(@"(?<=^\|[^|\n]*`)(nomad|raftsim)_\w+", RegexOptions.Multiline | RegexOptions.ExplicitCapture, 10_000)]
+    private static partial Regex AlertedMetric();
+
+    // Gauges expire by the real clock, also during a scrape. A scrape that stalls for so long is not checked.
+    private static async Task<string[]> FirstScrapeAsync(IOperator server)
+    {
+        (string text, _) = await TestBed.RetryAsync(ScrapeAsync, static scrape => scrape.Took >= _gaugeTtl);
+        return text.Split('\n');
+
+        async Task<(string Text, TimeSpan Took)> ScrapeAsync()
+        {
+            await using ApiServer api = await ApiServer.StartAsync(server);
+            long startedAt = TimeProvider.System.GetTimestamp();
+            return ((await api.SendAsync("GET", Path)).Text, TimeProvider.System.GetElapsedTime(startedAt));
+        }
     }
 
     private static Task<double?> AppliedAsync(ApiServer api) => ValueAsync(api, "nomad_raft_apply");
