@@ -1,3 +1,5 @@
+using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 using static RaftSim.Simulation.Tests.Worlds.PolicyWorlds;
 
@@ -117,6 +119,54 @@ public sealed class LeaderPriorityTests
 
         Assert.NotEqual(0, world.AwaitLeader());
         AssertStays(world, world.AwaitLeader(), seconds: 400);
+    }
+
+    [Theory]
+    [InlineData("replica s3", "it is a read replica")]
+    [InlineData("replica s3; autopilot MinQuorum=4", "it is a read replica")]
+    [InlineData("version 2.0.0; version 1.0.0 s3", "it is not a voter, and the cluster is upgrading to a newer version")]
+    public void A_server_that_may_not_lead_is_explained(string lines, string reason)
+    {
+        SimWorld world = Start($"servers 4; leader-priority 1 s3; {lines}");
+
+        Assert.EndsWith(
+            $"will not transfer leadership to s3.global: its priority 1 is above the leader's 0, but {reason}",
+            world.OutlookOf(world.Status(3).Self), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_standby_with_the_highest_priority_is_explained()
+    {
+        SimWorld world = Start("servers 6; zones 3");
+        Configuration configuration = world.Status(world.AwaitLeader()).Configuration;
+        int standby = Enumerable.Range(0, 6).First(server => !configuration.IsVoter(world.Status(server).Self));
+        world.Kill(standby);
+        SimServer restarted = world.At(standby);
+        Dictionary<string, string> tags = new(restarted.Options.Meta) { [ServerTraits.PriorityTag] = "1" };
+        restarted.Options = restarted.Options with { Meta = tags };
+        world.Restart(standby);
+        world.RunFor(Duration.Seconds(30));
+
+        Assert.Equal(
+            $"will not transfer leadership to s{standby}.global: its priority 1 is above the leader's 0, "
+                + "but it is a standby of its zone, not a voter",
+            world.OutlookOf(world.Status(standby).Self));
+    }
+
+    [Fact]
+    public void A_server_that_awaits_its_promotion_is_explained()
+    {
+        SimWorld world = Start("servers 3; leader-priority 1 s2");
+        ServerId best = world.Status(2).Self;
+        world.Crash(2);
+        world.Await(() => world.Leader is { } leader && !world.Status(leader).Configuration.Contains(best), "its removal");
+        world.Restart(2);
+        world.RunFor(Duration.Seconds(8));
+
+        Assert.Matches(
+            "^will be promoted.*; will not transfer leadership to s2.global yet: its priority 1 is above the leader's 0, "
+                + "but it is not a voter$",
+            world.OutlookOf(best));
     }
 
     [Fact]

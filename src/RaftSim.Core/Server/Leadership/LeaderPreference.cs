@@ -127,7 +127,7 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
         return ranked.FirstOrDefault();
     }
 
-    /// <summary>Adds when each voter with a higher priority will lead, or why it does not.</summary>
+    /// <summary>Adds when each server with a higher priority will lead, or why it does not.</summary>
     public AutopilotExplanation Explain(AutopilotExplanation explanation, AutopilotState? state, MonoTime now)
     {
         SortedDictionary<ServerId, string> lines = [];
@@ -146,10 +146,13 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
 
         return explanation with { Servers = [.. explanation.Servers.Select(WithLine)] };
 
-        ServerExplanation WithLine(ServerExplanation server) =>
-            server.Outlook is ServerExplanation.NothingToDo && lines.TryGetValue(server.Id, out string? line)
-                ? server with { Outlook = line }
-                : server;
+        ServerExplanation WithLine(ServerExplanation server) => (server.Outlook, ExplainIneligible(server, state)) switch
+        {
+            (ServerExplanation.NothingToDo, var line) =>
+                server with { Outlook = line ?? lines.GetValueOrDefault(server.Id, server.Outlook) },
+            (_, { } line) => server with { Outlook = $"{server.Outlook}; {line}" },
+            _ => server,
+        };
     }
 
     // The setting has no upper limit, and multiples of it must not overflow.
@@ -172,6 +175,28 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
 
     private string ReasonFor(AutopilotServer server) => string.Create(
         CultureInfo.InvariantCulture, $"its priority {ServerTraits.PriorityOf(server.Meta)} is above the leader's {Priority}");
+
+    // Returns null unless the server has a higher priority, but may not lead.
+    private string? ExplainIneligible(ServerExplanation explained, AutopilotState? state)
+    {
+        if (state?.Find(explained.Id) is not { Server.Version.Length: > 0 } server || PriorityOf(server) <= Priority
+            || MayLead(server))
+        {
+            return null;
+        }
+
+        bool isOutdated = state.Upgrade is { Status: not (UpgradeStatus.Disabled or UpgradeStatus.AwaitNewVoters) } upgrade
+            && upgrade.Other.NonVoters.Contains(explained.Id);
+        string obstacle = server.Server switch
+        {
+            var replica when ServerTraits.IsReadReplica(replica) => "it is a read replica",
+            _ when isOutdated => "it is not a voter, and the cluster is upgrading to a newer version",
+            { NodeType: NodeType.ZoneStandby } => "it is a standby of its zone, not a voter",
+            _ => "it is not a voter",
+        };
+        return $"will not transfer leadership to {AutopilotEngine.NameOf(server.Server)}"
+            + $"{(explained.AwaitsPromotion ? " yet" : "")}: {ReasonFor(server.Server)}, but {obstacle}";
+    }
 
     private string? FindObstacle(AutopilotServerState voter, AutopilotState state, MonoTime now)
     {
