@@ -131,6 +131,7 @@ public sealed partial class ServerHost
     {
         long? startedAt = _metrics.BeginRound();
         DateTimeOffset tracedAt = ServerTraces.IsEnabled ? _time.GetUtcNow() : default;
+        ServerStatus before = _status;
 
         // Read the clock after taking the inputs, so that no lease promise or lease-based reply uses a time earlier than its
         // request.
@@ -148,7 +149,7 @@ public sealed partial class ServerHost
         _metrics.RecordRound(_node, now);
         if (tracedAt != default && _node.Consensus is { } raft)
         {
-            _traces.EndRound(raft.Status, tracedAt);
+            _traces.EndRound(before, raft.Status, tracedAt);
         }
 
         DeliverEvents();

@@ -80,14 +80,14 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         }
     }
 
-    /// <summary>Records what a leader has appended and committed in a round of its loop.</summary>
-    public void EndRound(in RaftStatus status, DateTimeOffset startedAt)
+    /// <summary>Records what a leader has appended and committed in a round of its loop, also in that of its election.</summary>
+    public void EndRound(ServerStatus before, in RaftStatus status, DateTimeOffset startedAt)
     {
         lock (_gate)
         {
             bool isLeader = status.Role == RaftRole.Leader;
-            _appended.Record(isLeader, status.LastIndex, startedAt);
-            _committed.Record(isLeader, status.Commit, time.GetUtcNow());
+            _appended.Record(isLeader, before.LastIndex, status.LastIndex, startedAt);
+            _committed.Record(isLeader, before.Commit, status.Commit, time.GetUtcNow());
         }
     }
 
@@ -142,21 +142,22 @@ internal sealed class ServerTraces(string server, TimeProvider time)
         private const int RoundsMax = 1_000;
 
         private readonly Queue<(LogIndex Through, DateTimeOffset At)> _rounds = new();
-        private LogIndex? _last;
         private LogIndex _evictedThrough;
 
-        public void Record(bool isLeader, LogIndex index, DateTimeOffset at)
+        public void Record(bool isLeader, LogIndex before, LogIndex index, DateTimeOffset at)
         {
-            if (!isLeader || _last is not { } last)
+            if (!isLeader)
             {
-                // Earlier indexes have no timestamp.
                 _rounds.Clear();
-                _evictedThrough = index;
-                _last = isLeader ? index : null;
             }
-            else if (index > last)
+            else if (index > before)
             {
-                _last = index;
+                if (_rounds.Count == 0)
+                {
+                    // Earlier indexes have no timestamp.
+                    _evictedThrough = before;
+                }
+
                 _rounds.Enqueue((index, at));
                 if (_rounds.Count > RoundsMax)
                 {

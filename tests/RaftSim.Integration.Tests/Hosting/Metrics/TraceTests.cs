@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using RaftSim.Integration.Tests.Grpc;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -62,6 +61,27 @@ public sealed class TraceTests : IDisposable
         Assert.InRange(commit.StartTimeUtc, forwarded.StartTimeUtc, forwarded.StartTimeUtc + forwarded.Duration);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_command_that_waits_for_the_election_has_a_commit(string engine)
+    {
+        await using ServerHost host = TestBed.Single(new SumMachine(), options =>
+        {
+            options.Engine = Engines.Of(engine);
+            options.FormationDelay = Duration.Milliseconds(200);
+            options.RpcHoldTimeout = Duration.Seconds(3_600);
+            TestBed.NoRequestTimeout(options);
+        });
+        await host.StartAsync().WaitAsync(TestBed.Timeout);
+
+        CommandReply reply = Assert.IsType<CommandReply>(await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+
+        Dictionary<string, Activity> all = await EndedAsync("raft Propose");
+        Activity commit = Assert.Contains("raft commit", all);
+        Assert.Equal(all["raft Propose"].SpanId, commit.ParentSpanId);
+        Assert.Equal((long)reply.Index.Value, commit.GetTagItem("raft.index"));
+    }
+
     [Fact]
     public async Task A_failed_query_over_gRPC_shows_its_reason()
     {
@@ -84,9 +104,6 @@ public sealed class TraceTests : IDisposable
     {
         await using ServerHost host = TestBed.Single(new SumMachine(), options => options.Name = OwnName);
         await host.StartAsync().WaitAsync(TestBed.Timeout);
-
-        // A command that waits for the election has no activity for its commit.
-        await TestBed.UntilAsync(() => host.Status.Role == RaftRole.Leader);
         Activity.Current = null;
         await host.RequestAsync(new GetAgentRequest()).WaitAsync(TestBed.Timeout);
         await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
