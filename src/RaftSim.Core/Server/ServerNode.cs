@@ -265,6 +265,10 @@ public sealed class ServerNode
     /// <inheritdoc cref="LeaderAutopilot.StateAt"/>
     internal AutopilotState? AutopilotStateAt(MonoTime now) => _leadership.Autopilot.StateAt(now);
 
+    /// <summary>Returns the address from which this server accepts the responses of a current or former member.</summary>
+    internal ServerAddress EffectiveAddressOf(in ConfiguredServer server) =>
+        _members.AddressOf(_self.Raft.Configuration.TryFind(server.Id, out ConfiguredServer latest) ? latest : server);
+
     private void Dispatch(in ServerInput input, MonoTime now)
     {
         switch (input.Kind)

@@ -217,9 +217,7 @@ internal sealed class WorldCheckers(SimWorld world)
         new(number => ViewOf(world.At(number)), number => world.At(number).Node?.AutopilotStateAt(ClockOf(number)))
         {
             PruneDelays = () => world.Servers.Select(static server => ReferenceRules.PruneDelayOf(server.Options.Meta)),
-            HasMoved = configured => world.Servers.Any(server =>
-                server.DiskId == configured.Disk && !world.IsClone(server.Number)
-                    && server.Options.Address != configured.Address),
+            EffectiveAddress = (leader, configured) => world.At(leader).Node!.EffectiveAddressOf(configured),
         };
 
     private LiveServerState ViewOf(SimServer server)

@@ -45,6 +45,7 @@ internal sealed class Clones(SimWorld world)
         world.Record?.AddClone(number);
         Draw draw = Draw.Of(world.Seed, RandomStream.Disk).At(server).At(Disks.DiskKey.Clone).At(number);
         copy.Disk.CloneFrom(original.Disk, draw.Stream());
+        copy.PendingLoss = original.PendingLoss;
         world.StateDirectories.CloneStateDirectory(original, copy);
         world.Faults.Increment(FaultKind.CopiedDisk);
         world.Log(copy, $"is a copy of s{server} at {address}", summary: $"is made of s{server}'s disk");

@@ -25,12 +25,16 @@ public sealed class AutopilotCheckerTests
     private readonly Forge _leader = new(0);
     private Duration _now = Duration.Seconds(100);
     private AutopilotState? _state;
+    private ServerAddress? _movedTo;
     private bool _checksHealth = true;
 
     public AutopilotCheckerTests()
     {
         _settings = new SettingsHistory(_history, new LastObservedIndex());
-        _contacts = new Contacts(_ => new LiveServerState(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state));
+        _contacts = new Contacts(_ => new LiveServerState(new(_now.Nanos), new(_now.Nanos), 1, Timeout, _state))
+        {
+            EffectiveAddress = (_, server) => server.Id.Value is "id2" ? _movedTo ?? server.Address : server.Address,
+        };
         _health = new HealthAccuracy(_settings, _contacts);
         _registry = new ServerRegistry(number => new ServerMetadata(number, "0.1.0", _tags));
         _model = new AutopilotModel(_settings, _contacts, _registry);
@@ -181,6 +185,25 @@ public sealed class AutopilotCheckerTests
         AssertRejected(With(good, one => one with { Server = one.Server with { NodeStatus = NodeStatus.Failed } }));
         AssertRejected(With(good, one => one with { Server = one.Server with { Address = new("elsewhere:1") } }));
         Compute(good);
+    }
+
+    [Fact]
+    public void A_moved_server_is_failed_only_while_its_new_address_is_silent()
+    {
+        Configure(Members([0, 1], 2));
+        _movedTo = new("moved:1");
+        Pass(Timeout * 2, heard: [1, 2]);
+        Compute(Failed());
+
+        _contacts.RecordResponse(0, new("id2"), new(1, 2), _movedTo.Value);
+
+        Assert.Contains("lists servers", Caught(_health, () => Compute(Failed())), StringComparison.Ordinal);
+
+        AutopilotState Failed() => With(StateOf(2) with { Healthy = false }, one => one with
+        {
+            Server = one.Server with { NodeStatus = NodeStatus.Failed },
+            Health = one.Health with { Healthy = false },
+        });
     }
 
     [Fact]

@@ -40,6 +40,17 @@ public sealed class ClonedServerTests
         AssertEach(world.Servers, server => Assert.Equal(before, server.Options.Peers));
     }
 
+    [Theory]
+    [InlineData("rot s1", "")]
+    [InlineData("rot s1", "in-place")]
+    [InlineData("rot leader", "")]
+    [InlineData("fail-sync s1", "")]
+    [InlineData("full-disk s1", "")]
+    public void A_copy_of_a_faulty_disk_is_no_violation(string fault, string place) =>
+        AssertEach(Enumerable.Range(1, 5), seed => SimScenario
+            .Parse($"seed {seed}\nservers 3\nfor 10s\nat 5s {fault}\nat 6s copy-disk {fault.Split(' ')[1]} {place}")
+            .Run().RequireSuccess());
+
     // A server that has never received a log does not vote for a copy, although it has no configuration to compare it with.
     [Fact]
     public void A_server_without_a_log_votes_for_no_copy()

@@ -128,6 +128,22 @@ public sealed class RareCaseTests
             "the new address");
     }
 
+    // Until the leader accepts a move, responses from the old address count. Here only the checker learns of them.
+    [Fact]
+    public void A_moved_server_that_responds_but_is_listed_as_failed_is_detected()
+    {
+        SimWorld world = Settled();
+        Assert.True(world.Status(0).Configuration.TryFind(new("s1"), out ConfiguredServer old));
+        world.Kill(1);
+        world.Addresses.Move([1], [world.Addresses.NewAddress()]);
+        world.RunFor(Duration.Seconds(4));
+
+        world.Checkers.Contacts.RecordResponse(0, old.Id, old.Disk, old.Address);
+
+        Assert.Throws<SimulationFailedException>(() => world.RunFor(Duration.Seconds(4)));
+        Assert.Equal("health-truth", world.Result.Violation?.Checker);
+    }
+
     // A lease may rest on the promise of a server that has been wiped since.
     [Fact]
     public void A_lease_outlasts_the_disk_that_gave_it()

@@ -38,8 +38,8 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     private readonly PerServer<ResponseLog> _responses = new(_ => new ResponseLog());
     private readonly PerServer<(int Incarnation, Term Term, MonoTime Since)?> _leading = new(_ => null);
 
-    /// <summary>Returns whether a server has left its configured address. By default, no server has.</summary>
-    public Func<ConfiguredServer, bool> HasMoved { get; init; } = static _ => false;
+    /// <summary>Returns the address at which a leader, by its number, expects a server. Default: the configured one.</summary>
+    public Func<int, ConfiguredServer, ServerAddress> EffectiveAddress { get; init; } = static (_, server) => server.Address;
 
     /// <summary>Returns each server's prune delay, by its number; empty if none has one.</summary>
     public Func<IEnumerable<Duration>> PruneDelays { get; init; } = static () => [];
@@ -142,7 +142,7 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     /// Returns whether a server counts as alive without a response: the leader itself, and any server for one failure timeout
     /// after the election.
     /// </summary>
-    public bool IsPresumedAlive(int leader, ServerId self, in ConfiguredServer server)
+    private bool IsPresumedAlive(int leader, ServerId self, in ConfiguredServer server)
     {
         LiveServerState view = viewOf(leader);
         return server.Id == self

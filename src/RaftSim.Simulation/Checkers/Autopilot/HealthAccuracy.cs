@@ -315,13 +315,12 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         foreach (ConfiguredServer one in configuration.Servers)
         {
             RaftState role = one.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
-            bool isAlive = contacts.IsAlive(server, self, one);
 
-            // A late response from an address that the server has left need not count.
+            // Once the leader has accepted a move, responses count from the new address, and late ones from the old do not.
             if (state.Find(one.Id) is not { } listed || listed.Server.Address != one.Address
                 || (listed.Server.NodeStatus == NodeStatus.Alive
-                    ? !isAlive && !contacts.HasResponded(server, one)
-                    : isAlive && (contacts.IsPresumedAlive(server, self, one) || !contacts.HasMoved(one)))
+                    ? !contacts.IsAlive(server, self, one) && !contacts.HasResponded(server, one)
+                    : contacts.IsAlive(server, self, one with { Address = contacts.EffectiveAddress(server, one) }))
                 || listed.State != (one.Id == self ? RaftState.Leader : role))
             {
                 return false;
