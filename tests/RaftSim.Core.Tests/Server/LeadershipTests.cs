@@ -77,6 +77,61 @@ public sealed class LeadershipTests
         Assert.Equal(["s1", "s3"], Members(rig));
     }
 
+    [Fact]
+    public void A_predecessor_that_was_never_heard_from_has_its_name_from_the_peer_list()
+    {
+        PartsRig rig = Leading([2]);
+        Envelope successor = PartsRig.From(3, name: "s2");
+
+        rig.Welcome(successor);
+        Assert.Equal(["s1", "s2"], Members(rig));
+
+        rig.Now += rig.Self.Options.FailureTimeout * 2;
+        rig.Welcome(successor);
+        rig.Welcome(successor);
+        Assert.Equal(["s1", "s3"], Members(rig));
+    }
+
+    [Fact]
+    public void A_stale_name_in_the_peer_list_removes_no_server_that_responds()
+    {
+        PartsRig rig = Leading([2]);
+        Envelope namesake = PartsRig.From(3, name: "s2");
+        rig.Now += rig.Self.Options.FailureTimeout * 2;
+        rig.Members.RecordContact(PartsRig.From(2, PartsRig.Cluster), rig.Now).AnsweredAt = rig.Now;
+
+        rig.Welcome(namesake);
+        Assert.Equal(["s1", "s2"], Members(rig));
+
+        rig.Hear(PartsRig.From(2, PartsRig.Cluster, name: "renamed"));
+        rig.Welcome(namesake);
+        Assert.Equal(["s1", "s2", "s3"], Members(rig));
+    }
+
+    [Fact]
+    public void A_stale_name_in_the_peer_list_removes_no_failed_server_that_has_announced_another()
+    {
+        PartsRig rig = Leading([2]);
+        rig.Hear(PartsRig.From(2, PartsRig.Cluster, name: "renamed"));
+        rig.Now += rig.Self.Options.FailureTimeout * 2;
+
+        rig.Welcome(PartsRig.From(3, name: "s2"));
+
+        Assert.Equal(["s1", "s2", "s3"], Members(rig));
+    }
+
+    [Fact]
+    public void A_stale_name_in_the_peer_list_is_not_reported_as_a_duplicate()
+    {
+        PartsRig rig = Leading([2, 3]);
+
+        rig.Hear(PartsRig.From(3, PartsRig.Cluster, name: "s2"));
+        Assert.DoesNotContain(rig.Events, static happened => happened.Code.Reason == ReasonCode.SameName);
+
+        rig.Hear(PartsRig.From(2, PartsRig.Cluster));
+        Assert.Contains(rig.Events, static happened => happened.Code.Reason == ReasonCode.SameName);
+    }
+
     private static PartsRig Leading(int[] nonVoters)
     {
         PartsRig rig = new(nonVoters);

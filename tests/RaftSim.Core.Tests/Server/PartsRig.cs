@@ -30,6 +30,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         Reporter events = new(Self, this);
         IdGenerator identities = new(new Prng(1));
         MemberDirectory members = new(Self, events, 0);
+        Members = members;
         ServerOutbox outbox = new(Self, members, this);
         GracefulLeave departure = new(Self, events);
         ClientRequests callers = new(events, outbox, departure);
@@ -56,6 +57,8 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
     public MonoTime Now { get; set; }
 
     public ThisServer Self { get; }
+
+    public MemberDirectory Members { get; }
 
     public Discovery Discovery { get; }
 

@@ -81,8 +81,10 @@ internal sealed class Removals(ThisServer self, MemberDirectory members, ClientR
         ConfiguredServer? predecessor = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
+            // After a restart of all servers, only the peer list names an initial peer that has stayed down.
+            string? name = members.NameOf(server) is { Length: > 0 } known ? known : members.Names.NameInPeerList(server.Address);
             bool isSame = server.Id == envelope.From || server.Address.IsSameAs(envelope.FromAddress)
-                || string.Equals(members.NameOf(server), announcement.MemberName, StringComparison.Ordinal);
+                || string.Equals(name, announcement.MemberName, StringComparison.Ordinal);
             if (isSame && (predecessor is null || members.IsAlive(server, now)))
             {
                 predecessor = server;

@@ -42,11 +42,12 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
             }
         }
 
-        if (NameInRoster(configured.Id) is { } reported)
-        {
-            return reported;
-        }
+        return NameInRoster(configured.Id) ?? NameInPeerList(address) ?? configured.JoinedAs ?? "";
+    }
 
+    /// <summary>Returns the name that the initial peer list has at an address. The list may be out of date.</summary>
+    internal string? NameInPeerList(ServerAddress address)
+    {
         foreach (ListedPeer peer in options.Peers)
         {
             if (peer.Address.IsSameAs(address) && peer.Name.Length > 0)
@@ -55,7 +56,7 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
             }
         }
 
-        return configured.JoinedAs ?? "";
+        return null;
     }
 
     /// <summary>Returns the name of another server, wherever it runs; empty if it is not known.</summary>
