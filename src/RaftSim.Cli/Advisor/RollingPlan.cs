@@ -31,7 +31,6 @@ internal static class RollingPlan
         Duration removal = TimeToRemove(cluster);
         Duration promotion = TimeToPromote(cluster);
         string version = whatIf.Arguments.ValueOf(WhatIfOptions.NewVersion) is { } value ? $" version {value}" : "";
-        bool hasPruneDelay = cluster.Product == Product.RaftSim && cluster.Timing.PruneDelay > Duration.Zero;
         List<TimedLine> lines = [.. whatIf.Lines];
         Duration now = WhatIfInput.FirstEventTime;
         foreach (int server in Enumerable.Range(0, whatIf.InitialSize).Where(server => !cluster.At(server).IsDead))
@@ -46,10 +45,6 @@ internal static class RollingPlan
                 string zone = cluster.ZoneOf(server, whatIf.InitialSize);
                 Step($"add 1{version}{(zone.Length > 0 ? $" zone {zone}" : "")}", promotion);
                 Step($"stop {cluster.NameOf(server)}", removal);
-                if (hasPruneDelay)
-                {
-                    Step("remove-dead", removal);
-                }
             }
         }
 
@@ -62,8 +57,7 @@ internal static class RollingPlan
         };
         string change = plan is Reboot
             ? $"reboot each server for {downtime ?? removal}, with {promotion} between two of them"
-            : $"replace each server: add a new one, stop the old one {promotion} later, and "
-                + (hasPruneDelay ? "remove it yourself, because of PruneDelay" : $"wait for {removal}");
+            : $"replace each server: add a new one, stop the old one {promotion} later, and wait for {removal}";
         return whatIf.Modify(WhatIfOptions.Rolling, change, template, lines);
 
         void Step(string text, Duration wait)

@@ -79,8 +79,9 @@ public sealed partial class AutopilotDriver
     {
         AutopilotState? state = RefreshState(inputs);
         ReconcilePlan plan = OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter));
-        plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => inputs.FindDelayedRemoval(refusal.Server) is null)] };
-        ExplainDelayedRemovals(DryRun(plan, inputs, state, result, NextRound), result);
+        IReadOnlyList<DelayedRemoval> delays = PruneDelayRule.InEffect(inputs);
+        plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => delays.All(delay => delay.Server != refusal.Server))] };
+        ExplainDelayedRemovals(delays, DryRun(plan, inputs, state, result, NextRound), result);
         if (state is null || !inputs.ReconciliationEnabled || inputs.Config is not { } config)
         {
             return;
@@ -101,11 +102,18 @@ public sealed partial class AutopilotDriver
     }
 
     // Plans the round at the end of each delay, so that no removal is announced which MinQuorum or a zone will prevent.
-    private void ExplainDelayedRemovals(AutopilotInputs inputs, DryRunResult result)
+    private void ExplainDelayedRemovals(IReadOnlyList<DelayedRemoval> delays, AutopilotInputs inputs, DryRunResult result)
     {
-        foreach (DelayedRemoval next in inputs.DelayedRemovals.OrderBy(static removal => removal.Remaining))
+        Duration due = Duration.Zero;
+        foreach (DelayedRemoval next in delays.OrderBy(static removal => removal.Remaining))
         {
-            inputs = inputs with { DelayedRemovals = [.. inputs.DelayedRemovals.Where(removal => removal != next)] };
+            // The removal of one voter may end the delay of the next.
+            if (inputs.FindDelayedRemoval(next.Server) is not null)
+            {
+                due = next.Remaining;
+            }
+
+            inputs = inputs with { PruneDelays = [.. inputs.PruneDelays.Where(removal => removal != next)] };
             AutopilotState? state = RefreshState(inputs);
             ReconcilePlan round = AutopilotEngine.PruneDeadServers(inputs, state, _promoter);
             ReconcilePlan plan = new()
@@ -113,7 +121,7 @@ public sealed partial class AutopilotDriver
                 Actions = [.. round.Actions.Where(action => action.Server == next.Server)],
                 Refusals = [.. round.Refusals.Where(refusal => refusal.Server == next.Server)],
             };
-            inputs = DryRun(plan, inputs, state, result, $"{Countdown(next.Remaining)}, unless it returns");
+            inputs = DryRun(plan, inputs, state, result, $"{Countdown(due)}, unless it returns");
         }
     }
 

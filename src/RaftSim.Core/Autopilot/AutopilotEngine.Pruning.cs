@@ -65,12 +65,12 @@ public static partial class AutopilotEngine
 
         foreach (ServerId id in allowed.FailedNonVoters)
         {
-            actions.Add(Removal(id, known));
+            actions.Add(Removal(id, known, inputs));
         }
 
         foreach (ServerId id in allowed.StaleNonVoters)
         {
-            actions.Add(Removal(id, known));
+            actions.Add(Removal(id, known, inputs));
         }
 
         // Both lists share one budget. Every removal counts immediately, even if the membership layer executes it later.
@@ -86,7 +86,7 @@ public static partial class AutopilotEngine
                 continue;
             }
 
-            actions.Add(Removal(id, known));
+            actions.Add(Removal(id, known, inputs));
             voters--;
             budget--;
         }
@@ -125,7 +125,7 @@ public static partial class AutopilotEngine
         return new(id, action, reason.Code, $"kept {(isKnown ? NameOf(server!) : id.ToString())}: {reason.Text}");
     }
 
-    private static AutopilotAction Removal(ServerId id, IdLookup<AutopilotServer> known)
+    private static AutopilotAction Removal(ServerId id, IdLookup<AutopilotServer> known, AutopilotInputs inputs)
     {
         if (!known.TryFind(id, out AutopilotServer? server))
         {
@@ -134,6 +134,11 @@ public static partial class AutopilotEngine
         }
 
         string reason = $"it is marked as {StatusText(server.NodeStatus)}";
+        if (inputs.PruneDelays.FirstOrDefault(delay => delay.Server == id) is { } ended)
+        {
+            reason += $", and keeping it for PruneDelay {ended.Delay} would lower the failure tolerance";
+        }
+
         return new(AutopilotActionKind.RemoveFailed, id, server.Name, new(ReasonCode.Silent, reason));
     }
 

@@ -48,8 +48,11 @@ public sealed record AutopilotInputs
     /// <summary>The local server's <see cref="ServerStats.IsDiskStalled"/>.</summary>
     internal bool IsDiskStalled { get; init; }
 
-    /// <summary>The failed servers that must not be pruned yet. Default: none.</summary>
-    internal IReadOnlyList<DelayedRemoval> DelayedRemovals { get; init; } = [];
+    /// <summary>The failed servers whose prune delay has not passed. Default: none.</summary>
+    internal IReadOnlyList<DelayedRemoval> PruneDelays { get; init; } = [];
+
+    /// <summary>The servers that have joined within the prune delay, and later than every failed voter. Default: none.</summary>
+    internal IReadOnlyList<ServerId> Replacements { get; init; } = [];
 
     /// <summary>The stats fetched in this round, ordered by server id.</summary>
     public IReadOnlyList<KeyValuePair<ServerId, ServerStats>> FetchedStats { get; init; } = [];
@@ -57,5 +60,7 @@ public sealed record AutopilotInputs
     /// <summary>Whether promotions, demotions, transfers and pruning are allowed. Default: true.</summary>
     public bool ReconciliationEnabled { get; init; } = true;
 
-    internal DelayedRemoval? FindDelayedRemoval(ServerId server) => DelayedRemovals.FirstOrDefault(one => one.Server == server);
+    /// <summary>Returns the delay that keeps a server from being pruned; <see langword="null"/> if there is none.</summary>
+    internal DelayedRemoval? FindDelayedRemoval(ServerId server) =>
+        PruneDelayRule.InEffect(this).FirstOrDefault(one => one.Server == server);
 }

@@ -84,13 +84,13 @@ public sealed class AutopilotPromoter : IPromoter
     /// <remarks>
     /// The last server of a zone is exempt from removal even if it is dead. It keeps the zone known, and as long as the zone is
     /// known, a server of another zone votes in its place. Removing it is left to an operator, because only an operator knows
-    /// whether the zone is decommissioned. Other servers are exempt until their prune delay has passed.
+    /// whether the zone is decommissioned. Other servers are exempt while their prune delay holds.
     /// </remarks>
     public DeadServers FilterRemovals(AutopilotInputs inputs, AutopilotState? state, DeadServers dead)
     {
         ArgumentNullException.ThrowIfNull(inputs);
         ArgumentNullException.ThrowIfNull(dead);
-        IEnumerable<AutopilotReason> delayed = inputs.DelayedRemovals.Select(
+        IEnumerable<AutopilotReason> delayed = PruneDelayRule.InEffect(inputs).Select(
             static removal => new AutopilotReason(removal.Server, removal.Reason) { Code = ReasonCode.PruneDelay });
         AutopilotReason[] exempt = [.. LastOfZones(inputs, state, dead).UnionBy(delayed, static reason => reason.Server)];
         if (exempt.Length == 0)

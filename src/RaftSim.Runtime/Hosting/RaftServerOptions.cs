@@ -114,7 +114,8 @@ public sealed class RaftServerOptions
 
     /// <summary>
     /// How long a failed server must be silent before autopilot prunes it, up to 720 hours. The longest delay of any member
-    /// applies. Default: 0, with which only <see cref="FailureTimeout"/> counts.
+    /// applies. It ends early if the removal raises the failure tolerance. Default: 0, with which only
+    /// <see cref="FailureTimeout"/> counts.
     /// </summary>
     public Duration PruneDelay { get; set; }
 

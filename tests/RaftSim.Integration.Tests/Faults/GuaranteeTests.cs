@@ -56,6 +56,14 @@ public abstract class GuaranteeTests(FaultTarget target)
         AfterSettling = cluster => Assert.Equal(2, cluster.Voters.Count),
     }.RunAsync(new FaultSchedule(servers: 3, seed: 1, [FaultStep.Crash(0)]));
 
+    [FaultProperty]
+    public Property The_failure_tolerance_returns_while_all_machines_are_replaced() =>
+        Prop.ForAll(MachineReplacement.Generator.ToArbitrary(), replacement => new FaultTest
+        {
+            Target = target,
+            Configure = Settings(replacement.Configure),
+        }.RunAsync(replacement.ToSchedule()));
+
     // The servers are named s0, s1 and so on. A cluster whose leadership keeps moving does not settle.
     [FaultProperty]
     public Property The_running_voter_with_the_highest_priority_leads() => new FaultTest

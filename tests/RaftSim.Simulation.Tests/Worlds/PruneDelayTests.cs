@@ -131,6 +131,94 @@ public sealed class PruneDelayTests
         AssertLosesVote(world, id, seconds: 12);
     }
 
+    // Each batch of new servers starts after the old ones have stopped, or before. No step waits for a removal.
+    [Theory]
+    [InlineData(3, 1, false, 0)]
+    [InlineData(3, 1, false, 3)]
+    [InlineData(3, 1, true, 0)]
+    [InlineData(3, 1, true, 3)]
+    [InlineData(3, 3, true, 3)]
+    [InlineData(4, 1, false, 4)]
+    [InlineData(5, 1, false, 0)]
+    [InlineData(5, 2, false, 0)]
+    [InlineData(5, 2, false, 5)]
+    [InlineData(5, 5, true, 0)]
+    public void Replacing_all_machines_restores_the_failure_tolerance(int servers, int batchSize, bool joinsFirst, int minQuorum)
+    {
+        List<string> lines = [$"servers {servers}", $"autopilot MinQuorum={minQuorum}"];
+        int seconds = 0;
+        foreach (int[] batch in Enumerable.Range(0, servers).Chunk(batchSize))
+        {
+            string[] stops = [.. batch.Select(static server => $"stop s{server}")];
+            string[] steps = joinsFirst ? [$"add {batch.Length}", .. stops] : [.. stops, $"add {batch.Length}"];
+            foreach (string step in steps)
+            {
+                seconds += 30;
+                lines.Add($"at {seconds}s {step}");
+            }
+        }
+
+        Run($"{string.Join(';', lines)}; for {seconds + 40}s; at {seconds + 30}s expect tolerance {(servers - 1) / 2}");
+    }
+
+    [Theory]
+    [InlineData("at 10s stop s0; at 12s add 1; at 50s expect removed s0")]
+    [InlineData("zones 3; at 10s stop s0; at 12s add 1 zone other; at 50s expect no-vote s0")]
+
+    // The second new server votes before the first old one is pruned.
+    [InlineData("at 5s add 1; at 20s add 1; at 36s stop s0; at 50s stop s1; at 80s expect voters 3")]
+
+    // The new leader has seen neither of the others join.
+    [InlineData("at 5s add 2; at 30s add 1; at 55s transfer leader s5; at 60s stop s0; at 80s stop s1; at 100s stop s2;"
+        + "at 130s expect voters 3")]
+    public void A_replaced_server_loses_its_vote_without_waiting(string steps) => Run($"servers 3; for 140s; {steps}");
+
+    [Theory]
+    [InlineData("servers 5; at 10s stop s0 s1; at 140s expect voters 5")]
+    [InlineData("servers 7; at 10s stop s0 s1 s2; at 140s expect voters 7")]
+    [InlineData("servers 4; autopilot MinQuorum=4; at 10s stop s0; at 140s expect voters 4")]
+    [InlineData("servers 6; at 10s stop s0; at 12s stop s1; at 140s expect voters 5; at 140s expect vote s1")]
+    [InlineData("servers 3; at 5s add 2; at 40s stop s0; at 140s expect voters 5")]
+    [InlineData("servers 3; at 5s add 2; at 40s stop s0 s4; at 140s expect voters 5")]
+    [InlineData("servers 3; at 5s add 2; at 320s stop s0 s1; at 380s expect voters 5")]
+    public void A_rebooting_server_keeps_its_vote(string lines) => Run($"for 390s; {lines}");
+
+    [Fact]
+    public void The_explanation_says_why_a_delay_ends_early()
+    {
+        SimWorld world = Start("servers 4; timing PruneDelay=5m");
+        (int dead, ServerId id) = CrashFollower(world);
+
+        world.RunFor(Duration.Seconds(8));
+
+        Assert.Equal(
+            $"will remove failed server s{dead}.global in the next round: it is marked as failed, "
+                + "and keeping it for PruneDelay 5m0s would lower the failure tolerance",
+            world.OutlookOf(id));
+    }
+
+    [Fact]
+    public void The_countdown_of_a_second_failed_voter_ends_with_that_of_the_first()
+    {
+        SimWorld world = Start("servers 5; timing PruneDelay=5m");
+        (int first, _) = CrashFollower(world);
+        world.RunFor(Duration.Seconds(100));
+        int second = Enumerable.Range(0, 5).First(server => server != first && server != world.AwaitLeader());
+        ServerId id = world.Status(second).Self;
+
+        world.Crash(second);
+        world.RunFor(Duration.Seconds(20));
+
+        Assert.StartsWith(
+            $"will remove failed server s{second}.global in 3m0s, unless it returns", world.OutlookOf(id),
+            StringComparison.Ordinal);
+        AssertKept(world, id, seconds: 179);
+        AssertLosesVote(world, id, seconds: 22);
+    }
+
+    private static void Run(string lines) =>
+        SimScenario.Parse($"settled; timing PruneDelay=5m; {lines}".Replace(';', '\n')).Run().RequireSuccess();
+
     private static (int Number, ServerId Id) CrashFollower(SimWorld world)
     {
         int leader = world.AwaitLeader();

@@ -91,7 +91,9 @@ internal static class ClusterFindings
                 .Except(ScenarioSettings.Format(AutopilotConfig.Default).Split(' '), StringComparer.Ordinal),
         ];
         yield return changed.Length == 0 ? "Autopilot has its default settings." : $"Autopilot has {ReportText.Join(changed)}.";
-        yield return report.PruneDelay > Duration.Zero ? $"A failed server is kept for at least {report.PruneDelay}." : "";
+        yield return report.PruneDelay > Duration.Zero
+            ? $"A failed server is kept for {report.PruneDelay}, unless its removal raises the failure tolerance."
+            : "";
         yield return report.Timing.Length > 0 ? $"{report.QueriedServer!.Name} has "
             + $"{ReportText.Join(report.Timing.Split(' '))}." : "";
     }

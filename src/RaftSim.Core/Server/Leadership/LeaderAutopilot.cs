@@ -25,6 +25,8 @@ internal sealed class LeaderAutopilot(
         Listening = self.Listening,
     };
 
+    public PruneDelayTracker PruneDelays { get; } = new(self, members);
+
     /// <summary>The latest state; <see langword="null"/> unless this server leads, and before the first one.</summary>
     public AutopilotState? State => Driver.State;
 
@@ -110,7 +112,7 @@ internal sealed class LeaderAutopilot(
         LogPosition last = new(status.LastIndex, status.LastTerm);
         AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
         inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout, IsDiskStalled = _isDiskStalled };
-        inputs = inputs with { DelayedRemovals = FindDelayedRemovals(now) };
+        inputs = PruneDelays.AddTo(inputs, now);
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
     }
 
@@ -172,29 +174,6 @@ internal sealed class LeaderAutopilot(
             Events = _history.Events,
         };
         return new(explanation) { Commits = Commits.At(now) };
-    }
-
-    // The longest delay of any server applies, and silence counts from the start of the term. So no new leader prunes earlier.
-    private List<DelayedRemoval> FindDelayedRemovals(MonoTime now)
-    {
-        List<DelayedRemoval> removals = [];
-        Duration? delay = null;
-        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
-        {
-            if (members.IsAlive(server, now))
-            {
-                continue;
-            }
-
-            delay ??= members.AllTags(now).Max(ServerTraits.PruneDelayOf);
-            Duration remaining = delay.Value - members.Detector.SilenceOf(server, now);
-            if (remaining > Duration.Zero)
-            {
-                removals.Add(new(server.Id, delay.Value, remaining));
-            }
-        }
-
-        return removals;
     }
 
     private string ProblemOf(AutopilotExplanation explanation)

@@ -66,7 +66,8 @@ internal sealed class AutopilotSafety(
             return removed.Id == self ? "which is the leader" : "which was in contact";
         }
 
-        if (contacts.SilenceOf(observation.Server, removed) < contacts.PruneDelays().ElementAtOrDefault(observation.Server))
+        Duration pruneDelay = contacts.PruneDelays().ElementAtOrDefault(observation.Server);
+        if (contacts.SilenceOf(observation.Server, removed) < pruneDelay && !MayEndPruneDelay(observation, removed))
         {
             return "before its prune delay had passed";
         }
@@ -80,6 +81,19 @@ internal sealed class AutopilotSafety(
 
         // Autopilot removes fewer than half of the voters in a round, so it removes neither of two.
         return !isVoter ? null : QuorumViolation(observation) ?? (left < 2 ? "one of only two voters" : null);
+    }
+
+    // The removal must lower the quorum: by itself, or with that of a second dead voter, if two later voters replace both.
+    private bool MayEndPruneDelay(in ServerObservation observation, ConfiguredServer removed)
+    {
+        int leader = observation.Server;
+        ServerId self = observation.Now.Self;
+        ConfiguredServer[] voters =
+            Array.FindAll(observation.Now.Configuration.Servers.ToArray(), static server => server.Suffrage == Suffrage.Voter);
+        bool lowersQuorum = int.IsOddInteger(voters.Length);
+        bool isAnotherDead = voters.Any(voter => !contacts.IsAlive(leader, self, voter));
+        bool areBothReplaced = voters.Count(voter => voter.AddedAt > removed.AddedAt) >= 2;
+        return removed.Suffrage == Suffrage.Voter && (lowersQuorum || (isAnotherDead && areBothReplaced));
     }
 
     private string? QuorumViolation(in ServerObservation observation)
