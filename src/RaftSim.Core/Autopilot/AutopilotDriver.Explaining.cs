@@ -104,13 +104,14 @@ public sealed partial class AutopilotDriver
     // Plans the round at the end of each delay, so that no removal is announced which MinQuorum or a zone will prevent.
     private void ExplainDelayedRemovals(IReadOnlyList<DelayedRemoval> delays, AutopilotInputs inputs, DryRunResult result)
     {
-        Duration due = Duration.Zero;
-        foreach (DelayedRemoval next in delays.OrderBy(static removal => removal.Remaining))
+        SortedSet<ServerId> voters = AutopilotEngine.VotersOf(inputs.RaftServers);
+        string dueIn = "the round after next";
+        foreach (DelayedRemoval next in delays.OrderBy(delay => (!voters.Contains(delay.Server), delay.Remaining)))
         {
             // The removal of one voter may end the delay of the next.
             if (inputs.FindDelayedRemoval(next.Server) is not null)
             {
-                due = next.Remaining;
+                dueIn = $"{Countdown(next.Remaining)}";
             }
 
             inputs = inputs with { PruneDelays = [.. inputs.PruneDelays.Where(removal => removal != next)] };
@@ -121,7 +122,7 @@ public sealed partial class AutopilotDriver
                 Actions = [.. round.Actions.Where(action => action.Server == next.Server)],
                 Refusals = [.. round.Refusals.Where(refusal => refusal.Server == next.Server)],
             };
-            inputs = DryRun(plan, inputs, state, result, $"{Countdown(due)}, unless it returns");
+            inputs = DryRun(plan, inputs, state, result, $"{dueIn}, unless it returns");
         }
     }
 

@@ -94,6 +94,9 @@ public static partial class AutopilotEngine
         return new() { Actions = actions, Refusals = refusals };
     }
 
+    internal static SortedSet<ServerId> VotersOf(IReadOnlyList<RaftServer> servers) =>
+        [.. servers.Where(static server => server.Suffrage == RaftSuffrage.Voter).Select(static server => server.Id)];
+
     /// <summary>How many of the voters one round may remove: fewer than half.</summary>
     internal static int RemovalBudget(int voters) => Math.Max(0, voters - 1) / 2;
 

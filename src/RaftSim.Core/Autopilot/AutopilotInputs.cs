@@ -51,8 +51,11 @@ public sealed record AutopilotInputs
     /// <summary>The failed servers whose prune delay has not passed. Default: none.</summary>
     internal IReadOnlyList<DelayedRemoval> PruneDelays { get; init; } = [];
 
-    /// <summary>The servers that have joined within the prune delay, and later than every failed voter. Default: none.</summary>
+    /// <summary>The servers that joined after every failed voter, and had no vote one prune delay ago. Default: none.</summary>
     internal IReadOnlyList<ServerId> Replacements { get; init; } = [];
+
+    /// <summary>The lowest number of voters within the prune delay. It is set only together with a delay.</summary>
+    internal int FormerVoterCount { get; init; }
 
     /// <summary>The stats fetched in this round, ordered by server id.</summary>
     public IReadOnlyList<KeyValuePair<ServerId, ServerStats>> FetchedStats { get; init; } = [];

@@ -14,13 +14,12 @@ internal static class PruneDelayRule
             return inputs.PruneDelays;
         }
 
-        SortedSet<ServerId> voters =
-            [.. inputs.RaftServers.Where(static server => server.Suffrage == RaftSuffrage.Voter).Select(static one => one.Id)];
+        SortedSet<ServerId> voters = AutopilotEngine.VotersOf(inputs.RaftServers);
         DeadServers dead = AutopilotEngine.ClassifyDead(inputs.RaftServers, inputs.KnownServers);
         int deadVoters = dead.StaleVoters.Count + dead.FailedVoters.Count;
 
         // Several failed voters may be rebooting together. More than one is removed only if new voters have replaced them.
-        int replacements = inputs.Replacements.Count(voters.Contains);
+        int replacements = Math.Min(inputs.Replacements.Count(voters.Contains), voters.Count - inputs.FormerVoterCount);
         int removable = Math.Min(deadVoters, Math.Max(1, replacements));
         int fewestVoters = Math.Max(voters.Count - removable, (int)Math.Min(config.MinQuorum, (ulong)voters.Count));
 

@@ -181,7 +181,12 @@ public sealed class PruneDelayTests
     [InlineData("servers 3; at 5s add 2; at 40s stop s0; at 140s expect voters 5")]
     [InlineData("servers 3; at 5s add 2; at 40s stop s0 s4; at 140s expect voters 5")]
     [InlineData("servers 3; at 5s add 2; at 320s stop s0 s1; at 380s expect voters 5")]
+    [InlineData("servers 5; leader-priority 1 s4; at 5s add 2; at 40s stop s0 s1; at 80s stop s2 s3; at 140s expect voters 5")]
     public void A_rebooting_server_keeps_its_vote(string lines) => Run($"for 390s; {lines}");
+
+    [Fact]
+    public void A_newer_server_is_new_from_its_promotion_on() =>
+        Run("servers 5; for 390s; at 5s add 2 version newer; at 320s stop s0 s1; at 380s expect removed s0 s1");
 
     [Fact]
     public void The_explanation_says_why_a_delay_ends_early()

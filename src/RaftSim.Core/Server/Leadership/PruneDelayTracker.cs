@@ -3,28 +3,28 @@ using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
-/// <summary>Provides the inputs of <see cref="PruneDelayRule"/>: which servers may be rebooting, and which ones are new.</summary>
+/// <summary>Provides the inputs of <see cref="PruneDelayRule"/>: the servers that may be rebooting, and the new ones.</summary>
 internal sealed class PruneDelayTracker(ThisServer self, MemberDirectory members)
 {
     // Followers record this, too, because replacing the machines also replaces the leader.
-    private readonly SortedDictionary<ServerId, MonoTime> _firstSeen = [];
+    private readonly List<Promotion> _promotions = [];
 
-    /// <summary>Notes the servers that have entered or left the Raft configuration.</summary>
-    public void RecordChange(Configuration before, Configuration after, MonoTime now)
+    /// <summary>Notes the servers that have gained a vote.</summary>
+    public void RecordChange(Configuration before, Configuration after, LogIndex index, MonoTime now)
     {
-        foreach (ConfiguredServer server in before.Servers)
+        // An engine may replay the configurations of its log at startup.
+        if (index <= self.RecoveredThrough)
         {
-            if (!after.Contains(server.Id))
-            {
-                _firstSeen.Remove(server.Id);
-            }
+            return;
         }
 
+        _promotions.RemoveAll(promotion => !after.IsVoter(promotion.Server));
         foreach (ConfiguredServer server in after.Servers)
         {
-            if (!before.Contains(server.Id))
+            bool isInitialPeer = server.AddedAt <= new LogIndex(1);
+            if (server.Suffrage == Suffrage.Voter && !before.IsVoter(server.Id) && !isInitialPeer)
             {
-                _firstSeen[server.Id] = now;
+                _promotions.Add(new(server.Id, now, before.VoterCount));
             }
         }
     }
@@ -49,11 +49,21 @@ internal sealed class PruneDelayTracker(ThisServer self, MemberDirectory members
             where remaining > Duration.Zero
             select new DelayedRemoval(server.Id, delay, remaining);
         ConfiguredServer[] failedVoters = Array.FindAll(failed, static server => server.Suffrage == Suffrage.Voter);
+        List<Promotion> recent = _promotions.FindAll(promotion => now - promotion.At < delay);
+
+        // A non-voter counts once it is promoted, which an explanation anticipates.
         IEnumerable<ServerId> replacements =
             from server in servers
-            where _firstSeen.TryGetValue(server.Id, out MonoTime firstSeen) && now - firstSeen < delay
+            where server.Suffrage != Suffrage.Voter || recent.Exists(promotion => promotion.Server == server.Id)
             where Array.TrueForAll(failedVoters, voter => voter.AddedAt < server.AddedAt)
             select server.Id;
-        return inputs with { PruneDelays = [.. delays], Replacements = [.. replacements] };
+        return inputs with
+        {
+            PruneDelays = [.. delays],
+            Replacements = [.. replacements],
+            FormerVoterCount = recent.Select(static one => one.VotersBefore).Append(self.Raft.Configuration.VoterCount).Min(),
+        };
     }
+
+    private sealed record Promotion(ServerId Server, MonoTime At, int VotersBefore);
 }

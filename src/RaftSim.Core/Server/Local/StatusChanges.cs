@@ -60,7 +60,7 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
             || !status.Configuration.Servers.SequenceEqual(last.Configuration.Servers))
         {
             members.ApplyConfiguration(now);
-            autopilot.PruneDelays.RecordChange(last.Configuration, status.Configuration, now);
+            autopilot.PruneDelays.RecordChange(last.Configuration, status.Configuration, status.ConfigurationIndex, now);
             events.Raise(ServerEventKind.ConfigurationChanged, new(EventAction.ChangeConfiguration, EventPhase.Done),
                 $"configuration {status.ConfigurationIndex}: {Describe(status.Configuration)}");
             foreach (ref readonly ConfiguredServer server in last.Configuration.Servers)
