@@ -112,13 +112,9 @@ internal static class VariableWrites
             + (text.All(char.IsAsciiDigit) ? "value out of range" : "invalid syntax")),
     };
 
-    // The values of Go's strconv.ParseBool, as for stale.
-    private static bool KeepsItems(ApiCall call) => call.Parameter(KeepItems) switch
-    {
-        "" or "1" or "t" or "T" or "true" or "True" or "TRUE" => true,
-        null or "0" or "f" or "F" or "false" or "False" or "FALSE" => false,
-        _ => throw new FormatException($"Expect `true` or `false` for `{KeepItems}` query string parameter"),
-    };
+    // Any value is allowed, and all others mean true.
+    private static bool KeepsItems(ApiCall call) =>
+        call.Parameter(KeepItems)?.ToUpperInvariant() is not (null or "FALSE" or "F" or "0" or "NO" or "OFF");
 
     // Nomad puts the status before the message of these errors.
     private static FormatException Invalid(ApiCall call, string error)

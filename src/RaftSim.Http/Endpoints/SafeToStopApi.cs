@@ -26,15 +26,9 @@ internal sealed class SafeToStopApi(ApiPipeline api)
                 StatusCodes.Status400BadRequest, "Must specify ?server with the name, ID or Raft address of each server to stop");
         }
 
-        if (!request.Query.TryGetBool("reserve", out bool reserves))
-        {
-            return ApiResult.Error(
-                StatusCodes.Status400BadRequest, "Expect `true` or `false` for `reserve` query string parameter");
-        }
-
         StopCheckRequests requests =
             new(sent => request.Server.RequestAsync(sent, request.Context.RequestAborted), request.Server.Region);
-        return await requests.SendAsync(names, reserves).ConfigureAwait(false) switch
+        return await requests.SendAsync(names, request.Query.IsEnabled("reserve")).ConfigureAwait(false) switch
         {
             AgentReply { StopVerdict: { } verdict } => ToResponse(request, verdict),
             ErrorReply { Kind: ServerErrorKind.Refused } error => ApiResult.Error(StatusCodes.Status400BadRequest, error.Text),

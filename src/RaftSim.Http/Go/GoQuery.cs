@@ -65,9 +65,8 @@ internal sealed class GoQuery
     public IReadOnlyList<string> All(string name) =>
         [.. _pairs.Where(pair => string.Equals(pair.Key, name, StringComparison.Ordinal)).Select(pair => pair.Value)];
 
-    /// <summary>Reads a boolean, which is false if absent and true without a value. Returns whether it is valid.</summary>
-    public bool TryGetBool(string name, out bool value) =>
-        Strconv.TryParseBool(First(name) switch { null => "false", "" => "true", var text => text }, out value);
+    /// <summary>Whether the name occurs in the query, without a value that means false. Any other value is allowed.</summary>
+    public bool IsEnabled(string name) => First(name)?.ToUpperInvariant() is not (null or "FALSE" or "F" or "0" or "NO" or "OFF");
 
     /// <summary>Returns the first value, or <see langword="null"/> if it is absent or empty.</summary>
     public string? NonEmpty(string name) => First(name) is { Length: > 0 } value ? value : null;

@@ -11,12 +11,21 @@ internal static class ReadOptions
     /// </summary>
     public static bool TryRead(GoQuery query, out bool isStale, out string error)
     {
+        isStale = false;
         error = "";
-        if (!query.TryGetBool("stale", out isStale))
+
+        // "stale" without a value means true.
+        if (query.First("stale") is { } stale)
         {
-            error = "Expect `true` or `false` for `stale` query string parameter";
+            isStale = true;
+            if (stale.Length > 0 && !Strconv.TryParseBool(stale, out isStale))
+            {
+                error = "Expect `true` or `false` for `stale` query string parameter";
+                return false;
+            }
         }
-        else if (query.NonEmpty("per_page") is { } perPage && !Strconv.IsInt32(perPage))
+
+        if (query.NonEmpty("per_page") is { } perPage && !Strconv.IsInt32(perPage))
         {
             error = "Expect a number for `per_page` query string parameter";
         }

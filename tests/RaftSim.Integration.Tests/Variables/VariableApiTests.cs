@@ -75,15 +75,15 @@ public sealed class VariableApiTests
     [Fact]
     public async Task Locking_keeps_the_items_only_if_the_parameter_is_true()
     {
-        (string Value, int Status, string Item)[] cases =
+        (string Value, string Item)[] cases =
         [
-            ("", 200, "stored"), ("true", 200, "stored"), ("1", 200, "stored"),
-            ("false", 200, "sent"), ("False", 200, "sent"), ("0", 200, "sent"), ("no", 400, "stored"),
+            ("", "stored"), ("true", "stored"), ("1", "stored"), ("yes", "stored"),
+            ("false", "sent"), ("False", "sent"), ("0", "sent"), ("no", "sent"),
         ];
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
         await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
 
-        foreach ((string value, int status, string item) in cases)
+        foreach ((string value, string item) in cases)
         {
             string path = $"/v1/var/a{value}";
             await api.SendAsync("PUT", path, """{"Items":{"n":"stored"}}""");
@@ -91,7 +91,7 @@ public sealed class VariableApiTests
             Reply reply = await api.SendAsync("PUT", $"{path}?lock-acquire&keep-items={value}", """{"Items":{"n":"sent"}}""");
 
             JsonNode stored = JsonNode.Parse((await api.SendAsync("GET", path)).Text)!;
-            Assert.Equal((value, status, item), (value, reply.Status, (string?)stored["Items"]!["n"]));
+            Assert.Equal((value, 200, item), (value, reply.Status, (string?)stored["Items"]!["n"]));
         }
     }
 

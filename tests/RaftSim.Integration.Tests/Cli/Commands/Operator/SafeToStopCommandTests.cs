@@ -51,16 +51,17 @@ public sealed class SafeToStopCommandTests
     }
 
     [Theory]
-    [InlineData("", 200, false)]
-    [InlineData("&reserve", 200, true)]
-    [InlineData("&reserve=", 200, true)]
-    [InlineData("&reserve=true", 200, true)]
-    [InlineData("&reserve=1", 200, true)]
-    [InlineData("&reserve=false", 200, false)]
-    [InlineData("&reserve=False", 200, false)]
-    [InlineData("&reserve=0", 200, false)]
-    [InlineData("&reserve=no", 400, false)]
-    public async Task A_check_reserves_only_if_the_parameter_is_true(string parameter, int status, bool reserves)
+    [InlineData("", false)]
+    [InlineData("&reserve", true)]
+    [InlineData("&reserve=", true)]
+    [InlineData("&reserve=true", true)]
+    [InlineData("&reserve=1", true)]
+    [InlineData("&reserve=false", false)]
+    [InlineData("&reserve=False", false)]
+    [InlineData("&reserve=0", false)]
+    [InlineData("&reserve=no", false)]
+    [InlineData("&reserve=yes", true)]
+    public async Task A_check_reserves_only_if_the_parameter_is_true(string parameter, bool reserves)
     {
         FakeOperator server = new() { Servers = 3 };
         AgentReply agent = (AgentReply)await server.RequestAsync(new GetAgentRequest());
@@ -71,7 +72,7 @@ public sealed class SafeToStopCommandTests
 
         Reply reply = await api.SendAsync("GET", "/v1/operator/safe-to-stop?server=s2" + parameter);
 
-        Assert.Equal(status, reply.Status);
+        Assert.Equal(200, reply.Status);
         Assert.Equal(reserves, server.Requests.Any(static request => request is GetAgentRequest { StopCheck.Reserves: true }));
     }
 
