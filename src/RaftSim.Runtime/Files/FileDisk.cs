@@ -6,11 +6,13 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// An <see cref="IDisk"/> backed by the files of one directory. A dedicated thread executes operations sequentially and reports
 /// each completion to a callback on that thread. Until this is disposed, no other server or tool can open the directory.
+/// The thread also checks every second that its files have not been deleted or replaced, and otherwise fails all operations.
 /// </summary>
 public sealed class FileDisk : IDisk, IDisposable
 {
     private const int DiskFullOnWindows = unchecked((int)0x80070070);
     private const int SharingViolationOnWindows = unchecked((int)0x80070020);
+    private const int CheckIntervalMs = 1_000;
 
     private readonly string _directory;
     private readonly Action<DiskCompletion> _completed;
@@ -20,6 +22,8 @@ public sealed class FileDisk : IDisk, IDisposable
     private readonly Preallocator _preallocator = new();
     private readonly Thread _thread;
     private string? _syncFailure;
+    private string? _loss;
+    private long _checkAtMs = Environment.TickCount64 + CheckIntervalMs;
     private int _isDisposed;
 
     /// <summary>Opens the directory. If it does not exist, creates it with owner-only permissions.</summary>
@@ -49,6 +53,12 @@ public sealed class FileDisk : IDisk, IDisposable
     /// not wake that thread, so <see cref="Wake"/> must follow.
     /// </summary>
     internal Action? OnCompletionsReported { private get; set; }
+
+    /// <summary>The full path of an <see cref="EngineMarker"/>, without which a restart would not find these files.</summary>
+    internal string? Marker { private get; init; }
+
+    /// <summary>Called once on the disk thread when a file was deleted or replaced, with a line that says which.</summary>
+    internal Action<string>? OnFileLost { private get; set; }
 
     /// <summary>The number of queued operations.</summary>
     internal int QueueDepth => _queue.Count;
@@ -140,7 +150,7 @@ public sealed class FileDisk : IDisk, IDisposable
     private void Run()
     {
         DiskCompletion? deferredWrite = null;
-        while (_queue.TryTake(out DiskOp op))
+        while (TryTake(out DiskOp op))
         {
             DiskCompletion completion = Intercept?.Invoke(op) ?? ExecuteWithRetries(op);
             if (deferredWrite is { } deferred)
@@ -163,8 +173,47 @@ public sealed class FileDisk : IDisk, IDisposable
         }
     }
 
+    private bool TryTake(out DiskOp op)
+    {
+        do
+        {
+            if (Environment.TickCount64 >= _checkAtMs)
+            {
+                CheckFiles();
+            }
+        }
+        while (!_queue.WaitToTake(CheckIntervalMs));
+        return _queue.TryTake(out op);
+    }
+
+    // Runs between operations, so it never sees one of this disk's own renames or deletions half done. Nothing that was
+    // acknowledged depends on a temporary file.
+    private void CheckFiles()
+    {
+        if (_loss is null)
+        {
+            string? lost = _handles
+                .Where(static open => !open.Key.EndsWith(".tmp", StringComparison.Ordinal))
+                .Select(open => (Path: Path.Combine(_directory, open.Key), Handle: open.Value))
+                .FirstOrDefault(static file => FileIdentity.IsLost(file.Path, file.Handle)).Path;
+            lost ??= Marker is not null && FileIdentity.IsLost(Marker, open: null) ? Marker : null;
+            if (lost is not null)
+            {
+                _loss = $"{lost} was deleted, moved or replaced";
+                OnFileLost?.Invoke(_loss);
+            }
+        }
+
+        _checkAtMs = Environment.TickCount64 + CheckIntervalMs;
+    }
+
     private DiskCompletion ExecuteWithRetries(in DiskOp op)
     {
+        if (_loss is not null)
+        {
+            return new(op.Ticket, DiskStatus.Failed, Detail: _loss);
+        }
+
         // After a failed fsync the OS may have dropped the dirty pages, so all further operations must fail.
         if (_syncFailure is not null)
         {
@@ -183,10 +232,13 @@ public sealed class FileDisk : IDisk, IDisposable
             }
             catch (FileNotFoundException e)
             {
+                CheckFiles();
                 return new(op.Ticket, DiskStatus.NotFound, Detail: e.Message);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException)
             {
+                // A deleted directory is reported as such, not as the error that it causes.
+                CheckFiles();
                 _syncFailure = IsSync(op.Kind) ? e.Message : null;
                 return new(op.Ticket, StatusOf(op.Kind, e), Detail: e.Message);
             }

@@ -264,6 +264,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         _disk = _resources.OpenDisk(HandleDiskCompletion);
         SyncMonitor syncs = new(_clock, _stalls, _options.ElectionTimeout.ToTimeSpan(), _metrics.RecordSync, WarnAboutSlowDisk);
         (_disk as FileDisk)?.Syncs = syncs;
+        (_disk as FileDisk)?.OnFileLost = FailWithoutFiles;
         _engine = _options.Engine?.Open(ServicesFor(_options.Engine));
         _engineCompletions = null;
         _apply = new ApplyStage(Name, _stateMachine, _inbox, Fail)
@@ -323,6 +324,10 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
 
     // A custom engine or transport is assumed to need it.
     private bool NeedsThreadPool => _engine is not null || _transport is not TcpTransport { UsesWebSockets: false };
+
+    private void FailWithoutFiles(string loss) => Fail(new ServerFailedException(
+        $"{Name} has stopped, because its data directory no longer has its files: {loss}. Move them back, or let {Name} join "
+        + "its cluster again with an empty directory. If no other server has the data, restore a snapshot"));
 
     private void WarnAboutStarvation(Duration waited) => ServerLog.ThreadPoolStarved(_logger, Name, waited.Rounded());
 

@@ -110,6 +110,7 @@ internal sealed record ServerResources(
         return new FileDisk(Path.Combine(directory, EngineMarker.ServerDirectory), completed)
         {
             Intercept = options.InterceptDisk,
+            Marker = Path.GetFullPath(Path.Combine(directory, EngineMarker.FileName)),
         };
     }
 }

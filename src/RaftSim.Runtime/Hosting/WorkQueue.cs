@@ -96,6 +96,21 @@ internal sealed class WorkQueue<T>
         _added.Set();
     }
 
+    /// <summary>Returns true if <see cref="TryTake"/> would not block. Otherwise waits at most the given time.</summary>
+    public bool WaitToTake(int milliseconds)
+    {
+        lock (_gate)
+        {
+            if (_items.Count > 0 || _isComplete)
+            {
+                return true;
+            }
+        }
+
+        _added.Wait(milliseconds);
+        return false;
+    }
+
     /// <summary>Waits for the next item; false when there will be none. Only one thread may call this.</summary>
     public bool TryTake([MaybeNullWhen(false)] out T item)
     {

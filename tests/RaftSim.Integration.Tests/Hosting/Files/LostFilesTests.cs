@@ -1,0 +1,91 @@
+using RaftSim.Runtime;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests that a server stops when a restart would no longer find what it writes.</summary>
+public sealed class LostFilesTests : IDisposable
+{
+    private const string Lost = "has stopped, because its data directory no longer has its files";
+
+    private readonly TempDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    // Windows neither deletes nor renames the directory of an open lock file.
+    [TheoryOn(Systems.Unix)]
+    [ClassData(typeof(Engines))]
+    public async Task An_idle_server_stops_however_its_files_are_lost(string engine)
+    {
+        Dictionary<string, Action<string>> losses = new(StringComparer.Ordinal)
+        {
+            ["deleted"] = static data => Directory.Delete(data, recursive: true),
+            ["emptied"] = static data => Array.ForEach(Files(data, "*"), File.Delete),
+            ["no-log"] = static data => Array.ForEach(Files(data, "*.seg"), File.Delete),
+            ["no-first-segment"] = static data => File.Delete(Path.Combine(data, EngineMarker.FileName)),
+            ["renamed"] = static data => Directory.Move(data, data + ".old"),
+            ["parent-renamed"] = static data => Directory.Move(Path.GetDirectoryName(data)!, Path.GetDirectoryName(data) + "2"),
+            ["replaced"] = static data => Array.ForEach(Files(data, "*.seg"), static file =>
+            {
+                File.Copy(file, file + ".copy");
+                File.Move(file + ".copy", file, overwrite: true);
+            }),
+        };
+
+        await Task.WhenAll(losses.Select(async loss =>
+        {
+            string data = Path.Combine(_directory.Path, loss.Key, "s1");
+            await using LocalCluster cluster = await StartAsync(1, Path.GetDirectoryName(data)!, engine);
+            await TestBed.AddAsync(cluster.Servers[0], 1);
+
+            loss.Value(data);
+
+            Assert.StartsWith($"s1 {Lost}: {data}", await FailureAsync(cluster.Servers[0]), StringComparison.Ordinal);
+        }));
+    }
+
+    [TheoryOn(Systems.Unix)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.DotNext, true)]
+    [InlineData(Engines.DotNext, false)]
+    public async Task The_others_go_on_and_the_server_returns_with_an_empty_directory(string engine, bool isLeader)
+    {
+        await using LocalCluster cluster = await StartAsync(3, _directory.Path, engine);
+        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        LocalServer victim = isLeader ? leader : others[0];
+
+        Directory.Delete(Path.Combine(_directory.Path, victim.Name), recursive: true);
+
+        Assert.StartsWith($"{victim.Name} {Lost}", await FailureAsync(victim), StringComparison.Ordinal);
+        LogIndex written = await TestBed.AddAsync(others[1], 1);
+        await victim.StartAsync().WaitAsync(TestBed.Timeout);
+        await TestBed.UntilAsync(() => victim.Status.Applied >= written);
+    }
+
+    // A link to itself fails with ELOOP, which stands for any error that does not prove the file to be gone.
+    [FactOn(Systems.Unix)]
+    public void Neither_a_symbolic_link_nor_an_IO_error_is_a_loss()
+    {
+        string file = Path.Combine(_directory.Path, "file");
+        using FileStream open = new(file, FileMode.CreateNew, FileAccess.Write, FileShare.ReadWrite);
+        File.Move(file, file + ".moved");
+        Assert.True(FileIdentity.IsLost(file, open.SafeFileHandle));
+
+        File.CreateSymbolicLink(file, file + ".moved");
+        Assert.False(FileIdentity.IsLost(file, open.SafeFileHandle));
+
+        File.Delete(file);
+        File.CreateSymbolicLink(file, file);
+        Assert.False(FileIdentity.IsLost(file, open.SafeFileHandle));
+    }
+
+    private static string[] Files(string directory, string pattern) =>
+        Directory.GetFiles(directory, pattern, SearchOption.AllDirectories);
+
+    private static Task<LocalCluster> StartAsync(int servers, string directory, string engine) => TestBed.StartAsync(
+        servers, directory, stateMachine: static _ => new SumMachine(), engine: engine,
+        configure: static options => options.SegmentBytes = 1 << 20);
+
+    private static async Task<string> FailureAsync(LocalServer server) =>
+        (await Assert.ThrowsAsync<ServerFailedException>(() => server.Host!.Completion.WaitAsync(TestBed.Timeout))).Message;
+}
