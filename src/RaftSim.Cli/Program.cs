@@ -3,6 +3,7 @@ using RaftSim.Cli.Api;
 using RaftSim.Cli.Processes;
 
 Signals.ResetInherited();
+using IDisposable? jobControl = JobControl.Install(args);
 if (args is ["var" or "status" or "operator" or "acl", ..] or ["server", "members", ..])
 {
     ClientWarmUp.Begin();

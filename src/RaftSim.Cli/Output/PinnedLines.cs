@@ -6,20 +6,26 @@ namespace RaftSim.Cli.Output;
 
 /// <summary>
 /// Pins status lines below all other terminal output. Every write also redraws them, so that regular output scrolls up above them
-/// and is preserved. Thread-safe.
+/// and is preserved. A job in the background draws and erases nothing, because the shell's prompt is there. Thread-safe.
 /// </summary>
 internal sealed class PinnedLines : IRenderHook, IDisposable
 {
     private readonly IAnsiConsole _console;
+    private readonly Func<int?> _foregroundPeriod;
     private readonly RenderHookScope _scope;
     private readonly Lock _gate = new();
     private IReadOnlyList<IReadOnlyList<Segment>> _lines = [];
     private int[] _drawnWidths = [];
+    private int? _drawnIn;
 
     /// <summary>Starts without any lines.</summary>
-    public PinnedLines(IAnsiConsole console)
+    /// <param name="console">The console.</param>
+    /// <param name="foregroundPeriod">See <see cref="Terminal.ForegroundPeriod"/>; by default always the same.</param>
+    public PinnedLines(IAnsiConsole console, Func<int?>? foregroundPeriod = null)
     {
         _console = console;
+        _foregroundPeriod = foregroundPeriod ?? (static () => 0);
+        _drawnIn = _foregroundPeriod();
         _scope = new RenderHookScope(console, this);
     }
 
@@ -28,7 +34,8 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
     {
         lock (_gate)
         {
-            if (lines.Count == _lines.Count && lines.Zip(_lines).All(static pair => AreSame(pair.First, pair.Second)))
+            if (_drawnIn == _foregroundPeriod()
+                && lines.Count == _lines.Count && lines.Zip(_lines).All(static pair => AreSame(pair.First, pair.Second)))
             {
                 return;
             }
@@ -45,6 +52,15 @@ internal sealed class PinnedLines : IRenderHook, IDisposable
     {
         lock (_gate)
         {
+            // The shell has written below the lines of an earlier period, so they are not erased.
+            int? period = _foregroundPeriod();
+            _drawnWidths = period == _drawnIn ? _drawnWidths : [];
+            _drawnIn = period;
+            if (period is null)
+            {
+                return renderables;
+            }
+
             int width = Math.Max(1, options.ConsoleSize.Width);
             List<List<Segment>> truncated = [.. _lines.Select(line => Segment.Truncate(line, width))];
             ControlCode erase = new(Erase(width));

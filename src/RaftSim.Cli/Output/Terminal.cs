@@ -44,6 +44,11 @@ public sealed record Terminal
     /// <summary>Starts reading key presses; <see langword="null"/> if standard input or output is redirected.</summary>
     public Func<ChannelReader<char>>? ReadKeys { get; init; }
 
+    /// <summary>
+    /// Returns a number that changes whenever the process resumes after a suspension; <see langword="null"/> in the background.
+    /// </summary>
+    internal Func<int?> ForegroundPeriod { get; private init; } = static () => 0;
+
     /// <summary>The source of time.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -89,6 +94,7 @@ public sealed record Terminal
             OwnsProcess = true,
             Display = Console.IsOutputRedirected ? null : AnsiConsole.Console,
             ReadKeys = Console.IsInputRedirected || Console.IsOutputRedirected ? null : Keyboard.Read,
+            ForegroundPeriod = JobControl.ForegroundPeriod,
             ErrorDisplay = Console.IsErrorRedirected
                 ? null
                 : AnsiConsole.Create(new AnsiConsoleSettings { Out = new AnsiConsoleOutput(Console.Error) }),

@@ -3,11 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace RaftSim.Cli.Processes;
 
-/// <summary>POSIX calls that the <c>var</c> commands need and .NET lacks. No-ops on Windows.</summary>
+/// <summary>POSIX calls that commands need and .NET lacks. No-ops on Windows.</summary>
 internal static partial class Posix
 {
     private const int PrSetChildSubreaper = 36;
     private const int WNoHang = 1;
+    private const short PollIn = 1;
     private const short PollErrOrHup = 8 | 16;
 
     /// <summary>Makes this process a child subreaper, which adopts orphaned descendants. Returns whether it succeeded.</summary>
@@ -30,6 +31,13 @@ internal static partial class Posix
     {
         PollFd output = new() { Fd = 1 };
         return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.ReturnedEvents & PollErrOrHup) != 0;
+    }
+
+    /// <summary>Waits until a read of the standard input would not block. Returns false if it still would.</summary>
+    public static bool WaitForInput(int timeoutMs)
+    {
+        PollFd input = new() { Fd = 0, Events = PollIn };
+        return !OperatingSystem.IsWindows() && Poll(ref input, 1, timeoutMs) > 0;
     }
 
     /// <summary>Returns the live descendants of this process on Linux, and reaps adopted zombies.</summary>

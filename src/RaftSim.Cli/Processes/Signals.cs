@@ -8,8 +8,8 @@ internal static partial class Signals
     /// <summary>SIGHUP, SIGINT, SIGQUIT, SIGKILL and SIGTERM, which are the same on both.</summary>
     public const int SigHup = 1, SigInt = 2, SigQuit = 3, SigKill = 9, SigTerm = 15;
 
-    /// <summary>SIGWINCH.</summary>
-    public const int SigWinch = 28;
+    /// <summary>SIGTTIN, SIGTTOU and SIGWINCH.</summary>
+    public const int SigTtin = 21, SigTtou = 22, SigWinch = 28;
 
     private const int SigPipe = 13;
     private const nint SigDfl = 0;
@@ -25,7 +25,7 @@ internal static partial class Signals
     public static int SigChld => OperatingSystem.IsMacOS() ? 20 : 17;
 
     /// <summary>The job-control signals SIGTSTP, SIGTTIN and SIGTTOU, which stop a process by default.</summary>
-    public static int[] JobControl => [OperatingSystem.IsMacOS() ? 18 : 20, 21, 22];
+    public static int[] JobControl => [OperatingSystem.IsMacOS() ? 18 : 20, SigTtin, SigTtou];
 
     /// <summary>SIGTRAP, SIGABRT and SIGSYS. .NET treats them as a crash, even if another process has sent them.</summary>
     public static int[] Aborting => [5, 6, OperatingSystem.IsMacOS() ? 12 : 31];
@@ -67,6 +67,9 @@ internal static partial class Signals
             _ = LibcKill(pid, signal);
         }
     }
+
+    /// <summary>Makes the process ignore a signal.</summary>
+    public static void Ignore(int signal) => _ = LibcSignal(signal, SigIgn);
 
     /// <summary>Restores a signal's default action. Returns whether it was ignored.</summary>
     public static bool Reset(int signal) => LibcSignal(signal, SigDfl) == SigIgn;

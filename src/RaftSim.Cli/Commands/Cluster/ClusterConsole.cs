@@ -36,7 +36,7 @@ internal sealed class ClusterConsole : IAsyncDisposable
     {
         _run = run;
         _time = terminal.Time;
-        _lines = new PinnedLines(display);
+        _lines = new PinnedLines(display, terminal.ForegroundPeriod);
         _subscription = run.Cluster.Subscribe((_, _) => _changes.Writer.TryWrite(true));
         _timer = _time.CreateTimer(_ => _changes.Writer.TryWrite(true), null, TimeSpan.Zero, _pollInterval);
         _loops = Task.WhenAll(RefreshLoopAsync(), ReadKeysAsync(terminal.ReadKeys!()));
