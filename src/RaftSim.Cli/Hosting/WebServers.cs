@@ -28,6 +28,9 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IReadOnlyList<WebApplication> _running = [];
 
+    /// <summary>What the user can do if a port is in use.</summary>
+    public string PortAdvice { get; init; } = "choose another address, or stop the process that uses it";
+
     /// <summary>The scheme of all addresses.</summary>
     public string Scheme => certificates is { Options.Http: true } ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
 
@@ -70,7 +73,7 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
         {
             await web.DisposeAsync();
             string reason = e is AddressInUseException || e.InnerException is AddressInUseException
-                ? "is in use; choose another address, or stop the process that uses it"
+                ? $"is in use; {PortAdvice}"
                 : $"cannot be listened on: {(e.InnerException ?? e).Message}";
             throw new UsageException($"HTTP address {listen} of {server.Name}: {reason}", e);
         }

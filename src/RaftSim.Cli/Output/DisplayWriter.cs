@@ -1,9 +1,13 @@
 using System.Text;
 using Spectre.Console;
+using Spectre.Console.Rendering;
 
 namespace RaftSim.Cli.Output;
 
-/// <summary>Writes whole lines through the Spectre console, so that they do not interleave with the pinned lines.</summary>
+/// <summary>
+/// Writes whole lines through the Spectre console, so that they do not interleave with the pinned lines. Only the terminal wraps
+/// a long line, so that a command or a path in it can be copied.
+/// </summary>
 internal sealed class DisplayWriter(IAnsiConsole display) : TextWriter
 {
     private readonly StringBuilder _line = new();
@@ -16,12 +20,17 @@ internal sealed class DisplayWriter(IAnsiConsole display) : TextWriter
     {
         if (value == '\n')
         {
-            display.Write(new Text(_line.Append('\n').ToString()));
+            display.Write(new UnwrappedLine(_line.ToString()));
             _line.Clear();
         }
         else if (value != '\r')
         {
             _line.Append(value);
         }
+    }
+
+    private sealed class UnwrappedLine(string text) : Renderable
+    {
+        protected override IEnumerable<Segment> Render(RenderOptions options, int maxWidth) => [new(text), Segment.LineBreak];
     }
 }

@@ -11,7 +11,8 @@ internal static class ProgramInfo
 {
     private const string DotnetRunCommand = "dotnet run --project src/RaftSim.Cli --";
 
-    private static readonly string _launchCommand = IsBuildOutput(new(AppContext.BaseDirectory)) ? DotnetRunCommand : "raftsim";
+    private static readonly DirectoryInfo? _project = ProjectOf(new(AppContext.BaseDirectory));
+    private static readonly string _launchCommand = _project is null ? "raftsim" : DotnetRunCommand;
 
     /// <summary>The version, with <c>+COMMIT</c> appended if the commit was known at build time.</summary>
     public static string Version
@@ -44,6 +45,11 @@ internal static class ProgramInfo
     /// <summary>Returns the command line with the given arguments.</summary>
     public static string CommandLineFor(string arguments) => $"{_launchCommand} {arguments}";
 
+    /// <summary>Like <see cref="CommandLineFor"/>, but for any working directory, not only the root of the repository.</summary>
+    public static string AbsoluteCommandLineFor(string arguments) => _project is { Name: "RaftSim.Cli" }
+        ? $"dotnet run --project {Quote(_project.FullName)} -- {arguments}"
+        : CommandLineFor(arguments);
+
     /// <summary>Quotes an argument for the shell if it contains special characters.</summary>
     public static string Quote(string argument)
     {
@@ -62,6 +68,7 @@ internal static class ProgramInfo
         result with { ReplayCommand = result.ReplayCommand.Replace(DotnetRunCommand, _launchCommand, StringComparison.Ordinal) };
 
     // A build writes to PROJECT/bin/CONFIGURATION/FRAMEWORK. Tools, containers and other copies are elsewhere.
-    private static bool IsBuildOutput(DirectoryInfo directory) => directory.Parent?.Parent is { Name: "bin", Parent: { } project }
-        && File.Exists(Path.Combine(project.FullName, project.Name + ".csproj"));
+    private static DirectoryInfo? ProjectOf(DirectoryInfo output) =>
+        output.Parent?.Parent is { Name: "bin", Parent: { } project }
+        && File.Exists(Path.Combine(project.FullName, project.Name + ".csproj")) ? project : null;
 }

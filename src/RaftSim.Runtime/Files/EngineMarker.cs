@@ -48,11 +48,14 @@ internal static class EngineMarker
     /// <summary>
     /// Throws <see cref="DataFolderException"/> when a directory belongs to an engine other than the built-in one.
     /// </summary>
-    public static void RequireNone(string directory)
+    /// <param name="directory">The data directory.</param>
+    /// <param name="isServer">Whether a server opens it, which unlike a tool has a setting for the engine.</param>
+    public static void RequireNone(string directory, bool isServer = false)
     {
         if (Read(directory) is { } engine)
         {
-            throw new DataFolderException(directory, $"belongs to the engine {engine}, not to the built-in one");
+            throw new DataFolderException(
+                directory, $"belongs to the engine {engine}, not to the built-in one{(isServer ? AdviceFor(engine) : "")}");
         }
     }
 
@@ -69,7 +72,8 @@ internal static class EngineMarker
         {
             throw new DataFolderException(
                 directory,
-                    $"belongs to {(hasBuiltInLog ? "the built-in engine" : $"the engine {found}")}, not to the engine {engine}");
+                $"belongs to {(hasBuiltInLog ? "the built-in engine" : $"the engine {found}")}, not to the engine {engine}"
+                + AdviceFor(found ?? "builtin"));
         }
 
         if (found is null)
@@ -77,6 +81,9 @@ internal static class EngineMarker
             Write(directory, engine);
         }
     }
+
+    private static string AdviceFor(string owner) =>
+        $"; to keep its data, use that engine (--engine {owner}); to start without it, use another directory (--data-dir)";
 
     private static void Write(string directory, string engine)
     {

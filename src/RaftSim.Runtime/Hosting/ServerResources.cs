@@ -102,7 +102,7 @@ internal sealed record ServerResources(
         UnusedDirectory.ReleaseFor(directory, options.Engine?.Name);
         if (options.Engine is null)
         {
-            EngineMarker.RequireNone(directory);
+            EngineMarker.RequireNone(directory, isServer: true);
             return new FileDisk(directory, completed) { Intercept = options.InterceptDisk };
         }
 

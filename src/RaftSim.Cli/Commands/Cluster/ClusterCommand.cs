@@ -44,29 +44,29 @@ internal static class ClusterCommand
         await using ClusterRun run = new(values, terminal, loggers);
         using IDisposable subscription = run.Cluster.Subscribe((server, serverEvent) => run.Events.Add(server.Name, serverEvent));
         await run.StartAsync(reload.Interrupted);
-        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, run.Cluster.Servers[0], terminal.Time, reload.Interrupted);
+        ClientHints hints = run.Hints;
         if (display is not null)
         {
+            using DisplayWriter lines = new(display);
             display.MarkupLine($"Web UI: [bold]{run.Addresses[0].Http}/ui/[/]");
-            display.WriteLine($"Data: {run.DataDir ?? "in memory"}");
-            display.WriteLine($"Engine: {run.Engine}");
-            if (run.CaFile is not null)
+            lines.WriteLine($"Data: {run.DataDir ?? "in memory"}");
+            lines.WriteLine($"Engine: {run.Engine}");
+            if (hints.Export is { } variables)
             {
-                display.WriteLine($"Clients: export NOMAD_ADDR={run.Addresses[0].Http} NOMAD_CACERT={run.CaFile}");
+                lines.WriteLine($"Clients: {variables}");
             }
-
-            run.Begin(reload);
-            await using ClusterConsole keys = new(run, display, terminal);
-            await ShutdownWait.WaitAsync(run.Cluster.Completion, reload.Interrupted);
-            return 0;
+        }
+        else
+        {
+            AddressTable.Print(terminal, run.Addresses);
+            terminal.Out.WriteLine($"Engine: {run.Engine}");
+            terminal.Out.WriteLine($"Try: {hints.Curl}");
+            terminal.Out.WriteLine("Ctrl+C stops the cluster.");
         }
 
-        AddressTable.Print(terminal, run.Addresses);
-        terminal.Out.WriteLine($"Engine: {run.Engine}");
-        string caOption = run.CaFile is null ? "" : $"--cacert {run.CaFile} ";
-        terminal.Out.WriteLine(
-            $"Try: curl {caOption}{run.Addresses[0].Http}/v1/operator/autopilot/health. Ctrl+C stops the cluster.");
+        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, run.Cluster.Servers[0], hints, terminal.Time, reload.Interrupted);
         run.Begin(reload);
+        await using ClusterConsole? keys = display is null ? null : new(run, display, terminal);
         await ShutdownWait.WaitAsync(run.Cluster.Completion, reload.Interrupted);
         return 0;
     }

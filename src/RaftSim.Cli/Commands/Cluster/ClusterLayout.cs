@@ -61,6 +61,11 @@ internal sealed record ClusterLayout(
             : stored;
     }
 
+    /// <summary>Returns what to do if a port is in use. A stored cluster cannot move to other ports.</summary>
+    public static string PortAdvice(string? directory) => directory is not null && File.Exists(Path.Combine(directory, FileName))
+        ? "stop the process that uses it, or start a new cluster with another --data-dir and another --base-port"
+        : "stop the process that uses it, or choose other ports with --base-port";
+
     /// <summary>
     /// Returns the addresses for an added server: the next ports if the layout is sequential, otherwise any free ports.
     /// </summary>

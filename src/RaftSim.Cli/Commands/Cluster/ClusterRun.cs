@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using RaftSim.Cli.Hosting;
 using RaftSim.Cli.Output;
@@ -37,7 +38,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         _certificates = TlsSettings.OpenForCluster(
             values, terminal, loggers, () => Path.Combine(DataDir ?? _tempDirectory.Path, "tls"));
         _access = new(values, terminal, loggers.CreateLogger<AccessFile>());
-        _webServers = new(_certificates, _access);
+        _webServers = new(_certificates, _access) { PortAdvice = ClusterLayout.PortAdvice(DataDir) };
         Events = new EventPrinter(terminal);
         Cluster = new LocalCluster(new LocalClusterOptions
         {
@@ -73,8 +74,8 @@ internal sealed class ClusterRun : IAsyncDisposable
         _layout.Raft[i],
         DataDir is null ? "memory" : Path.Combine(DataDir, server.Name)))];
 
-    /// <summary>The CA certificate file for the servers' certificates; <see langword="null"/> without HTTPS.</summary>
-    public string? CaFile => _certificates is { Options: { Http: true, CaFile.Length: > 0 } options } ? options.CaFile : null;
+    /// <summary>Commands that reach the first server, once it has started.</summary>
+    public ClientHints Hints => new(_layout.Http[0], _certificates, _values);
 
     /// <summary>Starts the web servers and the Raft servers, then saves the layout.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -84,7 +85,18 @@ internal sealed class ClusterRun : IAsyncDisposable
             await _webServers.StartAsync(Cluster.Servers[i], _layout.Http[i], _values, _terminal, Control);
         }
 
-        await Cluster.StartAsync(cancellationToken);
+        try
+        {
+            await Cluster.StartAsync(cancellationToken);
+        }
+        catch (ServerFailedException e) when (e.GetBaseException() is SocketException
+        {
+            SocketErrorCode: SocketError.AddressAlreadyInUse,
+        })
+        {
+            throw new UsageException($"{e.Message}; {_webServers.PortAdvice}", e);
+        }
+
         _webServers.AcceptRequests();
         SaveLayout();
     }

@@ -107,7 +107,8 @@ internal static class ServerCommand
         TlsSettings.Warn(values, terminal, http, options.Bind, certificates);
         events.Begin();
         reload.Register(server.Name, events, certificates, access);
-        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, server, terminal.Time, reload.Interrupted);
+        ClientHints hints = new(hosts.Addresses[0], certificates, values);
+        _ = IgnoredSettings.WarnOfStoredOverridesAsync(values, server, hints, terminal.Time, reload.Interrupted);
         await ShutdownWait.WaitAsync(server.Completion, reload.Interrupted);
         server.AnnounceStop();
 

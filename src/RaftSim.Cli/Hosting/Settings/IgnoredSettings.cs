@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Cli.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -33,7 +34,7 @@ internal static class IgnoredSettings
 
     /// <summary>Waits for a leader, and warns of settings that the cluster's stored ones override or disable.</summary>
     public static async Task WarnOfStoredOverridesAsync(
-        SettingValues values, IOperator server, TimeProvider time, CancellationToken stopping)
+        SettingValues values, IOperator server, ClientHints hints, TimeProvider time, CancellationToken stopping)
     {
         Setting[] configured =
         [
@@ -49,9 +50,11 @@ internal static class IgnoredSettings
                 foreach (Setting setting in configured.Where(
                     one => !values.Value(one).Equals(one.Property!.GetValue(stored.Config))))
                 {
+                    string change = FormattableString.Invariant($"{setting.Option}={values.Value(setting)}").ToLowerInvariant();
                     values.WarnIgnored(setting, FormattableString.Invariant(
                         $"the cluster has stored {setting.Property!.GetValue(stored.Config)}; ")
-                        + "change that with \"raftsim operator autopilot set-config\"");
+                        + $"to change that, {(hints.NeedsToken ? "set NOMAD_TOKEN and " : "")}run: "
+                        + hints.CommandLineFor($"operator autopilot set-config {change}"));
                 }
 
                 foreach (Setting zone in stored.Config.EnableRedundancyZones ? [] : zones)
