@@ -39,7 +39,9 @@ internal sealed class ClusterConsole : IAsyncDisposable
         _lines = new PinnedLines(display, terminal.ForegroundPeriod);
         _subscription = run.Cluster.Subscribe((_, _) => _changes.Writer.TryWrite(true));
         _timer = _time.CreateTimer(_ => _changes.Writer.TryWrite(true), null, TimeSpan.Zero, _pollInterval);
-        _loops = Task.WhenAll(RefreshLoopAsync(), ReadKeysAsync(terminal.ReadKeys!()));
+
+        // Type-ahead is discarded first, so that no key is lost once its binding is shown.
+        _loops = Task.WhenAll(ReadKeysAsync(terminal.ReadKeys!()), RefreshLoopAsync());
     }
 
     /// <summary>Stops both loops and restores the terminal.</summary>

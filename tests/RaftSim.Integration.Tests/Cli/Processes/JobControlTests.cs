@@ -5,6 +5,7 @@ using RaftSim.Integration.Tests.Hosting;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers as jobs of an interactive shell in a terminal.</summary>
+/// <remarks>The stress mode <c>pauses</c> does not apply: the shell takes the terminal from a job that SIGSTOP stops.</remarks>
 [TestGroup(TestGroup.Bursty)]
 public sealed partial class JobControlTests : IDisposable
 {
@@ -61,7 +62,7 @@ public sealed partial class JobControlTests : IDisposable
     {
         await using ChildServer shell = await StartShellAsync();
         await TypeAsync(shell, $"old=$(stty -g); dotnet \"$PROGRAM\" {Cluster}; test $old = $(stty -g); echo differs=$?\n");
-        await shell.Out.WaitForAsync("healthy");
+        await shell.Out.WaitForAsync($"{new Uri(await AddressAsync(shell)).Authority}  ");
 
         // The last letter of the arrow to the right is the key that cuts a server off.
         await TypeAsync(shell, "p\eOC");
