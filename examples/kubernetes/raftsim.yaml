@@ -2,7 +2,7 @@
 #   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
 #   kubectl apply -f raftsim.yaml
 #   kubectl exec raftsim-0 -- raftsim status
-# Clients use http://raftsim:4646. Every pod can, until you set up TLS and access control: see docs/guides/SECURITY.md.
+# Clients use http://raftsim:4646. Every pod can, unless you add TLS and access control with kustomization.yaml.
 apiVersion: v1
 kind: Service
 metadata:

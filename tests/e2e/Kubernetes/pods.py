@@ -1,4 +1,5 @@
 """Plays containers as processes. Each has a loopback address of its own in place of its name. See run."""
+import base64
 import contextlib
 import http.client
 import json
@@ -7,6 +8,7 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
 import sys
 import threading
@@ -17,26 +19,72 @@ PROGRAM, DOCKERFILE, *ENGINES = sys.argv[1:]
 NETWORK = "127.46.0.1"
 SERVICE = "127.46.0.2"
 running = {}
+ready = {}
 hooks = []
 
 
-def container_of(file):
-    return json.loads(Path(file).read_text())["spec"]["template"]["spec"]["containers"][0]
+def pod_of(file):
+    return json.loads(Path(file).read_text())["spec"]["template"]["spec"]
 
 
-POD = container_of("set.json")
+def secret_of(name):
+    data = json.loads(Path(f"secret-{name}.json").read_text())["data"]
+    return {key: base64.b64decode(value).decode() for key, value in data.items()}
 
 
-def ask(pod, path, method="GET", body=None):
-    """Returns the body of a reply with status 200."""
-    with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection(f"{NETWORK}{pod}", 4646, 15)) as link:
-        link.request(method, path, body)
+class Manifest:
+    """The container of a StatefulSet, with its secrets mounted below the current directory."""
+
+    def __init__(self, file):
+        pod = pod_of(file)
+        self.container = pod["containers"][0]
+        self.scheme = "HTTPS" if self.variables(0)["NOMAD_ADDR"].startswith("https:") else "HTTP"
+        self.management_token = None
+        for mount in self.container["volumeMounts"]:
+            volume = next((volume for volume in pod["volumes"] if volume["name"] == mount["name"]), {})
+            for key, text in secret_of(volume["secret"]["secretName"]).items() if "secret" in volume else ():
+                path = Path(f".{mount['mountPath']}", key)
+                path.parent.mkdir(exist_ok=True)
+                path.unlink(missing_ok=True)
+                path.write_text(text)
+                path.chmod(volume["secret"]["defaultMode"])
+
+    def variables(self, pod):
+        def value_of(variable):
+            if "value" in variable:
+                return re.sub("^/", "./", variable["value"]).replace("127.0.0.1", f"{NETWORK}{pod}")
+            key = variable["valueFrom"].get("secretKeyRef")
+            return secret_of(key["name"])[key["key"]] if key else f"raftsim-{pod}"
+
+        return os.environ | {variable["name"]: value_of(variable) for variable in self.container["env"]}
+
+
+def send(pod, scheme, token, path, method="GET", body=None):
+    """Returns the status and the body of the reply. Like the kubelet, it verifies no certificate."""
+    if scheme == "HTTPS":
+        link = http.client.HTTPSConnection(f"{NETWORK}{pod}", 4646, timeout=15, context=ssl._create_unverified_context())
+    else:
+        link = http.client.HTTPConnection(f"{NETWORK}{pod}", 4646, timeout=15)
+    with contextlib.suppress(OSError), contextlib.closing(link):
+        link.request(method, path, body, {"X-Nomad-Token": token} if token else {})
         reply = link.getresponse()
-        return reply.read() if reply.status == 200 else None
+        return reply.status, reply.read()
+    return None, None
+
+
+def ask(pod, *request):
+    """Returns the body of a reply with status 200."""
+    status, body = send(pod, manifest.scheme, manifest.management_token, *request)
+    return body if status == 200 else None
 
 
 def passes(pod, probe):
-    return ask(pod, POD[probe + "Probe"]["httpGet"]["path"])
+    request = manifest.container[probe + "Probe"]["httpGet"]
+    status, body = send(pod, request["scheme"], None, request["path"])
+    assert status not in (400, 403), f"the {probe} probe is refused with {status}: {body}"
+    if probe == "readiness":
+        ready[pod] = status == 200
+    return status == 200
 
 
 def wait_until(what, holds):
@@ -48,7 +96,7 @@ def wait_until(what, holds):
 
 
 def serve(listener):
-    """The service: passes each connection to the ready pod with the highest number."""
+    """The service: passes each connection to the pod with the highest number whose last readiness probe has passed."""
     def copy(source, target):
         with contextlib.suppress(OSError), source:
             while data := source.recv(65536):
@@ -57,7 +105,7 @@ def serve(listener):
 
     def connect(caller):
         with contextlib.suppress(OSError, StopIteration), caller:
-            pod = next(pod for pod in sorted(running, reverse=True) if passes(pod, "readiness"))
+            pod = next(pod for pod in sorted(running, reverse=True) if ready.get(pod))
             server = socket.create_connection((f"{NETWORK}{pod}", 4647))
             threading.Thread(target=copy, args=(server, caller), daemon=True).start()
             copy(caller, server)
@@ -72,11 +120,13 @@ def start(line, *pods):
         own = re.sub(r"(?:raftsim-|s)(\d)(?:\.raftsim-peers)?:", rf"{NETWORK}\1:", own)
         own = own.replace("=raftsim:", f"={SERVICE}:").replace("/data", f"volume{pod}")
         with open(f"pod{pod}.log", "ab") as log:
-            running[pod] = subprocess.Popen(["dotnet", PROGRAM, *own.split()], stdout=log, stderr=log)
+            running[pod] = subprocess.Popen(
+                ["dotnet", PROGRAM, *own.split()], env=manifest.variables(pod), stdout=log, stderr=log)
 
 
 def stop(*pods, loses_volume=False):
     for pod in pods:
+        ready[pod] = False
         process = running.pop(pod)
         process.terminate()
         assert process.wait() == 0
@@ -84,11 +134,17 @@ def stop(*pods, loses_volume=False):
             shutil.rmtree(f"volume{pod}")
 
 
+def execute(pod, *arguments):
+    """Like kubectl exec. Returns the output."""
+    return subprocess.check_output(["dotnet", PROGRAM, *arguments], env=manifest.variables(pod), text=True)
+
+
 def start_hook(pod):
-    *shell, line = POD["lifecycle"]["preStop"]["exec"]["command"]
-    addresses = next(variable["value"] for variable in POD["env"] if variable["name"] == "NOMAD_ADDR")
-    addresses = addresses.replace("127.0.0.1", f"{NETWORK}{pod}").replace("//raftsim:", f"//{NETWORK}{min(running)}:")
-    variables = os.environ | {"POD": f"raftsim-{pod}", "NOMAD_ADDR": addresses, "PROGRAM": PROGRAM}
+    # The hook uses the service's name, which the certificate must have. Other hooks may read the file, so it is never truncated.
+    with open("hosts", "r+") as hosts:
+        hosts.write(f"127.0.0.1 localhost\n{NETWORK}{min(running)} raftsim\n")
+    *shell, line = manifest.container["lifecycle"]["preStop"]["exec"]["command"]
+    variables = manifest.variables(pod) | {"PROGRAM": PROGRAM}
     hooks.append(subprocess.Popen([*shell, line.replace("raftsim", 'exec dotnet "$PROGRAM"')], env=variables))
     return hooks[-1]
 
@@ -125,7 +181,7 @@ def play_concurrent_hooks(line):
 
 def play_hung_majority():
     """A failed probe cuts the hook short. After a deletion, the hook must end by itself."""
-    assert all(POD[probe]["terminationGracePeriodSeconds"] <= 30 for probe in ("startupProbe", "livenessProbe"))
+    assert all(manifest.container[probe]["terminationGracePeriodSeconds"] <= 30 for probe in ("startupProbe", "livenessProbe"))
     for pod in (1, 2):
         running[pod].send_signal(signal.SIGSTOP)
     run_pre_stop_hook(1, exit_code=1)
@@ -134,14 +190,35 @@ def play_hung_majority():
     settle("no hook holds a hung majority")
 
 
-def play_set(line):
+def play_dead_server(line):
+    """Only the hook's second address responds."""
+    stop(2)
+    wait_until("two pods remain", lambda: ask(0, "/v1/var/other", "PUT", '{"Items":{"k":"v"}}'))
+    run_pre_stop_hook(2)
+    start(line, 2)
+    settle("the hook of a dead server asks the service")
+
+
+def bootstrap_access_control():
+    wait_until("the pods are ready", lambda: all(passes(pod, "readiness") for pod in running))
+    manifest.management_token = re.search(r"Secret ID\s*= (\S+)", execute(0, "acl", "bootstrap"))[1]
+    for token in (None, manifest.variables(0)["NOMAD_TOKEN"]):
+        assert send(0, "HTTPS", token, "/v1/var/refused", "PUT", '{"Items":{"k":"v"}}')[0] == 403
+
+
+def play_set(line, is_secure):
     start(line, 0)
     wait_until("a lone pod is alive", lambda: passes(0, "startup") and passes(0, "liveness"))
     assert not passes(0, "readiness")
-    run_pre_stop_hook(0)
+
+    # A server that has never had a leader cannot check the hook's token. The hook then gives up after 10 s.
+    run_pre_stop_hook(0, exit_code=int(is_secure))
     start(line, 1, 2)
+    if is_secure:
+        bootstrap_access_control()
     settle("three pods form a cluster")
     wait_until("it stores a value", lambda: ask(0, "/v1/var/kept", "PUT", '{"Items":{"k":"v"}}'))
+    play_dead_server(line)
     play_concurrent_hooks(line)
     play_hung_majority()
     stop(0, loses_volume=True)
@@ -164,7 +241,8 @@ def play_set(line):
 
 
 def play_job():
-    line = " ".join(container_of("job.json")["args"]).replace("$(JOB_COMPLETION_INDEX)", "0").replace("/results/", "")
+    line = " ".join(pod_of("job.json")["containers"][0]["args"])
+    line = line.replace("$(JOB_COMPLETION_INDEX)", "0").replace("/results/", "")
     subprocess.run(["dotnet", PROGRAM, *re.sub(r"1\.\.\d+", "1..20", line).split()], check=True)
     assert Path("0.json").exists()
 
@@ -172,9 +250,12 @@ def play_job():
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 threading.Thread(target=serve, args=[socket.create_server((SERVICE, 4647))], daemon=True).start()
 try:
-    for engine in ENGINES:
-        play_set(" ".join([*POD["args"], "--engine", engine]))
-        stop(*running, loses_volume=True)
+    for file in ("secure-set.json", "set.json"):
+        for engine in ENGINES:
+            print(f"{file}, {engine}:", flush=True)
+            manifest = Manifest(file)
+            play_set(" ".join([*manifest.container["args"], "--engine", engine]), is_secure=file == "secure-set.json")
+            stop(*running, loses_volume=True)
     start(re.search(r"server --name[^;]*", Path(DOCKERFILE).read_text())[0], 1, 2, 3)
     settle("the example of the Dockerfile forms a cluster")
     play_job()
