@@ -8,6 +8,9 @@ export DOTNET_CLI_UI_LANGUAGE=en DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 M
 unset Lint FAULT_SEED LONG_TESTS RECORDINGS "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
 exec < /dev/null
 
+# Debian installs nginx, nft and mkfs there, and only root has it in PATH.
+PATH=$PATH:/usr/sbin
+
 work=$(mktemp -d)
 trap 'kill $(jobs -p) $(cat "$work"/*.pid 2> /dev/null) 2> /dev/null; wait; rm -rf "$work"' EXIT
 : > "$work/steps"
