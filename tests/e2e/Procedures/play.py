@@ -7,9 +7,12 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
-PROGRAM, DOCS, ENGINE, NETWORK, PART = sys.argv[1:]
+PROGRAM, DOCS, ENGINE, NETWORK, PART, SETTINGS = sys.argv[1:]
+assert SETTINGS in ("default", "production"), f"SETTINGS {SETTINGS}: must be default or production"
+IS_PRODUCTION = SETTINGS == "production"
 MANUAL = " ".join(word for page in ("OPERATIONS.md", "UPGRADING.md") for word in Path(DOCS, page).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 running = {}
@@ -25,7 +28,32 @@ def join():
     return f"--join {hosts[min(running)]}:4647"
 
 
+def recommended_options(server):
+    """The advice of PRODUCTION.md. Every third server is a distant one."""
+    tls = "--tls-ca-file nomad-agent-ca.pem --tls-cert-file global-server-nomad.pem --tls-key-file global-server-nomad-key.pem"
+    priority = "--leader-priority -1" if server % 10 % 3 == 0 else ""
+    return f"{tls} --acl --prune-delay 10m --min-quorum 3 {priority}"
+
+
+def create_certificates():
+    shell("raftsim tls ca create")
+    shell("raftsim tls cert create -server " + " ".join(f"-additional-ipaddress {NETWORK}{host}" for host in range(1, 40)))
+    ENVIRONMENT.update(NOMAD_CACERT="nomad-agent-ca.pem", CURL_CA_BUNDLE="nomad-agent-ca.pem", CURL_HOME=".")
+
+
+def bootstrap_access_control():
+    token = re.search(r"Secret ID *= (\S+)", shell("raftsim acl bootstrap"))[1]
+    ENVIRONMENT["NOMAD_TOKEN"] = token
+    Path(".curlrc").write_text(f'header = "X-Nomad-Token: {token}"\n')
+
+
+def with_scheme(text):
+    return text.replace("http://", "https://") if IS_PRODUCTION else text
+
+
 def start(server, options):
+    if IS_PRODUCTION:
+        options += f" {recommended_options(server)}"
     host = hosts.setdefault(server, f"{NETWORK}{server}")
     line = f"server --engine {ENGINE} --name s{server} --data-dir s{server} --http {host}:4646 --rpc {host}:4647 {options}"
     with open(f"s{server}.log", "ab") as log:
@@ -42,8 +70,8 @@ def stop(*servers, wipes=False, how=signal.SIGTERM):
 
 
 def shell(line):
-    words = shlex.split(line)
-    asked = {"NOMAD_ADDR": f"http://{hosts[min(running)]}:4646"} if running else {}
+    words = shlex.split(with_scheme(line))
+    asked = {"NOMAD_ADDR": with_scheme(f"http://{hosts[min(running)]}:4646")} if running else {}
     done = subprocess.run(
         ["dotnet", PROGRAM, *words[1:]] if words[0] == "raftsim" else words, env=ENVIRONMENT | asked, timeout=300,
         capture_output=True, text=True, check=False)
@@ -160,19 +188,57 @@ def is_safe_to_stop(*servers):
 
 
 def form(options):
+    if IS_PRODUCTION:
+        create_certificates()
     for founder in (1, 2, 3):
         start(founder, f"{peers(1, 2, 3)} {options(founder)}")
     for founder in (1, 2, 3):
         ready(founder)
+    if IS_PRODUCTION:
+        bootstrap_access_control()
     check("the cluster forms")
 
 
 def play_membership():
-    form(lambda _: "--min-quorum 3")
+    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 3")
     grow_and_shrink()
     replace_and_move()
     recover()
     shrink_pods()
+
+
+def await_tolerance():
+    """Waits until only the running servers are members, and all are healthy voters. A prune delay would take too long."""
+    deadline = time.monotonic() + 120
+    while True:
+        reply = shell(f"curl --silent http://{hosts[min(running)]}:4646/v1/operator/autopilot/health")
+        health = json.loads(reply) if reply.startswith("{") else {}
+        if health.get("Healthy") and len(health["Servers"]) == len(health["Voters"]) == len(running):
+            return
+        assert time.monotonic() < deadline, f"{ENGINE}: the failure tolerance has not returned: {reply}"
+        time.sleep(0.5)
+
+
+def play_replacement():
+    """Replaces all machines three times by servers of the same version. Server N + 10 replaces server N."""
+    form(lambda _: "")
+    for old in sorted(running):
+        stop(old, how=signal.SIGKILL)
+        start(old + 10, join())
+        ready(old + 10)
+        await_tolerance()
+        check(f"s{old} fails, and is then replaced")
+    for size in (1, 3):
+        servers = sorted(running)
+        for batch in (servers[first:first + size] for first in range(0, len(servers), size)):
+            for old in batch:
+                start(old + 10, join())
+            for old in batch:
+                ready(old + 10)
+            for old in batch:
+                stop_safely(old)
+        await_tolerance()
+        check(f"all machines are replaced, in batches of {size}")
 
 
 def play_upgrade(has_zones):
@@ -211,6 +277,8 @@ signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 try:
     if PART == "membership":
         play_membership()
+    elif PART == "replacement":
+        play_replacement()
     else:
         play_upgrade(has_zones=PART == "zones")
 finally:
