@@ -75,14 +75,14 @@ public sealed partial class PrometheusTests
         Assert.Contains("raftsim_raftsim_threadpool_starvation", alerted);
         using TestAuthority authority = new();
         TlsOptions tls = authority.Issue();
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
         {
             // A scrape also has the servers of other tests.
             options.Name = $"alerts-{options.Name}";
             (options.Tls.CaFile, options.Tls.CertFile, options.Tls.KeyFile) = (tls.CaFile, tls.CertFile, tls.KeyFile);
             options.Tls.Rpc = encryptsRpc;
             options.Tls.Http = true;
-        });
+        }, engine: engine);
         await TestBed.SettledAsync(cluster);
 
         // Only the leader reports autopilot's metrics, and it may change between two scrapes.

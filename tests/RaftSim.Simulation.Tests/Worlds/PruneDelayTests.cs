@@ -150,8 +150,8 @@ public sealed class PruneDelayTests
         foreach (int[] batch in Enumerable.Range(0, servers).Chunk(batchSize))
         {
             string[] stops = [.. batch.Select(static server => $"stop s{server}")];
-            string[] steps = joinsFirst ? [$"add {batch.Length}", .. stops] : [.. stops, $"add {batch.Length}"];
-            foreach (string step in steps)
+            string join = $"add {batch.Length}";
+            foreach (string step in joinsFirst ? stops.Prepend(join) : stops.Append(join))
             {
                 seconds += 30;
                 lines.Add($"at {seconds}s {step}");

@@ -47,7 +47,7 @@ internal static class ClusterCommand
         ClientHints hints = run.Hints;
         if (display is not null)
         {
-            using DisplayWriter lines = new(display);
+            await using DisplayWriter lines = new(display);
             display.MarkupLine($"Web UI: [bold]{run.Addresses[0].Http}/ui/[/]");
             lines.WriteLine($"Data: {run.DataDir ?? "in memory"}");
             lines.WriteLine($"Engine: {run.Engine}");

@@ -10,12 +10,12 @@ public sealed class NameTakeoverTests
     [ClassData(typeof(Engines))]
     public async Task An_empty_server_replaces_a_peer_that_the_leader_has_never_heard_from(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: static options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: static options =>
         {
             options.Name = options.Name is "s4" ? "s3" : options.Name;
             options.PruneDelay = Duration.Seconds(600);
             options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 };
-        });
+        }, engine: engine);
         await TestBed.SettledAsync(cluster);
         await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
         await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);

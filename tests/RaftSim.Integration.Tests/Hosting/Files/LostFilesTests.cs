@@ -83,8 +83,8 @@ public sealed class LostFilesTests : IDisposable
         Directory.GetFiles(directory, pattern, SearchOption.AllDirectories);
 
     private static Task<LocalCluster> StartAsync(int servers, string directory, string engine) => TestBed.StartAsync(
-        servers, directory, stateMachine: static _ => new SumMachine(), engine: engine,
-        configure: static options => options.SegmentBytes = 1 << 20);
+        servers, directory, stateMachine: static _ => new SumMachine(),
+        configure: static options => options.SegmentBytes = 1 << 20, engine: engine);
 
     private static async Task<string> FailureAsync(LocalServer server) =>
         (await Assert.ThrowsAsync<ServerFailedException>(() => server.Host!.Completion.WaitAsync(TestBed.Timeout))).Message;
