@@ -77,9 +77,11 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
 
     FaultTest<TMachine> ITypedFaultTest<TMachine, TMachine>.Test => this;
 
+    private bool HasClientCode => Client is not null || Typed.Client is not null;
+
     /// <summary>
     /// Returns the property for FsCheck that no generated schedule fails. A failing one is shrunk, and each other one reports
-    /// what it has exercised. The property also fails if no generated command can be applied.
+    /// what it has exercised. The property also fails if it has nothing to apply, or if no generated command can be applied.
     /// </summary>
     public Property ToProperty()
     {
@@ -88,14 +90,16 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
             CanApply = CanApply,
             Codec = Typed.Codec,
             IsRealTime = Target != FaultTarget.Simulator,
-            HasClientCode = Client is not null || Typed.Client is not null,
+            HasClientCode = HasClientCode,
             HasLeaderJob = LeaderJob is not null,
             HasUpgrade = UpgradedStateMachine is not null,
             Settles = AfterSettling is not null,
         });
         return Prop.ForAll(schedules.Select(static schedule => new GeneratedSchedule(schedule)).ToArbitrary(), generated =>
         {
+            RejectUnsafeUpgrade(generated.Schedule);
             FaultCoverage coverage = RunOrShrink(generated.Schedule);
+            RejectMissingCommands(generated.Schedule);
             RejectVacuity(generated.Schedule.Seed);
             return true.Classify(true, $"schedule {Coverage.Schedules}, {coverage.ToString(Coverage.NeverApplied)}");
         });
@@ -109,6 +113,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
         ArgumentNullException.ThrowIfNull(schedule);
         return Task.Run(async () =>
         {
+            RejectUnsafeUpgrade(schedule);
             if (await TryRunAsync(Target, schedule, AddCoverage) is { } failure)
             {
                 throw failure.ToException();
@@ -136,6 +141,28 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
 
         AddCoverage(coverage);
         return coverage;
+    }
+
+    // The types alone show this, so there is nothing to run or shrink.
+    private void RejectUnsafeUpgrade(FaultSchedule schedule)
+    {
+        if (UpgradedStateMachine?.Invoke() is { } newer && TypeChanges.FindUnsafe(createStateMachine(), newer) is { } changes)
+        {
+            throw new FaultTestException(new(schedule.Servers, schedule.Seed, []), changes, new CheckFailedException(changes));
+        }
+    }
+
+    private void RejectMissingCommands(FaultSchedule schedule)
+    {
+        bool hasChecks = Typed.Invariants.Count > 0 || Typed.FinalChecks.Count > 0;
+        bool hasIdleModel = (Typed.Models.Count > 0 || Model is not null) && Schedules.Queries is null;
+        bool hasOwnSender = LeaderJob is not null || Typed.Jobs.Count > 0 || (HasClientCode && Schedules.Queries is not null);
+        if ((hasChecks || hasIdleModel) && !hasOwnSender && !Schedules.HasCommands)
+        {
+            const string Reason = "The schedules have no commands, so the property checks only the initial state: "
+                + "call WithCommands or set Schedules.Commands, and leave a weight to Command or Clients";
+            throw new FaultTestException(schedule, Reason, new CheckFailedException(Reason));
+        }
     }
 
     // FsCheck does not tell which schedule is the last one. So one more run decides, with many commands and without faults.

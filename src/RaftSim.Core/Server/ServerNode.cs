@@ -251,6 +251,9 @@ public sealed class ServerNode
     /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
 
+    /// <inheritdoc cref="SnapshotTaker.Failure"/>
+    internal string? SnapshotFailure => _snapshots.Failure;
+
     /// <inheritdoc cref="LeaderAutopilot.Commits"/>
     internal RecentCommits Commits => _leadership.Autopilot.Commits;
 

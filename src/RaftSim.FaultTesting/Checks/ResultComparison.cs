@@ -63,7 +63,9 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
 
     private void RequireSameCommand(AppliedResult first, ReadOnlyMemory<byte> command, string source)
     {
-        if (!command.Span.SequenceEqual(first.Entry.Payload.Span))
+        ReadOnlyMemory<byte> logged = first.Entry.Payload;
+        if (!command.Span.SequenceEqual(logged.Span)
+            && !replicas.Normalize(command).Span.SequenceEqual(replicas.Normalize(logged).Span))
         {
             _violation ??= $"a write was lost: index {first.Entry.Index} has the command "
                 + $"{ByteFormatter.Of(first.Entry.Payload.Span)} for s{first.Server}, "

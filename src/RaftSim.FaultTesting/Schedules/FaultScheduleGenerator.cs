@@ -38,6 +38,13 @@ public sealed class FaultScheduleGenerator
     /// <summary>Steps that only this repository's tests have, with their weights.</summary>
     internal IList<(int Weight, Gen<FaultStep> Steps)> CustomSteps { get; } = [];
 
+    /// <summary>Whether a schedule can send a command.</summary>
+    internal bool HasCommands =>
+        Commands is not null && (IsAllowed(FaultStepKind.Command) || (IsAllowed(FaultStepKind.Clients) && !HasShares));
+
+    // The weights of commands and queries also give their shares among the operations of clients, unless Only omits both.
+    private bool HasShares => !_hasExplicitKinds || IsAllowed(FaultStepKind.Command) || IsAllowed(FaultStepKind.Query);
+
     /// <summary>Sets the weights of all other kinds of step to 0.</summary>
     public FaultScheduleGenerator Only(params FaultStepKind[] kinds)
     {
@@ -136,16 +143,14 @@ public sealed class FaultScheduleGenerator
         return IsAllowed(FaultStepKind.SlowSync) ? [(Weights[FaultStepKind.SlowSync], steps)] : [];
     }
 
-    // The weights of commands and queries also give their shares among the operations of clients, unless Only omits both.
     private Gen<FaultStep>? Clients(int servers, ScheduleScope scope)
     {
         FaultStepKind[] kinds = [FaultStepKind.Command, FaultStepKind.Query];
-        bool hasShares = !_hasExplicitKinds || kinds.Any(IsAllowed);
         (int Weight, Gen<FaultStep> Steps)[] operations =
         [
-            .. kinds.Where(kind => !hasShares || IsAllowed(kind))
+            .. kinds.Where(kind => !HasShares || IsAllowed(kind))
                 .Select(kind =>
-                    (Weight: hasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers, scope)!))
+                    (Weight: HasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers, scope)!))
                 .Where(static share => share.Steps is not null),
         ];
         return operations.Length == 0 ? null :

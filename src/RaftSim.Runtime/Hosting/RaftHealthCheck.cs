@@ -56,6 +56,12 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
             return new(health, divergence.DescribeFor(server.Name), data: data);
         }
 
+        if (error is null && status.SnapshotFailure is { } failure)
+        {
+            // The server works, but its log grows. All servers have the same state, so none must be taken out of service.
+            return new(HealthStatus.Degraded, $"{server.Name} takes no snapshots: {failure}", data: data);
+        }
+
         return new(error is null ? HealthStatus.Healthy : context.Registration.FailureStatus, error, data: data);
     }
 
@@ -85,8 +91,9 @@ public static class RaftHealthCheckExtensions
     /// Adds a readiness check for the server that <see cref="RaftServerExtensions"/> has added. It is healthy while a leader with
     /// a quorum responds to this server, and this server has applied everything that was committed when the check began. The
     /// server must also be a voter, unless autopilot keeps it as a non-voter. So a load balancer excludes a partitioned server.
-    /// The check also fails if the server's state has diverged from the majority's. It does not say that another server may stop:
-    /// <c>/v1/operator/safe-to-stop</c> does. Do not use it for liveness: a restart does not restore a lost quorum.
+    /// The check also fails if the server's state has diverged from the majority's. It is degraded, which is still ready, while
+    /// the state machine fails its snapshots. It does not say that another server may stop: <c>/v1/operator/safe-to-stop</c>
+    /// does. Do not use it for liveness: a restart does not restore a lost quorum.
     /// </summary>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The name of the check.</param>

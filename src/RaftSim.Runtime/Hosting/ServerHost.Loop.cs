@@ -209,7 +209,7 @@ public sealed partial class ServerHost
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
             || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
-            || last.HasApplyBacklog != raft.HasApplyBacklog)
+            || last.HasApplyBacklog != raft.HasApplyBacklog || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure))
         {
             Publish(new ServerStatus
             {
@@ -228,6 +228,7 @@ public sealed partial class ServerHost
                 AclRecordsIndex = _node.State.RecordsIndex,
                 HasApplyBacklog = raft.HasApplyBacklog,
                 Divergence = _node.Divergence,
+                SnapshotFailure = _node.SnapshotFailure,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
             });

@@ -311,8 +311,6 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             _starvation = new(new(), _options.ElectionTimeout, _metrics.RecordStarvation, WarnAboutStarvation);
         }
 
-        // An alert on the increase needs a sample from before it.
-        _metrics.RecordStarvation(Duration.Zero);
         if (MayRunInline)
         {
             (_disk as FileDisk)?.OnCompletionsReported = HandleInline;

@@ -57,6 +57,9 @@ public sealed record ServerStatus
     /// <summary>Whether its state has diverged from that of the other servers.</summary>
     internal Divergence Divergence { get; init; }
 
+    /// <summary>Why its state machine has failed the latest snapshot; <see langword="null"/> if it has not.</summary>
+    internal string? SnapshotFailure { get; init; }
+
     /// <summary>The index of the latest configuration in its log; 0 for none.</summary>
     public LogIndex ConfigurationIndex { get; init; }
 

@@ -109,7 +109,7 @@ internal sealed class WorldCheckers(SimWorld world)
         return
         [
             new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
-            new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
+            new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine, Replicas = Results?.Replicas },
             Watches, Checksums, StatesOnDisk, new FinalChecksumCheck(world), .. StartJobs(),
         ];
     }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using FsCheck;
 using FsCheck.Fluent;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
@@ -92,6 +93,37 @@ public sealed class FaultClientTests
         },
     }.RunAsync(new(3, 1, [_add, FaultStep.Crash(0), FaultStep.Crash(1), FaultStep.Crash(2), FaultStep.Wait(1_500)]));
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Twenty_schedules_find_a_blind_retry_and_a_timeout_that_is_taken_for_a_failure(bool hasTimeout)
+    {
+        FaultTest<Counter> test = new(() => new())
+        {
+            Schedules = { Commands = Gen.Constant(Bytes("add")) },
+            Model = _counter,
+            Client = async (client, operation) =>
+            {
+                using CancellationTokenSource timeout = new(TimeSpan.FromSeconds(hasTimeout ? 1 : 3_600), client.Time);
+                try
+                {
+                    return Encoding.UTF8.GetString((await client.Raft.ApplyAsync(Bytes(operation), timeout.Token)).Span);
+                }
+                catch (Exception e) when (hasTimeout ? e is OperationCanceledException : e is Runtime.RaftRequestException)
+                {
+                    return Encoding.UTF8.GetString((await client.Raft.ApplyAsync(Bytes(operation))).Span);
+                }
+            },
+        };
+
+        for (ulong seed = 1; seed <= (ulong)Repeats.Of(quick: 1, full: 10); seed++)
+        {
+            Config config = Property.Config.WithMaxTest(20).WithReplay(seed, 7);
+            Exception failure = Assert.ThrowsAny<Exception>(() => test.ToProperty().Check(config));
+            Assert.Contains("is not linearizable", failure.Message, StringComparison.Ordinal);
+        }
+    }
+
     [Fact]
     public async Task A_model_that_sees_no_result_does_not_pass()
     {
@@ -115,7 +147,7 @@ public sealed class FaultClientTests
 
         static FaultStepKind[] KindsOf(FaultScheduleGenerator schedules) =>
         [
-            .. schedules.ToArbitrary().Generator.Sample(50, new FsCheck.Rnd(1, 7), 10)
+            .. schedules.ToArbitrary().Generator.Sample(50, new Rnd(1, 7), 10)
                 .SelectMany(static schedule => schedule.Steps, static (_, step) => step.Kind).Distinct().Order(),
         ];
     }

@@ -33,9 +33,8 @@ internal sealed class AddedMachineAdapter
             { CodeVersion: < 1 } => $"must have a {nameof(machine.CodeVersion)} of at least 1",
             _ => null,
         };
-        using ISnapshotSource? source = problem is null ? CaptureInitialState(machine) : null;
-        _initialState = source is not null
-            ? ReadAll(source)
+        _initialState = problem is null && SaveInitialState(machine) is { } state
+            ? state
             : throw new ArgumentException(
                 $"{machine.GetType().Name} has {nameof(machine.IsAddedLater)}, so it {problem ?? "must support snapshots"}",
                 nameof(machine));
@@ -78,16 +77,17 @@ internal sealed class AddedMachineAdapter
     /// <summary>Begins a restore that also accepts an empty snapshot.</summary>
     public ISnapshotSink BeginRestore() => new Sink(this, _machine.BeginRestore());
 
-    private static ISnapshotSource? CaptureInitialState(IStateMachine machine)
+    private static ReadOnlyMemory<byte>? SaveInitialState(IStateMachine machine)
     {
         try
         {
-            return machine.Capture();
+            using ISnapshotSource? source = machine.Capture();
+            return source is null ? default(ReadOnlyMemory<byte>?) : ReadAll(source);
         }
         catch (LossySnapshotException) when (machine is SimpleStateMachine simple)
         {
             // This state contains no write, and refusing to start would strand those in the log.
-            return ByteSnapshot.Of(simple.SaveToBytes());
+            return simple.SaveToBytes();
         }
     }
 

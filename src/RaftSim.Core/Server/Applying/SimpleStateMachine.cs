@@ -71,7 +71,10 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>The serializer of a typed state machine; <see langword="null"/> for any other.</summary>
     internal virtual RaftSerializer? TypedSerializer => null;
 
-    /// <summary>Receives the possible losses that the check of a snapshot finds.</summary>
+    /// <summary>The types of a typed state machine; <see langword="null"/> for any other.</summary>
+    internal virtual TypedContract? Contract => null;
+
+    /// <summary>Receives the possible losses that are found in a snapshot, on any thread.</summary>
     internal Action<string>? OnTypeProblem { get; set; }
 
     /// <summary>
@@ -92,12 +95,7 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <param name="state">The saved state. It does not change, so the state machine may keep parts of it.</param>
     protected abstract void Load(ReadOnlyMemory<byte> state);
 
-    ISnapshotSource IStateMachine.Capture()
-    {
-        ReadOnlyMemory<byte> snapshot = SaveToBytes();
-        CheckSnapshot(snapshot);
-        return ByteSnapshot.Of(snapshot);
-    }
+    ISnapshotSource IStateMachine.Capture() => CaptureSnapshot();
 
     ISnapshotSink IStateMachine.BeginRestore() => new Sink(this);
 
@@ -116,8 +114,10 @@ public abstract class SimpleStateMachine : IStateMachine
         return state.WrittenMemory;
     }
 
-    /// <summary>Throws <see cref="LossySnapshotException"/> if a snapshot of the current state loads as another one.</summary>
-    private protected virtual void CheckSnapshot(ReadOnlyMemory<byte> snapshot) { }
+    /// <summary>Returns a command as it enters the log. That has the same effect as the one that the client has sent.</summary>
+    internal virtual ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command) => command;
+
+    private protected virtual ISnapshotSource CaptureSnapshot() => ByteSnapshot.Of(SaveToBytes());
 
     /// <summary>Throws if a snapshot cannot be loaded, which only loading it shows.</summary>
     private protected virtual void VerifySnapshot(ReadOnlyMemory<byte> snapshot)

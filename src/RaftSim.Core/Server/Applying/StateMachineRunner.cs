@@ -50,7 +50,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{SkipHint(entry)}", e);
+            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{AdviceFor(entry)}", e);
         }
     }
 
@@ -204,6 +204,27 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
 
     private static SnapshotOpResult Failed(in SnapshotOp op, Exception cause) =>
         new(op.Kind, 0, $"the state machine failed: {cause.Message}");
+
+    // Every command in the log has passed ValidateCommand, so one that fails it now was accepted by another version. That version
+    // has applied it, and skipping it would lose an acknowledged write.
+    private string AdviceFor(in AppliedEntry entry) =>
+        machine.WakingAt is null && SessionMachine.IsForMachine(entry, default) && IsRejected(entry.Payload)
+            ? "; another version of the program has accepted this command, so upgrade this server. If it has the newest version, "
+                + "go back to the previous one until the new one accepts the old commands"
+            : SkipHint(entry);
+
+    private bool IsRejected(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            machine.Inner.ValidateCommand(command);
+            return false;
+        }
+        catch (Exception e) when (IsFailure(e))
+        {
+            return e is not OutOfMemoryException;
+        }
+    }
 
     private string SkipHint(in AppliedEntry entry) => SkipValueFor(entry) is { } value
         ? $"; if this stops every server, skip {(machine.WakingAt is null ? "the command" : "this call of Wake")} by starting "

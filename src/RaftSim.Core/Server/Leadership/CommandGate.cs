@@ -27,8 +27,9 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     public int MinimumVersion => Math.Max(state.UsedVersion, _approved.Term == self.Raft.Term ? _approved.Version : 0);
 
     /// <summary>
-    /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, and sets the version that
-    /// its command requires. A forwarding server also runs this, because an older leader may validate less, or nothing.
+    /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, normalizes its command,
+    /// and sets the version that it requires. A forwarding server also runs this, because an older leader may validate less, or
+    /// lack an optional member.
     /// </summary>
     public static ErrorReply? Check(ThisServer server, ref ServerRequest request)
     {
@@ -43,7 +44,12 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         {
             machine.ValidateCommand(propose.Payload);
             int required = Math.Max(machine.RequiredVersion(propose.Payload), AddedMachineAdapter.VersionMin(machine));
-            request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
+            ReadOnlyMemory<byte> payload = (machine as SimpleStateMachine)?.Normalize(propose.Payload) ?? propose.Payload;
+            if (required > propose.RequiredVersion || payload.Length != propose.Payload.Length)
+            {
+                request = propose with { Payload = payload, RequiredVersion = Math.Max(required, propose.RequiredVersion) };
+            }
+
             return null;
         }
         catch (Exception e)
@@ -54,8 +60,8 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     }
 
     /// <summary>
-    /// Returns why the command of a request is refused. Otherwise returns <see langword="null"/>, and writes the version that the
-    /// command requires into it.
+    /// Returns why the command of a request is refused. Otherwise returns <see langword="null"/>, and updates the command
+    /// as <see cref="Check"/> does.
     /// </summary>
     public ErrorReply? ApproveOrRefuse(PendingRequest pending, ref ClusterCommand command)
     {
@@ -65,9 +71,15 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             return refusal;
         }
 
-        if (request is ProposeRequest { RequiredVersion: > 0 } propose)
+        bool isChanged = !ReferenceEquals(request, pending.Request);
+        if (request is ProposeRequest propose && (isChanged || propose.RequiredVersion > 0))
         {
-            command = command with { RequiredVersion = propose.RequiredVersion };
+            command = command switch
+            {
+                UserCommand user => user with { Payload = propose.Payload, RequiredVersion = propose.RequiredVersion },
+                SessionCommand session => session with { Payload = propose.Payload, RequiredVersion = propose.RequiredVersion },
+                _ => throw new InvariantException($"a proposal must not become a {command.GetType().Name}"),
+            };
         }
 
         return command.RequiredVersion > 0 ? CheckVersion(pending, command.RequiredVersion) : null;

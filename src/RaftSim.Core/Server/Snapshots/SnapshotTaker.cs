@@ -13,7 +13,11 @@ internal sealed class SnapshotTaker(
     // The backoff after a failed attempt, so that a full disk is not retried on every command.
     private static readonly Duration _backoff = Duration.Seconds(10);
 
+    // A state machine that fails is likely to fail again, and each attempt blocks commands while it saves the state.
+    private static readonly Duration _failureBackoffMax = Duration.Seconds(320);
+
     private SnapshotInProgress? _current;
+    private Duration _failureBackoff = _backoff;
     private bool _isUnsupported;
     private bool _isCorrupt;
     private int _restoresSaved;
@@ -23,6 +27,9 @@ internal sealed class SnapshotTaker(
     private (LogIndex Snapshot, long Bytes) _attempted;
 
     public bool IsTaking => _current is not null;
+
+    /// <summary>Why the state machine has failed the latest snapshot; <see langword="null"/> if it has not.</summary>
+    public string? Failure { get; private set; }
 
     /// <summary>The latest metadata-only snapshot that was begun.</summary>
     public SnapshotId MetadataSnapshotId { get; private set; }
@@ -101,6 +108,8 @@ internal sealed class SnapshotTaker(
         apply.Submit(new SnapshotOp(snapshot.Number, SnapshotOpKind.Release));
         _current = null;
         _isCorrupt = false;
+        Failure = null;
+        _failureBackoff = _backoff;
         _restoresSaved = applier.Restores.CompletedCount;
 
         // The state is read concurrently with applying commands, so they may be reported as applied only later.
@@ -160,7 +169,9 @@ internal sealed class SnapshotTaker(
             // A state machine without support for snapshots reports that on capture. After any other failure, a later attempt may
             // succeed.
             _isUnsupported = result.Kind == SnapshotOpKind.Capture && result.Length < 0;
-            _notBefore = now + _backoff;
+            Failure = _isUnsupported ? null : result.Error;
+            _notBefore = now + _failureBackoff;
+            _failureBackoff = _failureBackoff < _failureBackoffMax ? _failureBackoff * 2 : _failureBackoffMax;
             Abort();
             ReasonCode reason = _isUnsupported ? ReasonCode.SwitchedOff : ReasonCode.None;
             events.Raise(ServerEventKind.Snapshot, new(EventAction.TakeSnapshot, EventPhase.Failed, reason),

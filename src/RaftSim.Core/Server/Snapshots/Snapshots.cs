@@ -57,6 +57,9 @@ internal sealed class Snapshots
     /// <inheritdoc cref="SnapshotTaker.NeedsMetadataSnapshot"/>
     public bool NeedsMetadataSnapshot => _taker.NeedsMetadataSnapshot;
 
+    /// <inheritdoc cref="SnapshotTaker.Failure"/>
+    public string? Failure => _taker.Failure;
+
     public MonoTime NextDeadline =>
         MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Exports.NextDeadline, _checkpoints.NextDeadline));
 

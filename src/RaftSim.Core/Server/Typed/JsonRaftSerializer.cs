@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Schema;
 using System.Text.Json.Serialization;
@@ -98,8 +99,49 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
 
-    internal override string? FindDifference<T>(T live, T copy, bool lacksCaches, Action<MemberShape?, string> warn) =>
-        new StateComparison(_shapes, lacksCaches, warn).Compare(live, copy, RootOf<T>().Shape);
+    internal override TypeShape? ShapeOf(Type type) => _shapes.Find(type);
+
+    internal override ReadOnlyMemory<byte> WithoutUnsetMembers<T>(ReadOnlyMemory<byte> command)
+    {
+        RootType root = RootOf<T>();
+        if (!root.MayHaveUnsetMembers.Value)
+        {
+            return command;
+        }
+
+        try
+        {
+            // An initializer may depend on the constructor's arguments, so only reading shows that nothing has changed.
+            ReadOnlyMemory<byte> shorter = UnsetMembers.RemoveFrom(command, root.Shape);
+            return shorter.Length < command.Length && Reread(shorter).AsSpan().SequenceEqual(Reread(command)) ? shorter : command;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return command;
+        }
+
+        byte[] Reread(ReadOnlyMemory<byte> json) => ToBytes(ReadRequest<T>(json));
+    }
+
+    /// <summary>Returns the path at which writing a value fails, as for NaN; empty if it does not.</summary>
+    /// <typeparam name="T">The declared type of the value.</typeparam>
+    internal string FindUnwritable<T>(T value)
+    {
+        // An encoder turns off the generated fast path, which writes a name only together with its value.
+        JsonSerializerOptions options =
+            new(_context.Options) { Encoder = JavaScriptEncoder.Default, TypeInfoResolver = _context };
+        ArrayBufferWriter<byte> written = new();
+        try
+        {
+            using Utf8JsonWriter writer = new(written);
+            JsonSerializer.Serialize(writer, value, (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+            return "";
+        }
+        catch (Exception e) when (e is ArgumentException or JsonException)
+        {
+            return JsonPaths.At(written.WrittenSpan, int.MaxValue);
+        }
+    }
 
     private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
         JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;
@@ -132,5 +174,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private JsonTypeInfo<T> InfoOf<T>() => _context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>
         ?? throw new NotSupportedException($"{_context.GetType().Name} needs a JsonSerializable attribute for {typeof(T)}");
 
-    private sealed record RootType(TypeShape Shape, bool HasRepairs, bool NeedsTrial, bool HasDerivedTypes);
+    private sealed record RootType(TypeShape Shape, bool HasRepairs, bool NeedsTrial, bool HasDerivedTypes)
+    {
+        public Lazy<bool> MayHaveUnsetMembers { get; } = new(() => UnsetMembers.MayOccurIn(Shape));
+    }
 }

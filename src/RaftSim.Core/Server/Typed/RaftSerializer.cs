@@ -81,17 +81,10 @@ public abstract class RaftSerializer
     /// <summary>Describes the members of a type, at any depth, that are known not to survive serialization.</summary>
     internal virtual IReadOnlyList<string> FindProblems(Type type) => [];
 
-    /// <summary>Describes how a deserialized copy differs from a state; <see langword="null"/> if it is not known to.</summary>
-    /// <typeparam name="T">The declared type of the state.</typeparam>
-    internal virtual string? FindDifference<T>(T live, T copy, bool lacksCaches, Action<MemberShape?, string> warn)
-    {
-        if (lacksCaches)
-        {
-            return null;
-        }
+    /// <summary>Returns how a type is written; <see langword="null"/> unless this is the JSON serializer.</summary>
+    internal virtual TypeShape? ShapeOf(Type type) => null;
 
-        // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
-        ulong? wanted = Digest.OfJson(ToBytes(live));
-        return wanted is null || wanted == Digest.OfJson(ToBytes(copy)) ? null : " is saved as other JSON once it is loaded";
-    }
+    /// <summary>Returns a valid command without its <see cref="UnsetMembers"/>.</summary>
+    /// <typeparam name="T">The declared type of the command.</typeparam>
+    internal virtual ReadOnlyMemory<byte> WithoutUnsetMembers<T>(ReadOnlyMemory<byte> command) => command;
 }

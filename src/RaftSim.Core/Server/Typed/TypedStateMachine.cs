@@ -1,10 +1,13 @@
 using System.Buffers;
+using System.Collections.Immutable;
+using System.Text.Json;
 
 namespace RaftSim.Server;
 
 /// <summary>
 /// A base class for a state machine that works with objects instead of bytes. It rejects commands that cannot be deserialized
-/// before they enter the log, and saves and loads <see cref="State"/>. It takes no snapshot that loads as another state.
+/// before they enter the log, and saves and loads <see cref="State"/>. It takes no snapshot that is known to lose data, and loads
+/// none in which a member has another name.
 /// </summary>
 /// <typeparam name="TState">The whole state.</typeparam>
 /// <typeparam name="TCommand">A command, or the base type of all commands.</typeparam>
@@ -18,7 +21,13 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     private readonly RaftSerializer _serializer;
     private readonly Func<object, object>? _restoreComparers;
-    private readonly List<object?> _warnedOf = [];
+    private readonly MemberShape[] _initializedMembers;
+
+    // Snapshots are checked on another thread. A race can only repeat a warning.
+    private ImmutableList<object?> _warnedOf = [];
+
+    // Whether the latest Save was that of this class, even if an override has called it.
+    private bool _hasSavedPlainJson;
     private ulong? _schemaHash;
     private ReadOnlyMemory<byte> _loadedSnapshot;
 
@@ -38,6 +47,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
         _serializer = serializer;
         _restoreComparers = serializer.ComparersOf(state);
+        _initializedMembers = SchemaDrift.MembersSetIn(state, serializer.ShapeOf(typeof(TState)));
         Serializer = serializer;
         State = state;
     }
@@ -130,10 +140,24 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     protected virtual Func<TResult>? BeginQuery(TQuery query) => null;
 
     /// <inheritdoc/>
-    protected override void Save(IBufferWriter<byte> state) => _serializer.Write(State, state);
+    protected override void Save(IBufferWriter<byte> state)
+    {
+        _hasSavedPlainJson = true;
+        _serializer.Write(State, state);
+    }
 
     /// <inheritdoc/>
-    protected override void Load(ReadOnlyMemory<byte> state) => State = ReadState(state);
+    protected override void Load(ReadOnlyMemory<byte> state) => State = ReadState(Serializer, state);
+
+    internal sealed override TypedContract Contract => new(
+        HasCustomLoad ? null : _serializer.ShapeOf(typeof(TState)),
+        _serializer.ShapeOf(typeof(TCommand)),
+        _serializer.ShapeOf(typeof(TAnswer)),
+        _serializer.ShapeOf(typeof(TQuery)),
+        _serializer.ShapeOf(typeof(TResult)));
+
+    internal sealed override ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command) =>
+        _serializer.WithoutUnsetMembers<TCommand>(command);
 
     internal sealed override byte[]? StateToJson() => StateFormat == 0 || HasCustomFormat ? null : _serializer.ToBytes(State);
 
@@ -148,39 +172,30 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         return types.SelectMany(_serializer.FindProblems).Distinct(StringComparer.Ordinal);
     }
 
-    private protected sealed override void CheckSnapshot(ReadOnlyMemory<byte> snapshot)
+    private protected sealed override ISnapshotSource CaptureSnapshot()
     {
         if (HasCustomFormat)
         {
-            return;
+            return base.CaptureSnapshot();
         }
 
-        string? difference;
+        ReadOnlyMemory<byte> json;
+        _hasSavedPlainJson = false;
         try
         {
-            difference = _serializer.FindDifference(State, ReadState(snapshot), lacksCaches: IsOverride(Restored), WarnOnce);
+            json = SaveToBytes();
         }
-        catch (Exception e) when (e is not OutOfMemoryException && HasCustomLoad)
+        catch (Exception e) when (e is ArgumentException or JsonException && _serializer is JsonRaftSerializer serializer)
         {
-            difference = $" cannot be loaded: {e.Message}";
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            throw new LossySnapshotException($"{nameof(State)} cannot be loaded: {e.Message}", e);
+            throw new LossySnapshotException($"{serializer.FindUnwritable(State)} cannot be saved: {e.Message}", e);
         }
 
-        if (difference is null)
+        CheckedSnapshot<TState> snapshot = new(json, _serializer, saved => ReadState(_serializer, saved), WarnOfState)
         {
-            return;
-        }
-
-        bool mayBeIntended = HasCustomLoad || (IsOverride(Save) && !snapshot.Span.SequenceEqual(_serializer.ToBytes(State)));
-        if (!mayBeIntended)
-        {
-            throw new LossySnapshotException(nameof(State) + difference);
-        }
-
-        WarnOnce(this, $"{difference}; make sure that your {(HasCustomLoad ? nameof(Load) : nameof(Save))} allows for that");
+            LacksCaches = IsOverride(Restored), HasCustomLoad = HasCustomLoad, HasCustomSave = !_hasSavedPlainJson,
+        };
+        snapshot.Record(State);
+        return snapshot;
     }
 
     private protected sealed override void VerifySnapshot(ReadOnlyMemory<byte> snapshot)
@@ -192,18 +207,19 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         else
         {
             // A rollback would pass the live state through a snapshot that nothing has checked.
-            ReadState(snapshot);
+            ReadState(_serializer, Reconcile(snapshot));
         }
     }
 
     private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
-        if (HasCustomLoad && _serializer.HasRepairs<TState>())
+        if (HasCustomLoad)
         {
-            LoadByTrial(snapshot, restored: null);
+            LoadByOverride(snapshot);
         }
         else
         {
+            snapshot = Reconcile(snapshot);
             Load(snapshot);
         }
 
@@ -249,12 +265,80 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private static bool IsOverride(Delegate method) =>
         method.Method.DeclaringType!.Assembly != typeof(SimpleStateMachine).Assembly;
 
+    private void WarnOfState(object? subject, string problem) => WarnOnce(subject, nameof(State) + problem);
+
     private void WarnOnce(object? subject, string problem)
     {
         if (OnTypeProblem is not null && !_warnedOf.Contains(subject))
         {
-            _warnedOf.Add(subject);
-            OnTypeProblem(nameof(State) + problem);
+            _warnedOf = _warnedOf.Add(subject);
+            OnTypeProblem(problem);
+        }
+    }
+
+    // Returns the snapshot to load. Throws if it has a renamed member.
+    private ReadOnlyMemory<byte> Reconcile(ReadOnlyMemory<byte> snapshot)
+    {
+        SchemaDrift? drift = FindDrift(snapshot);
+        Report(drift);
+        return drift?.WithInitialValues() ?? snapshot;
+    }
+
+    private SchemaDrift? FindDrift(ReadOnlyMemory<byte> snapshot)
+    {
+        bool mayMigrate = HasCustomLoad || IsOverride(Restored);
+        try
+        {
+            return _serializer.ShapeOf(typeof(TState)) is { } shape && !HasCustomFormat
+                ? new(snapshot, shape, _initializedMembers, mayEdit: !mayMigrate)
+                : null;
+        }
+        catch (JsonException)
+        {
+            // Loading reports that, unless an overridden Load knows the format.
+            return null;
+        }
+    }
+
+    private void Report(SchemaDrift? drift)
+    {
+        // An overridden Save may write other members than the state has.
+        if (drift?.Rename is { } rename && !IsOverride(Save))
+        {
+            throw new JsonException(rename);
+        }
+
+        drift?.Warnings.ForEach(warning => WarnOnce(warning, warning));
+    }
+
+    private void LoadByOverride(ReadOnlyMemory<byte> snapshot)
+    {
+        if (_serializer.HasRepairs<TState>())
+        {
+            LoadByTrial(snapshot, restored: null);
+        }
+        else
+        {
+            Load(snapshot);
+        }
+
+        if (FindDrift(snapshot) is { HasFindings: true } drift && !HasMigrated(snapshot))
+        {
+            Report(drift);
+        }
+    }
+
+    // Whether an overridden Load has made anything else of a snapshot than the base class would.
+    private bool HasMigrated(ReadOnlyMemory<byte> snapshot)
+    {
+        try
+        {
+            byte[] plain = _serializer.LoadedMembersToBytes(ReadState(_serializer, snapshot));
+            return Digest.OfState(plain) != Digest.OfState(SaveForTrial().Span);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return true;
         }
     }
 
@@ -282,9 +366,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         return State;
     }
 
-    private TState ReadState(ReadOnlyMemory<byte> snapshot)
+    private TState ReadState(RaftSerializer serializer, ReadOnlyMemory<byte> snapshot)
     {
-        TState state = Serializer.ReadState<TState>(snapshot);
+        TState state = serializer.ReadState<TState>(snapshot);
         return state is null || _restoreComparers is null ? state : (TState)_restoreComparers(state);
     }
 

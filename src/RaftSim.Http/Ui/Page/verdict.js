@@ -146,7 +146,7 @@ const Advice = {
   slow: who => `Check the network between the leader and ${who}, and the load on these machines.`,
   behind: (who, settings) => `Let ${who} catch up. If that does not happen, check the disk and the network, `
     + `or raise MaxTrailingLogs from ${settings?.MaxTrailingLogs}.`,
-  differs: who => `Replace the data directory of ${who} while another server leads, or restore an archive.`,
+  differs: who => `The majority may be wrong: back up ${who} with a stale snapshot before you repair any server.`,
   other: who => `If this continues, check the log of ${who}.`,
 };
 

@@ -39,6 +39,9 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     /// </summary>
     public bool KnowsResults { get; set; }
 
+    /// <summary>The user's state machine, whose servers may normalize a command; <see langword="null"/> for none.</summary>
+    public ReplicaFactory? Replicas { get; init; }
+
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
     {
@@ -48,7 +51,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             return;
         }
 
-        ulong payload = TraceHash.Of(propose.Payload.Span, 0);
+        ulong payload = HashOf(propose.Payload);
         if (!_operations.TryFind(KeyOf(propose.Session, payload), out Operation operation))
         {
             operation = new Operation(payload, observed.Last);
@@ -71,7 +74,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             return;
         }
 
-        ulong payload = TraceHash.Of(entry.Payload.Span, 0);
+        ulong payload = HashOf(entry.Payload);
         (LogIndex, ulong) key = KeyOf(entry.Session?.Target, payload);
         if (!_operations.TryFind(key, out Operation operation) || (!operation.IsAmbiguous && operation.Payload != payload))
         {
@@ -139,9 +142,11 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             && (ResultsMayDiffer || TraceHash.Of(state[..resultBytes], 0) == ResultAt(LastCommandAt(index), resultBytes));
     }
 
+    private ulong HashOf(ReadOnlyMemory<byte> command) => TraceHash.Of((Replicas?.Normalize(command) ?? command).Span, 0);
+
     private void CheckReply(in ReplyObservation observation, ProposeRequest propose)
     {
-        ulong payload = TraceHash.Of(propose.Payload.Span, 0);
+        ulong payload = HashOf(propose.Payload);
         (LogIndex, ulong) key = KeyOf(propose.Session, payload);
         Operation operation = _operations[key];
         switch (observation.Reply)

@@ -26,6 +26,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _checkpointReplica;
 
+    public ReplicaFactory Replicas => replicas;
+
     public IPayloadFormatter Formatter { get; set; } = new UntypedFormatter();
 
     /// <summary>Whether any results were compared.</summary>
@@ -62,7 +64,7 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             {
                 AppliedResult suspect = applied.RestoredFrom > LogIndex.Zero ? applied : first;
                 throw Mismatch(
-                    $"{Describe(applied)}, but server {first.Server} with {FormatResult(first.Result)}",
+                    $"{Describe(applied)}, but server {first.Server} with {FormatOther(first.Result, applied.Result)}",
                     suspect.Server, suspect.RestoredFrom, applied.IsUpgraded != first.IsUpgraded);
             }
         }
@@ -135,6 +137,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             return;
         }
 
+        VersionComparison.Run(replicas, _log);
+
         // This replica has never been queried before. If earlier queries have changed the others, their results differ.
         MachineReplica replica = replicas.Create();
         CatchUp(replica);
@@ -176,6 +180,12 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
 
     private string FormatResult(ReadOnlyMemory<byte> result) => Formatter.FormatResult(result, isQuery: false);
 
+    // The older version's types do not show a new member.
+    private string FormatOther(ReadOnlyMemory<byte> result, ReadOnlyMemory<byte> first) =>
+        string.Equals(FormatResult(result), FormatResult(first), StringComparison.Ordinal)
+            ? $"{ByteFormatter.Of(result.Span)} instead of {ByteFormatter.Of(first.Span)}"
+            : FormatResult(result);
+
     private string Describe(in AppliedResult applied) =>
         $"server {applied.Server} replied to command {Formatter.FormatRequest(applied.Entry.Payload, isQuery: false)} at index "
             + $"{applied.Entry.Index} with {FormatResult(applied.Result)}";
@@ -199,7 +209,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             if (applied.IsCommand && !Same(applied.Result, result))
             {
                 throw Mismatch(
-                    $"{Describe(applied)}, but a replica that applied the same commands with {FormatResult(result)}",
+                    $"{Describe(applied)}, but a replica that applied the same commands with "
+                        + FormatOther(result, applied.Result),
                     applied.Server, applied.RestoredFrom, !applied.IsUpgraded && replicas.Older is not null);
             }
         }

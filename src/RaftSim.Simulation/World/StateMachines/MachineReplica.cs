@@ -18,11 +18,16 @@ internal sealed class MachineReplica(IStateMachine machine)
     /// <summary>The last entry that it has applied.</summary>
     public AppliedEntry LastEntry { get; private set; }
 
+    /// <summary>The events that it has published for that entry.</summary>
+    public IReadOnlyList<ReadOnlyMemory<byte>> LastEvents { get; private set; } = [];
+
     /// <summary>Applies an entry; returns the result.</summary>
     public ReadOnlyMemory<byte> Apply(in AppliedEntry entry)
     {
         LastEntry = entry;
-        return SimApplyStage.Apply(_runner, entry, server: null).Result;
+        ApplyResult applied = SimApplyStage.Apply(_runner, entry, server: null);
+        LastEvents = applied.Events?.Events ?? [];
+        return applied.Result;
     }
 
     /// <summary>Executes a query.</summary>

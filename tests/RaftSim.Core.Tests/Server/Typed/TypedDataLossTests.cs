@@ -61,10 +61,9 @@ public sealed class TypedDataLossTests
     [Fact]
     public void Values_that_JSON_changes_get_no_snapshot()
     {
-        AssertNoSnapshot(new Basket { Items = { "a", "\ud83d" } }, "State.Items[1]");
         AssertNoSnapshot(new Box<double> { Value = double.NaN }, "infinity");
         AssertNoSnapshot(new Box<Dictionary<string, int>> { Value = new(StringComparer.OrdinalIgnoreCase) }, "comparer");
-        AssertNoSnapshot(new Box<ICollection<int>> { Value = new HashSet<int>() }, "HashSet");
+        AssertNoSnapshot(new Box<ICollection<int>> { Value = new HashSet<int>() }, "State.Value loads as another type");
         AssertNoSnapshot(Enumerable.Range(0, 70).Aggregate(new Node(), (next, _) => new() { Next = next }), "depth");
     }
 

@@ -47,8 +47,8 @@ public sealed partial class TypedSnapshotWarningTests
     [Fact]
     public void An_overridden_Save_may_write_another_value()
     {
-        AssertWarns(new SortingSave(new() { Items = [2, 1] }), "State.Items.*Save");
-        Assert.Throws<LossySnapshotException>(new SortingSave(new() { Index = [1] }).TakeSnapshot);
+        AssertWarns(new SortingSave(new() { Items = [2, 1], Index = [1] }), "State.Index.*Save");
+        Assert.Throws<LossySnapshotException>(new DelegatingSave(new() { Index = [1] }).TakeSnapshot);
     }
 
     private static void AssertWarns<T>(StateHolder<T> machine, string pattern)
@@ -75,6 +75,15 @@ public sealed partial class TypedSnapshotWarningTests
     {
         protected override void Save(IBufferWriter<byte> state) =>
             Serializer.Write(new Tally { Items = [.. State.Items.Order()] }, state);
+    }
+
+    private sealed class DelegatingSave(Tally initial) : StateHolder<Tally>(initial, WarningJson.Default)
+    {
+        protected override void Save(IBufferWriter<byte> state)
+        {
+            base.Save(state);
+            State.Hits = 0;
+        }
     }
 
     private sealed class Tally

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
@@ -78,12 +79,22 @@ public sealed partial class TypedSnapshotTests
         }
 
         await log.LineWithAsync(outcome);
+        await AssertHealthAsync(server, tally == 0 ? HealthStatus.Healthy : HealthStatus.Degraded);
         await server.StopAsync().WaitAsync(TestBed.Timeout);
         await server.StartAsync().WaitAsync(TestBed.Timeout);
         await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
         Totals totals = await raft.QueryAsync<int, Totals>(0, BasketJson.Default).WaitAsync(TestBed.Timeout);
         Assert.Equal(new(Writes, Writes * tally), totals);
         return log;
+    }
+
+    // After the first check's request, the iteration that has logged the outcome has also published its status.
+    private static async Task AssertHealthAsync(LocalServer server, HealthStatus expected)
+    {
+        RaftHealthCheck check = new(server.Host!, TestBed.Timeout);
+        HealthCheckContext context = new() { Registration = new("raft", check, failureStatus: null, tags: null) };
+        await check.CheckHealthAsync(context);
+        Assert.Equal(expected, (await check.CheckHealthAsync(context)).Status);
     }
 
     internal sealed class Basket

@@ -1,5 +1,7 @@
+using System.Text;
 using FsCheck;
 using FsCheck.Fluent;
+using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
 
@@ -23,6 +25,41 @@ public sealed class FaultCoverageTests
         Exception failure = Assert.ThrowsAny<Exception>(() => Check(test, schedules: 1));
 
         Assert.Matches("No generated command was applied.*was refused: .*discriminator", failure.Message);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_property_with_an_invariant_and_nothing_to_apply_fails(bool hasGenerator)
+    {
+        FaultTest<Cashbook> test = new FaultTest<Cashbook>(() => new()).WithInvariant(state => state.Balance == 0);
+        if (hasGenerator)
+        {
+            test.WithCommands(Gen.Constant(new Credit(1))).Schedules.Only(FaultStepKind.Crash);
+        }
+
+        Exception failure = Assert.ThrowsAny<Exception>(() => Check(test, schedules: 1));
+
+        Assert.Contains("The schedules have no commands", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Untyped_client_code_gets_the_same_faults_as_typed_code()
+    {
+        Gen<Credit> credits = Gen.Constant(new Credit(1));
+        FaultTest<Cashbook> typed = new FaultTest<Cashbook>(() => new()).WithCommands(credits).WithoutModel()
+            .WithClient(client => client.Raft, (raft, booking) => raft.ApplyAsync(booking));
+        FaultTest<Cashbook> untyped = new FaultTest<Cashbook>(() => new())
+        {
+            Client = async (client, text) =>
+                Encoding.UTF8.GetString((await client.Raft.ApplyAsync(Encoding.UTF8.GetBytes(text))).Span),
+        }.WithCommands(credits);
+
+        Check(typed, schedules: 3);
+        Check(untyped, schedules: 3);
+
+        Assert.NotEqual(0, typed.Coverage.UnknownOutcomes);
+        Assert.Equal(typed.Coverage.ToString(), untyped.Coverage.ToString());
     }
 
     [Fact]

@@ -36,18 +36,24 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
             return;
         }
 
-        using JsonDocument document = JsonDocument.Parse(json, new()
+        using JsonDocument document = JsonWalker.Parse(json, shape);
+        JsonWalker.ForEachObject(document.RootElement, shape, (value, declared) =>
         {
-            MaxDepth = shape.Info.Options.MaxDepth, AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip,
+            bool isCheckedBySerializer = declared.Info.PolymorphismOptions is not null;
+            if (!isCheckedBySerializer)
+            {
+                RequireObject(value, declared, comparesMembers);
+            }
+
+            return !isCheckedBySerializer;
         });
-        Require(document.RootElement, shape, comparesMembers);
     }
 
     // Another version adds or removes members. Another type does both, or has none in common.
     private static void RequireMembers(JsonElement json, TypeShape shape)
     {
         List<string> names = [.. json.EnumerateObject().Select(property => property.Name)];
-        if (names.Contains("$ref") || shape.Info.Properties.Any(property => property.IsExtensionData))
+        if (shape.Info.Properties.Any(property => property.IsExtensionData))
         {
             return;
         }
@@ -62,7 +68,7 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         }
 
         bool hasUnknown = names.Count > known;
-        foreach (JsonPropertyInfo property in shape.Members.Where(member => member.IsLoaded).Select(member => member.Json!))
+        foreach (JsonPropertyInfo property in shape.LoadedMembers.Select(member => member.Json!))
         {
             bool isOptional = property.IsGetNullable || property.AssociatedParameter is { HasDefaultValue: true };
             bool isExpected = isOptional ? known == 0 && hasUnknown : known == 0 || hasUnknown;
@@ -78,7 +84,7 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         || (property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingNull && property.IsGetNullable);
 
     private static JsonException Mismatch(TypeShape shape, string reason) => new(
-        $"the value is not of type {TypeFacts.NameOf(shape.Info.Type)}: {reason}; read it as the type that the state machine "
+        $"the value is not of type {shape.Name}: {reason}; read it as the type that the state machine "
         + "declares");
 
     private static IEnumerable<Discriminator> DeclaredBy(Type type)
@@ -86,30 +92,6 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         string name = type.GetCustomAttribute<JsonPolymorphicAttribute>(inherit: false)?.TypeDiscriminatorPropertyName ?? "$type";
         return type.GetCustomAttributes<JsonDerivedTypeAttribute>(inherit: false)
             .Select(derived => new Discriminator(name, derived.TypeDiscriminator?.ToString(), derived.DerivedType));
-    }
-
-    private void Require(JsonElement json, TypeShape? shape, bool comparesMembers)
-    {
-        switch (shape?.Info.Kind, json.ValueKind)
-        {
-            case (JsonTypeInfoKind.Enumerable, JsonValueKind.Array):
-                foreach (JsonElement item in json.EnumerateArray())
-                {
-                    Require(item, shape!.Element, comparesMembers);
-                }
-
-                break;
-            case (JsonTypeInfoKind.Dictionary, JsonValueKind.Object):
-                foreach (JsonProperty entry in json.EnumerateObject())
-                {
-                    Require(entry.Value, shape!.Element, comparesMembers);
-                }
-
-                break;
-            case (JsonTypeInfoKind.Object, JsonValueKind.Object) when shape!.Info.PolymorphismOptions is null:
-                RequireObject(json, shape, comparesMembers);
-                break;
-        }
     }
 
     private void RequireObject(JsonElement json, TypeShape shape, bool comparesMembers)
@@ -120,21 +102,7 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
             throw Mismatch(shape, $"its {present[0].Name} is {json.GetProperty(present[0].Name).GetRawText()}");
         }
 
-        bool lacksMembers = false;
-        foreach (MemberShape member in shape.Members)
-        {
-            if (!member.IsLoaded)
-            {
-                continue;
-            }
-
-            lacksMembers |= !json.TryGetProperty(member.Json!.Name, out JsonElement value);
-            if (value.ValueKind is JsonValueKind.Object or JsonValueKind.Array && !member.HasConverter)
-            {
-                Require(value, shapes.Find(member.Type), comparesMembers);
-            }
-        }
-
+        bool lacksMembers = Array.Exists(shape.LoadedMembers, member => !json.TryGetProperty(member.JsonName, out _));
         if (lacksMembers && present.Length == 0 && comparesMembers)
         {
             RequireMembers(json, shape);

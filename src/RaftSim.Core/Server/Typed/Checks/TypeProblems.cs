@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -18,6 +17,9 @@ internal sealed class TypeProblems(TypeShapes shapes)
 {
     private readonly List<TypeShape> _visited = [];
     private readonly List<string> _problems = [];
+
+    /// <summary>Whether to leave out the non-public fields of types that load other members.</summary>
+    public bool SkipsCaches { get; init; }
 
     public IReadOnlyList<string> Find(Type type)
     {
@@ -45,7 +47,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             return UnreadableTypes.Unsupported;
         }
 
-        if (type == typeof(object) && TypeFacts.IsFramework(shape.Info.Converter.GetType()))
+        if (shape.IsReadAsJsonElement)
         {
             return "is read as JsonElement: declare the actual type, or JsonElement";
         }
@@ -90,7 +92,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.Unwritten when member.Member is FieldInfo =>
             "is not saved: make it a property, add [JsonInclude], or set IncludeFields in [JsonSourceGenerationOptions]",
         MemberRole.Unwritten => "is not saved: make its getter public",
-        MemberRole.NonPublicSetter when owner.Info.Options.IgnoreReadOnlyProperties =>
+        MemberRole.NonPublicSetter when member.IsOmittedAsReadOnly =>
             "is not saved: make its setter public, or remove IgnoreReadOnlyProperties",
         MemberRole.GetOnly when Varies(owner, member) =>
             "is saved but not loaded: give it a setter, or a parameter in a [JsonConstructor]",
@@ -119,8 +121,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
     private static bool LosesDefault(TypeShape owner, MemberShape member)
     {
         JsonPropertyInfo json = member.Json!;
-        JsonIgnoreCondition condition =
-            member.Member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition ?? json.Options.DefaultIgnoreCondition;
+        JsonIgnoreCondition condition = member.IgnoreCondition;
         if (condition == JsonIgnoreCondition.Never)
         {
             return false;
@@ -136,9 +137,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
         return condition == JsonIgnoreCondition.WhenWritingDefault && member.Type.IsValueType && !IsZero(initial);
     }
 
-    [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = "A boxed instance of the type exists.")]
-    private static bool IsZero(object value) =>
-        value.Equals(RuntimeHelpers.GetUninitializedObject(value.GetType()));
+    private static bool IsZero(object value) => value.Equals(TypeFacts.DefaultOf(value.GetType()));
 
     private void Visit(TypeShape? shape, string usedBy)
     {
@@ -189,7 +188,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
         }
 
         // A custom collection keeps its items in such fields.
-        if (shape.Element is null)
+        if (shape.Element is null && !(SkipsCaches && shape.LoadedMembers.Length > 0))
         {
             _problems.AddRange(shape.HiddenFields.Select(hidden =>
                 $"{name}.{hidden.Name} is not public, so it is not saved: make it a public property, which may have a private "

@@ -57,7 +57,7 @@ internal static class RepairTrial
 
     // An initializer may build a constant that JSON describes only in part.
     private static bool MayRepair(TypeShape owner, MemberShape member) =>
-        !member.IsPlain || member.Json!.AssociatedParameter is not null
+        !member.HasPlainAccessors || member.HasConverter || member.Json!.AssociatedParameter is not null
         || (member.Role != MemberRole.Settable && member.GetInitialValue(owner.Prototype)
             is not (null or IComparable or (not ValueType and ICollection { Count: 0 })));
 

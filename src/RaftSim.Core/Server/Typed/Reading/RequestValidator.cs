@@ -8,18 +8,23 @@ namespace RaftSim.Server;
 /// <summary>Rejects commands and queries that do not match their declared types.</summary>
 internal static class RequestValidator
 {
-    // A constructor parameter without a default is required, unless it is nullable or the context would omit it on writing.
+    /// <summary>A contract modifier that makes the serializer demand the required members.</summary>
     public static void RequireParameters(JsonTypeInfo info)
     {
-        bool omitsDefaults = info.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
-        foreach (JsonPropertyInfo property in info.Properties)
+        foreach (JsonPropertyInfo property in info.Properties.Where(IsRequired))
         {
-            if (property is { Get: not null, AssociatedParameter: { HasDefaultValue: false, IsNullable: false } parameter }
-                && !parameter.IsMemberInitializer && !omitsDefaults && property.ShouldSerialize is null)
-            {
-                property.IsRequired = true;
-            }
+            property.IsRequired = true;
         }
+    }
+
+    // A constructor parameter without a default is required, unless it is nullable or the context would omit it on writing.
+    public static bool IsRequired(JsonPropertyInfo property)
+    {
+        bool mayBeOmitted = property.ShouldSerialize is not null
+            || property.Options.DefaultIgnoreCondition == JsonIgnoreCondition.WhenWritingDefault;
+        bool hasNoDefault =
+            property.AssociatedParameter is { HasDefaultValue: false, IsNullable: false, IsMemberInitializer: false };
+        return property.IsRequired || (property.Get is not null && hasNoDefault && !mayBeOmitted);
     }
 
     // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.

@@ -54,7 +54,7 @@ internal static class CollectionComparers
         try
         {
             object copy = Copy(collection, property.PropertyType, comparer);
-            return CountOf(copy) == CountOf(collection) ? copy : collection;
+            return CollectionItems.Count((IEnumerable)copy) == CollectionItems.Count((IEnumerable)collection) ? copy : collection;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -62,8 +62,6 @@ internal static class CollectionComparers
             return collection;
         }
     }
-
-    private static int CountOf(object collection) => ((IEnumerable)collection).Cast<object?>().Count();
 
     [DynamicDependency("WithComparers", typeof(ImmutableDictionary<,>))]
     [DynamicDependency("WithComparers", typeof(ImmutableSortedDictionary<,>))]

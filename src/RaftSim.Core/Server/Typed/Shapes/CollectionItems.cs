@@ -9,6 +9,8 @@ internal static class CollectionItems
 {
     public static object?[] ToArray(object collection) => [.. ((IEnumerable)collection).Cast<object?>()];
 
+    public static int Count(IEnumerable items) => items is ICollection counted ? counted.Count : items.Cast<object?>().Count();
+
     public static bool IsEmpty(object collection) => !((IEnumerable)collection).Cast<object?>().Any();
 
     public static bool IsStack(Type type) => TypeFacts.WithBaseTypes(type)

@@ -1,5 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
@@ -13,6 +15,9 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
     // The compiler names the field of an auto-property or a primary constructor's parameter "<Name>…".
     public string Name { get; } = Member.Name.TrimStart('<').Split('>')[0];
 
+    /// <summary>Its name in JSON, as UTF-8; empty if it is not written.</summary>
+    public byte[] JsonName { get; } = Encoding.UTF8.GetBytes(Json?.Name ?? "");
+
     public Type Type { get; } = Member is FieldInfo stored ? stored.FieldType : ((PropertyInfo)Member).PropertyType;
 
     /// <summary>Whether it is a field or an auto-property.</summary>
@@ -21,9 +26,9 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
 
     public bool HasSetter => Member is FieldInfo { IsInitOnly: false } or PropertyInfo { CanWrite: true };
 
-    /// <summary>Whether neither reading nor assigning it runs the user's code.</summary>
-    public bool IsPlain => HasStorage && !HasConverter
-        && (Member as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != false;
+    /// <summary>Whether neither its getter nor its setter runs the user's code.</summary>
+    public bool HasPlainAccessors =>
+        HasStorage && (Member as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != false;
 
     /// <summary>Whether it can be assigned after its object is constructed.</summary>
     public bool IsAssignable { get; } = Member is FieldInfo { IsInitOnly: false }
@@ -32,6 +37,21 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
     public bool HasConverter => Json?.CustomConverter is not null;
 
     public bool IsLoaded => Role is MemberRole.Settable or MemberRole.NonPublicSetter or MemberRole.Populated;
+
+    /// <summary>When the serializer leaves it out.</summary>
+    public JsonIgnoreCondition IgnoreCondition { get; } = Member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
+        ?? Json?.Options.DefaultIgnoreCondition ?? JsonIgnoreCondition.Never;
+
+    /// <summary>Whether the context leaves it out although it could be loaded.</summary>
+    public bool IsOmittedAsReadOnly => Role == MemberRole.NonPublicSetter && Json!.Options.IgnoreReadOnlyProperties;
+
+    /// <summary>Whether every valid value is written, so that JSON without it is from another version.</summary>
+    public bool IsAlwaysWritten => IgnoreCondition switch
+    {
+        JsonIgnoreCondition.WhenWritingNull => !Json!.IsGetNullable,
+        JsonIgnoreCondition.WhenWritingDefault => !Json!.IsGetNullable && !Type.IsValueType,
+        _ => !IsOmittedAsReadOnly,
+    };
 
     public object? GetValue(object owner)
     {

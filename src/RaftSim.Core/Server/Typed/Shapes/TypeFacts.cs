@@ -11,12 +11,23 @@ internal static class TypeFacts
 
     public static bool IsTuple(Type type) => type.IsAssignableTo(typeof(ITuple)) || Is(type, typeof(KeyValuePair<,>));
 
+    public static bool IsTime(Type type)
+    {
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        return Type.GetTypeCode(type) == TypeCode.DateTime || type == typeof(DateTimeOffset) || type == typeof(TimeSpan);
+    }
+
     /// <summary>Whether a field of this type is a lock or a callback.</summary>
     public static bool HoldsNoData(Type type) =>
         type == typeof(object) || type.IsAssignableTo(typeof(Delegate)) || type.Namespace is "System.Threading";
 
     /// <summary>Whether a type is constructed from a generic type definition.</summary>
     public static bool Is(Type type, Type definition) => type.IsGenericType && type.GetGenericTypeDefinition() == definition;
+
+    /// <summary>Returns the default value of a type: null, or zero for a value type.</summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = "The serializer creates boxed values of the type.")]
+    public static object? DefaultOf(Type type) =>
+        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 
     public static IEnumerable<Type> WithBaseTypes(Type type)
     {

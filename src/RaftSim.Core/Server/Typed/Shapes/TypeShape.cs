@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -15,19 +17,49 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 {
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
+    private readonly ConditionalWeakTable<MemberShape, MemberDefaults> _defaults = [];
+    private bool? _mayHideData;
+
     public JsonTypeInfo Info => info;
+
+    public string Name => TypeFacts.NameOf(info.Type);
 
     /// <summary>The written members, and the public ones with storage. Ignored members are left out.</summary>
     public MemberShape[] Members => field ??= [.. WrittenMembers(), .. UnwrittenMembers()];
 
+    public MemberShape[] LoadedMembers => field ??= Array.FindAll(Members, static member => member.IsLoaded);
+
     /// <summary>The non-public fields that belong to no member and are not ignored. Native AOT hides them.</summary>
     public MemberShape[] HiddenFields => field ??= FindHiddenFields();
+
+    /// <summary>Whether it has <see cref="HiddenFields"/>, which under Native AOT any type without ignored members may.</summary>
+    public bool MayHaveHiddenFields => HiddenFields.Length > 0
+        || (!RuntimeFeature.IsDynamicCodeSupported && info.Properties.All(static property => property.Get is not null));
+
+    /// <summary>Whether a [JsonIgnore] member holds data.</summary>
+    public bool HasIgnoredData => info.Properties.Any(static property =>
+        property is { Get: null, AttributeProvider: MemberInfo ignored }
+        && new MemberShape(ignored, null, MemberRole.Unwritten) is { HasStorage: true } or { HasSetter: true });
+
+    /// <summary>Whether it has a member that is reported at startup, at any depth, apart from likely caches.</summary>
+    public bool MayHideData =>
+        _mayHideData ??= IsReadAsJsonElement || new TypeProblems(shapes) { SkipsCaches = true }.Find(info.Type).Count > 0;
+
+    /// <summary>Whether it is <see cref="object"/>, without a converter of the user.</summary>
+    public bool IsReadAsJsonElement { get; } = info.Type == typeof(object) && TypeFacts.IsFramework(info.Converter.GetType());
 
     /// <summary>A new instance, which shows what the initializers assign; <see langword="null"/> if there is none.</summary>
     public object? Prototype => field ??= Construct();
 
     /// <summary>The shape of a collection's items, or of a dictionary's values.</summary>
     public TypeShape? Element => field ??= shapes.Find(info.ElementType);
+
+    /// <summary>The shape of a dictionary's keys.</summary>
+    public TypeShape? Key => shapes.Find(info.KeyType);
+
+    /// <summary>How the names in JSON are compared with those of members.</summary>
+    public StringComparison NameComparison =>
+        info.Options.PropertyNameCaseInsensitive ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
 
     public IEnumerable<TypeShape> DerivedTypes =>
         (info.PolymorphismOptions?.DerivedTypes ?? []).Select(derived => shapes.Find(derived.DerivedType)).OfType<TypeShape>();
@@ -42,6 +74,64 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     /// <summary>Returns the member for a property of any contract of this type.</summary>
     public MemberShape? MemberOf(JsonPropertyInfo property) =>
         Array.Find(Members, member => string.Equals(member.Json?.Name, property.Name, StringComparison.Ordinal));
+
+    /// <summary>Returns the written member that a property in JSON belongs to.</summary>
+    public MemberShape? MemberOf(JsonProperty property)
+    {
+        foreach (MemberShape member in Members)
+        {
+            if (member.Json is not null && property.NameEquals(member.JsonName))
+            {
+                return member;
+            }
+        }
+
+        return info.Options.PropertyNameCaseInsensitive ? FindIgnoringCase(property.Name) : null;
+    }
+
+    /// <summary>Whether a property in JSON is expected, if only by an ignored or set-only member, or as extension data.</summary>
+    public bool Accepts(string name) =>
+        info.Properties.Any(property => property.IsExtensionData || string.Equals(property.Name, name, NameComparison));
+
+    /// <summary>Whether a property in JSON is the serializer's own.</summary>
+    public bool IsMetadata(JsonProperty property) => property.NameEquals("$id"u8)
+        || (info.PolymorphismOptions is { } kinds && property.NameEquals(kinds.TypeDiscriminatorPropertyName));
+
+    public TypeShape? ShapeOf(MemberShape member) => shapes.Find(member.Type);
+
+    /// <summary>Like <see cref="ShapeOf"/>, but with the member's own converter, such as that for enum names.</summary>
+    public TypeShape? ConvertedShapeOf(MemberShape member)
+    {
+        if (member.Json?.CustomConverter is not { } converter)
+        {
+            return ShapeOf(member);
+        }
+
+        JsonSerializerOptions options = new(info.Options) { Converters = { converter } };
+        options.MakeReadOnly();
+        return options.TryGetTypeInfo(member.Type, out JsonTypeInfo? converted) ? new(converted, shapes) : null;
+    }
+
+    public MemberDefaults DefaultsOf(MemberShape member) => _defaults.GetOrAdd(member, MemberDefaults.Of, this);
+
+    /// <summary>Returns the shape as which a value of this declared type is written.</summary>
+    public TypeShape DerivedTypeOf(object value) =>
+        info.PolymorphismOptions is null ? this : shapes.Find(value.GetType()) ?? this;
+
+    /// <summary>Returns the shape as which an object of this declared type is read.</summary>
+    public TypeShape DerivedTypeOf(JsonElement json)
+    {
+        if (info.PolymorphismOptions is not { } kinds
+            || !json.TryGetProperty(kinds.TypeDiscriminatorPropertyName, out JsonElement kind))
+        {
+            return this;
+        }
+
+        string name = kind.ToString();
+        JsonDerivedType derived = kinds.DerivedTypes
+            .FirstOrDefault(one => string.Equals(one.TypeDiscriminator?.ToString(), name, StringComparison.Ordinal));
+        return shapes.Find(derived.DerivedType) ?? this;
+    }
 
     /// <summary>Returns a new instance, with default arguments; <see langword="null"/> if the constructor rejects them.</summary>
     public object? Construct()
@@ -79,6 +169,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
     private static bool IsIgnored(MemberInfo member) => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
         is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenReading or JsonIgnoreCondition.WhenWriting;
+
+    private MemberShape? FindIgnoringCase(string name) =>
+        Array.Find(Members, member => string.Equals(member.Json?.Name, name, StringComparison.OrdinalIgnoreCase));
 
     private IEnumerable<MemberShape> WrittenMembers()
     {

@@ -1,0 +1,118 @@
+using System.Text.Json;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// A snapshot of a typed state that is loaded into a copy before its first byte is read. Snapshots are read beside commands, so
+/// the check does not block them. If the copy lacks data, reading throws <see cref="LossySnapshotException"/>.
+/// </summary>
+/// <typeparam name="TState">The type of the state.</typeparam>
+/// <param name="snapshot">The saved state.</param>
+/// <param name="serializer">The state's serializer.</param>
+/// <param name="load">Loads a copy, on any thread.</param>
+/// <param name="warn">Receives the differences that need not be a loss, each with its subject.</param>
+internal sealed class CheckedSnapshot<TState>(
+    ReadOnlyMemory<byte> snapshot, RaftSerializer serializer, Func<ReadOnlyMemory<byte>, TState> load,
+    Action<object?, string> warn) : ISnapshotSource
+{
+    private readonly ISnapshotSource _bytes = ByteSnapshot.Of(snapshot);
+    private readonly TypeShape? _shape = serializer.ShapeOf(typeof(TState));
+    private ObjectComparison? _objects;
+    private bool _hasPassed;
+
+    /// <summary>Whether the state machine overrides Restored, which may rebuild what the copy lacks.</summary>
+    public bool LacksCaches { get; init; }
+
+    /// <summary>Whether it overrides Load, which may make up for any difference.</summary>
+    public bool HasCustomLoad { get; init; }
+
+    /// <summary>Whether its Save may have written another value than the state.</summary>
+    public bool HasCustomSave { get; init; }
+
+    /// <summary>Records what JSON does not show of the live state. It must be called before the next command.</summary>
+    public void Record(TState live)
+    {
+        _objects = _shape is null ? null : new(_shape, LacksCaches, warn);
+        _objects?.Record(live);
+    }
+
+    public int Read(Span<byte> buffer)
+    {
+        if (!_hasPassed)
+        {
+            Check();
+            _hasPassed = true;
+        }
+
+        return _bytes.Read(buffer);
+    }
+
+    public void Dispose() => _bytes.Dispose();
+
+    private void Check()
+    {
+        string? difference;
+        try
+        {
+            difference = FindDifference();
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            string path = e is JsonException { Path: { } known } ? known.TrimStart('$') : "";
+            difference = $"{path} cannot be loaded: {e.Message}";
+            if (!HasCustomLoad)
+            {
+                throw new LossySnapshotException(difference, e);
+            }
+        }
+
+        if (difference is not null && !HasCustomLoad && !HasCustomSave)
+        {
+            throw new LossySnapshotException(difference);
+        }
+
+        if (difference is not null)
+        {
+            warn(serializer, $"{difference}; make sure that your {(HasCustomLoad ? "Load" : "Save")} allows for that");
+        }
+
+        WarnOfReplacedText();
+    }
+
+    private void WarnOfReplacedText()
+    {
+        const string Problem = " is saved with U+FFFD. If that replaces half of a surrogate pair, the text changes when it is "
+            + "loaded: cut text only between characters";
+        int offset = snapshot.Span.IndexOf(@"\uFFFD"u8);
+        if (offset >= 0 && _shape is not null && !HasCustomSave)
+        {
+            warn(Problem, JsonPaths.At(snapshot.Span, offset) + Problem);
+        }
+    }
+
+    private string? FindDifference()
+    {
+        TState copy = load(snapshot);
+        if (_objects?.FindLoss(copy) is { } loss)
+        {
+            return loss;
+        }
+
+        MatchingWriter savedAgain = new(snapshot);
+        serializer.Write(copy, savedAgain);
+        if (savedAgain.Matches)
+        {
+            return null;
+        }
+
+        if (_shape is not null)
+        {
+            return SnapshotComparison.Compare(snapshot, serializer.ToBytes(copy), _shape);
+        }
+
+        // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
+        ulong? saved = LacksCaches ? null : Digest.OfJson(snapshot.Span);
+        bool isSame = saved is null || saved == Digest.OfJson(serializer.ToBytes(copy));
+        return isSame ? null : " is saved as other JSON once it is loaded";
+    }
+}

@@ -1,0 +1,191 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Finds the members that were added, removed or renamed since a snapshot was saved. System.Text.Json skips an unknown member,
+/// so a renamed one would load as empty. A rename shows as an object that has data which no member reads, and also lacks a
+/// member that could hold it.
+/// </summary>
+internal sealed class SchemaDrift
+{
+    // The members of a former dictionary are its keys.
+    private const int WarningsMax = 20;
+
+    private readonly Lookup<(TypeShape Owner, string Name), bool> _reported = new();
+    private readonly Lookup<(TypeShape Owner, string Name), bool> _examined = new();
+    private readonly JsonEditor _editor;
+    private readonly bool _mayEdit;
+
+    /// <summary>Examines a snapshot. Throws <see cref="JsonException"/> if it is not JSON.</summary>
+    /// <param name="snapshot">The snapshot.</param>
+    /// <param name="root">The type of the state.</param>
+    /// <param name="setByOwner">See <see cref="MembersSetIn"/>.</param>
+    /// <param name="mayEdit">False if the program's own code may recognize an older snapshot by a missing value.</param>
+    public SchemaDrift(ReadOnlyMemory<byte> snapshot, TypeShape root, MemberShape[] setByOwner, bool mayEdit)
+    {
+        _editor = new(snapshot);
+        _mayEdit = mayEdit;
+        using JsonDocument document = JsonWalker.Parse(snapshot, root);
+        JsonElement json = document.RootElement;
+        foreach (MemberShape member in setByOwner.Where(one => IsNew(one, json, root) && IsFirstWarning(root, one.Name)))
+        {
+            Warnings.Add($"the snapshot lacks {root.Name}.{member.Name}, which does not get the value that it has in "
+                + "the initial state: declare it as a property with that value as its initializer");
+        }
+
+        JsonWalker.ForEachObject(json, root, Examine);
+    }
+
+    /// <summary>The first renamed member and the remedy; <see langword="null"/> if there is none.</summary>
+    public string? Rename { get; private set; }
+
+    /// <summary>The members that were removed, and the new ones that do not get their initial value.</summary>
+    public List<string> Warnings { get; } = [];
+
+    public bool HasFindings => Rename is not null || Warnings.Count > 0;
+
+    /// <summary>Returns the members to which the creator of an initial state has given a value.</summary>
+    public static MemberShape[] MembersSetIn(object? initial, TypeShape? root)
+    {
+        return Array.FindAll(root?.LoadedMembers ?? [], IsSet);
+
+        bool IsSet(MemberShape member)
+        {
+            object? declared = member.Json!.AssociatedParameter?.DefaultValue ?? member.GetInitialValue(root!.Prototype);
+            return !JsonValues.AreEqual(member.GetInitialValue(initial), declared, root!.ShapeOf(member));
+        }
+    }
+
+    /// <summary>Returns the snapshot with the initial values of new init-only members, which would load as null or 0.</summary>
+    public ReadOnlyMemory<byte> WithInitialValues() => _editor.ToBytes();
+
+    private static bool IsNew(MemberShape member, JsonElement json, TypeShape owner) =>
+        member.IsAlwaysWritten && json.ValueKind == JsonValueKind.Object
+        && !json.EnumerateObject().Any(property => ReferenceEquals(owner.MemberOf(property), member));
+
+    // A value cannot be read by itself if it has references, or if attributes allow numbers as text.
+    private static bool CouldHold(MemberShape member, JsonElement value, TypeShape owner)
+    {
+        TypeShape? shape = owner.ConvertedShapeOf(member);
+        bool mayHaveReferences = owner.Info.Options.ReferenceHandler is not null && value.ValueKind == JsonValueKind.Object
+            && shape?.Info.Kind != JsonTypeInfoKind.None;
+        bool hasNumberHandling = (member.Json!.NumberHandling ?? owner.Info.NumberHandling) is not null;
+        return mayHaveReferences || hasNumberHandling || JsonValues.TryRead(value, shape, out _);
+    }
+
+    private static bool IsFilledByCallback(MemberShape member, JsonElement json, TypeShape shape) =>
+        shape.Info.OnDeserialized is not null && JsonValues.TryRead(json, shape, out object? owner)
+        && member.GetInitialValue(owner) is { } value
+        && !JsonValues.AreEqual(value, member.GetInitialValue(shape.Prototype), shape.ShapeOf(member));
+
+    // A computed member that returns a new one, as "Total => Sum" does, has left its data to that one.
+    private static bool IsAlias(MemberShape computed, JsonElement stored, JsonElement json, TypeShape shape, MemberShape added)
+    {
+        if (!JsonValues.TryRead(json, shape, out object? owner) || ReturnsStored()
+            || !JsonValues.TryRead(stored, shape.ShapeOf(added), out object? value))
+        {
+            return false;
+        }
+
+        if (!added.HasSetter)
+        {
+            return ReferenceEquals(computed.GetInitialValue(owner), added.GetInitialValue(owner));
+        }
+
+        added.SetValue(owner!, value);
+        return ReturnsStored();
+
+        bool ReturnsStored() => JsonValues.TryWrite(computed.GetInitialValue(owner), shape.ShapeOf(computed)) is { } actual
+            && Digest.OfState(actual) == Digest.OfState(JsonMarshal.GetRawUtf8Value(stored));
+    }
+
+    private bool Examine(JsonElement json, TypeShape declared)
+    {
+        TypeShape shape = declared.DerivedTypeOf(json);
+        int loaded = 0;
+        bool hasUnknown = false;
+        foreach (JsonProperty property in json.EnumerateObject())
+        {
+            MemberShape? member = shape.MemberOf(property);
+            loaded += member is { IsLoaded: true } ? 1 : 0;
+            hasUnknown |= member is null && !declared.IsMetadata(property);
+        }
+
+        if (hasUnknown || loaded < shape.LoadedMembers.Length)
+        {
+            JsonProperty[] properties = [.. json.EnumerateObject().Where(property => !declared.IsMetadata(property))];
+            MemberShape[] added = [.. shape.LoadedMembers.Where(member => IsNew(member, json, shape))];
+            Array.ForEach(properties, property => ExamineStored(property, json, shape, added, sharesMembers: loaded > 0));
+            ExamineAdded(added, json, shape);
+        }
+
+        return true;
+    }
+
+    private void ExamineStored(JsonProperty stored, JsonElement json, TypeShape shape, MemberShape[] added, bool sharesMembers)
+    {
+        MemberShape? member = shape.MemberOf(stored);
+        if (member is { IsLoaded: true } || (member is null && shape.Accepts(stored.Name)))
+        {
+            return;
+        }
+
+        // Nothing is lost if the stored value is empty, or is what a new member loads with anyway.
+        bool mayBeLost = added.Length > 0 && !JsonValues.IsEmpty(stored.Value) && !added.Any(LoadsWithStoredValue);
+
+        // The first such object decides for all of its type.
+        bool isFirst = mayBeLost && _examined.Add((shape, stored.Name), true);
+        if (isFirst && Rename is null && Array.Find(added, IsSuccessor) is { } successor)
+        {
+            Rename = $"the snapshot has data in {NameOfStored()}, which no member loads, and lacks "
+                + $"{shape.Name}.{successor.Name}. If that member was renamed, give it [JsonPropertyName] with the stored name; "
+                + "to drop the data, declare a [JsonIgnore] property with that name. The version that has saved the snapshot "
+                + "still loads all of it";
+        }
+
+        if (member is null && IsFirstWarning(shape, stored.Name))
+        {
+            Warnings.Add($"the snapshot has {NameOfStored()}, which no member loads, so the next snapshot drops it. If it was "
+                + "renamed or moved, go back to the previous version now");
+        }
+
+        string NameOfStored() => shape.Name + JsonPaths.OfName(stored.Name);
+
+        bool LoadsWithStoredValue(MemberShape candidate) =>
+            JsonMarshal.GetRawUtf8Value(stored.Value).SequenceEqual(shape.DefaultsOf(candidate).IfMissing);
+
+        bool IsSuccessor(MemberShape candidate) => member is null
+            ? (!sharesMembers || CouldHold(candidate, stored.Value, shape)) && !IsFilledByCallback(candidate, json, shape)
+            : IsAlias(member, stored.Value, json, shape, candidate);
+    }
+
+    private void ExamineAdded(MemberShape[] added, JsonElement json, TypeShape shape)
+    {
+        byte[] initialValues = [];
+        foreach (MemberShape member in added.Where(static one => one.Json!.AssociatedParameter is { HasDefaultValue: false }))
+        {
+            MemberDefaults defaults = shape.DefaultsOf(member);
+            bool hasValidZero = member.Type.IsValueType || member.Json!.IsGetNullable;
+            if (defaults.InitialProperty is { } property && _mayEdit && shape.Info.OnDeserialized is null)
+            {
+                initialValues = [.. initialValues, .. property];
+            }
+            else if ((defaults.LosesInitializer || !hasValidZero) && IsFirstWarning(shape, member.Name))
+            {
+                Warnings.Add($"the snapshot lacks {shape.Name}.{member.Name}, which loads as null or 0: declare it as a "
+                    + "property with a setter and an initializer");
+            }
+        }
+
+        if (initialValues.Length > 0)
+        {
+            _editor.Append(json, initialValues);
+        }
+    }
+
+    private bool IsFirstWarning(TypeShape owner, string name) =>
+        Warnings.Count < WarningsMax && _reported.Add((owner, name), true);
+}

@@ -1,0 +1,86 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Text.Json;
+
+namespace RaftSim.Server;
+
+/// <summary>Adds and removes properties in JSON, and leaves every other byte as it is.</summary>
+/// <param name="json">The text of a document from <see cref="JsonWalker.Parse"/>.</param>
+internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
+{
+    private readonly List<(int Start, int End, byte[] Replacement)> _edits = [];
+
+    public bool HasEdits => _edits.Count > 0;
+
+    /// <summary>Appends properties to an object, once. Their text begins with a comma.</summary>
+    public void Append(JsonElement owner, byte[] properties)
+    {
+        int closingBrace = EndOf(owner) - 1;
+        _edits.Add((closingBrace, closingBrace, owner.GetPropertyCount() == 0 ? properties[1..] : properties));
+    }
+
+    /// <summary>Removes properties from an object, once.</summary>
+    public void Remove(JsonElement owner, Func<JsonProperty, bool> isRemoved)
+    {
+        int afterOpeningBrace = StartOf(JsonMarshal.GetRawUtf8Value(owner)) + 1;
+        int previousEnd = afterOpeningBrace;
+        bool keepsAny = false;
+        foreach (JsonProperty property in owner.EnumerateObject())
+        {
+            if (isRemoved(property))
+            {
+                _edits.Add((previousEnd, EndOf(property.Value), []));
+            }
+            else
+            {
+                // A property that becomes the first one loses its comma.
+                if (!keepsAny && previousEnd > afterOpeningBrace)
+                {
+                    int openingQuote = StartOf(JsonMarshal.GetRawUtf8PropertyName(property)) - 1;
+                    _edits.Add((previousEnd, openingQuote, []));
+                }
+
+                keepsAny = true;
+            }
+
+            previousEnd = EndOf(property.Value);
+        }
+    }
+
+    /// <summary>Returns the edited JSON.</summary>
+    public ReadOnlyMemory<byte> ToBytes()
+    {
+        if (!HasEdits)
+        {
+            return json;
+        }
+
+        ArrayBufferWriter<byte> edited = new(json.Length + _edits.Sum(static edit => edit.Replacement.Length));
+        int position = 0;
+        foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(static edit => edit.Start))
+        {
+            bool isInRemovedProperty = start < position;
+            if (!isInRemovedProperty)
+            {
+                edited.Write(json.Span[position..start]);
+                edited.Write(replacement);
+                position = end;
+            }
+        }
+
+        edited.Write(json.Span[position..]);
+        return edited.WrittenMemory;
+    }
+
+    private int StartOf(ReadOnlySpan<byte> part)
+    {
+        json.Span.Overlaps(part, out int start);
+        return start;
+    }
+
+    private int EndOf(JsonElement value)
+    {
+        ReadOnlySpan<byte> text = JsonMarshal.GetRawUtf8Value(value);
+        return StartOf(text) + text.Length;
+    }
+}

@@ -1,0 +1,53 @@
+using System.Text.Json;
+
+namespace RaftSim.Server;
+
+/// <summary>Reads and writes single values on trial. The user's constructors and converters may throw anything.</summary>
+internal static class JsonValues
+{
+    /// <summary>Whether a value is null, false, zero, or has no characters, items or members.</summary>
+    public static bool IsEmpty(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Object => json.GetPropertyCount() == 0,
+        JsonValueKind.Array => json.GetArrayLength() == 0,
+        JsonValueKind.String => json.ValueEquals(""u8),
+        JsonValueKind.Number => json.TryGetDecimal(out decimal number) && number == 0,
+        _ => json.ValueKind != JsonValueKind.True,
+    };
+
+    /// <summary>Whether two values are written as the same JSON.</summary>
+    public static bool AreEqual(object? one, object? other, TypeShape? shape) =>
+        TryWrite(one, shape).AsSpan().SequenceEqual(TryWrite(other, shape));
+
+    public static bool TryRead(JsonElement json, TypeShape? shape, out object? value)
+    {
+        try
+        {
+            value = shape is null ? null : json.Deserialize(shape.Info);
+            return shape is not null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            value = null;
+            return false;
+        }
+    }
+
+    /// <summary>Returns the JSON of a value; <see langword="null"/> if it has none.</summary>
+    public static byte[]? TryWrite(object? value, TypeShape? shape)
+    {
+        if (value is null)
+        {
+            return "null"u8.ToArray();
+        }
+
+        try
+        {
+            return shape is null ? null : JsonSerializer.SerializeToUtf8Bytes(value, shape.Info);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,68 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+
+namespace RaftSim.Server;
+
+/// <summary>What a member holds if nothing sets it.</summary>
+internal sealed record MemberDefaults
+{
+    /// <summary>The value that it is read with if JSON lacks it; <see langword="null"/> if a command must have it.</summary>
+    public byte[]? IfMissing { get; private init; }
+
+    /// <summary>That value, if it is the same on every server, so that a command can omit it.</summary>
+    public byte[]? Unset { get; private init; }
+
+    /// <summary>
+    /// Whether it may be an init-only member with an initializer. The source generator overwrites that value with null or 0 if
+    /// JSON lacks the member (dotnet/runtime#84484).
+    /// </summary>
+    public bool LosesInitializer { get; private init; }
+
+    /// <summary>A comma and the JSON property with that initializer's value, if it is known and constant.</summary>
+    public byte[]? InitialProperty { get; private init; }
+
+    public static MemberDefaults Of(MemberShape member, TypeShape owner)
+    {
+        if (!member.IsLoaded || RequestValidator.IsRequired(member.Json!) || owner.ConvertedShapeOf(member) is not { } shape)
+        {
+            return new();
+        }
+
+        JsonParameterInfo? parameter = member.Json!.AssociatedParameter;
+        object? zero = TypeFacts.DefaultOf(member.Type);
+        object? initial = owner.Prototype is null ? zero : member.GetInitialValue(owner.Prototype);
+        object? ifMissing = parameter is null ? initial : parameter.DefaultValue ?? zero;
+        bool isInitOnly = parameter?.IsMemberInitializer == true;
+        bool hasInitializer = !Equals(initial, zero);
+        bool isConstant = parameter is null ? IsConstant(initial, shape) : !(isInitOnly && hasInitializer);
+        byte[]? json = JsonValues.TryWrite(ifMissing, shape);
+        return new()
+        {
+            IfMissing = json,
+            Unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null,
+            LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
+            InitialProperty = isInitOnly && hasInitializer ? PropertyOf(member, owner, shape) : null,
+        };
+    }
+
+    // An initializer may read a clock or the environment, so no other number or text is known to be the same on every server.
+    private static bool IsConstant(object? initial, TypeShape shape) => initial is null or bool or Enum
+        || initial.Equals(TypeFacts.DefaultOf(initial.GetType()))
+        || (JsonValues.TryWrite(initial, shape) is { } json && JsonValues.IsEmpty(JsonElement.Parse(json)));
+
+    // A setter or a converter can tell a missing member from one that has the default value, as in a JSON merge patch.
+    private static bool IsSameAsMissing(byte[] json, object? value, MemberShape member, TypeShape shape) =>
+        member.HasPlainAccessors && (value is not ValueType || IsReadBack(json, value, shape));
+
+    private static bool IsReadBack(byte[] json, object value, TypeShape shape) =>
+        JsonValues.TryRead(JsonElement.Parse(json), shape, out object? read) && value.Equals(read);
+
+    private static byte[]? PropertyOf(MemberShape member, TypeShape owner, TypeShape shape)
+    {
+        object? initial = member.GetInitialValue(owner.Prototype);
+        bool isStable = JsonValues.AreEqual(initial, member.GetInitialValue(owner.Construct()), shape);
+        return isStable && JsonValues.TryWrite(initial, shape) is { } value
+            ? [.. ",\""u8, .. JsonEncodedText.Encode(member.Json!.Name).EncodedUtf8Bytes, .. "\":"u8, .. value]
+            : null;
+    }
+}

@@ -1,0 +1,177 @@
+using System.Globalization;
+using System.Text.Json.Serialization;
+
+namespace RaftSim.TestUtilities;
+
+/// <summary>One version of a value that a <see cref="Depot"/> may use in any <see cref="TypeRole"/>.</summary>
+/// <typeparam name="TSelf">That version.</typeparam>
+public interface IParcel<out TSelf>
+{
+    /// <summary>Creates a value as the first version would: it sets nothing that was added later.</summary>
+    static abstract TSelf Create(int count);
+
+    int GetCount();
+
+    /// <summary>Whether the first version cannot read the value.</summary>
+    bool IsNew() => false;
+}
+
+/// <summary>The everyday changes of a type, as in docs/reference/TYPED_STATE.md.</summary>
+public static partial class Parcels
+{
+    public enum Size { Small, Large }
+
+    public enum MoreSizes { Small, Large, Huge }
+
+    public enum ReorderedSize { Large, Small }
+
+    public sealed record First(string Name, int Count, Size Size) : IParcel<First>
+    {
+        public static First Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record OptionalMembers(string Name, int Count, Size Size, string? Note = null, int Fee = 0, long Limit = 10)
+        : IParcel<OptionalMembers>
+    {
+        public bool IsUrgent { get; init; }
+
+        public IList<string> Tags { get; } = [];
+
+        public bool IsHeavy => Count > 5;
+
+        public static OptionalMembers Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record OtherDefault(string Name, int Count, Size Size, string? Note = null, int Fee = 0, long Limit = 20)
+        : IParcel<OtherDefault>
+    {
+        public bool IsUrgent { get; init; }
+
+        public IList<string> Tags { get; } = [];
+
+        public bool IsHeavy => Count > 5;
+
+        public static OtherDefault Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record RequiredMember(string Name, int Count, Size Size, int Fee) : IParcel<RequiredMember>
+    {
+        public static RequiredMember Create(int count) => new("a", count, Size.Large, 0);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record InitializedMember(string Name, int Count, Size Size) : IParcel<InitializedMember>
+    {
+        public int Limit { get; set; } = 10;
+
+        public static InitializedMember Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Count;
+
+        public bool IsNew() => true;
+    }
+
+    public sealed record RemovedMember(int Count, Size Size) : IParcel<RemovedMember>
+    {
+        public static RemovedMember Create(int count) => new(count, Size.Large);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record RenamedMember(string Name, int Amount, Size Size) : IParcel<RenamedMember>
+    {
+        public static RenamedMember Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Amount;
+    }
+
+    // It also renames the class.
+    public sealed record KeptJsonName(string Name, [property: JsonPropertyName("Count")] int Amount, Size Size)
+        : IParcel<KeptJsonName>
+    {
+        public static KeptJsonName Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Amount;
+    }
+
+    public sealed record OtherType(string Name, string Count, Size Size) : IParcel<OtherType>
+    {
+        public static OtherType Create(int count) => new("a", $"{count}", Size.Large);
+
+        public int GetCount() => int.Parse(Count, CultureInfo.InvariantCulture);
+    }
+
+    public sealed record WiderType(string Name, long Count, Size Size) : IParcel<WiderType>
+    {
+        public static WiderType Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => (int)Count;
+    }
+
+    public sealed record AddedValue(string Name, int Count, MoreSizes Size) : IParcel<AddedValue>
+    {
+        public static AddedValue Create(int count) => new("a", count, MoreSizes.Large);
+
+        public int GetCount() => Count;
+
+        public bool IsNew() => Size == MoreSizes.Huge;
+    }
+
+    public sealed record ReorderedValues(string Name, int Count, ReorderedSize Size) : IParcel<ReorderedValues>
+    {
+        public static ReorderedValues Create(int count) => new("a", count, ReorderedSize.Large);
+
+        public int GetCount() => Count;
+    }
+
+    [JsonDerivedType(typeof(Box), "box")]
+    public abstract record OneKind(int Count) : IParcel<OneKind>
+    {
+        public static OneKind Create(int count) => new Box(count);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record Box(int Count) : OneKind(Count);
+
+    [JsonDerivedType(typeof(Carton), "box"), JsonDerivedType(typeof(Tube), "tube")]
+    public abstract record AddedKind(int Count) : IParcel<AddedKind>
+    {
+        public static AddedKind Create(int count) => new Carton(count);
+
+        public int GetCount() => Count;
+
+        public bool IsNew() => this is Tube;
+    }
+
+    public sealed record Carton(int Count) : AddedKind(Count);
+
+    public sealed record Tube(int Count) : AddedKind(Count);
+
+    [JsonDerivedType(typeof(Crate), "crate")]
+    public abstract record RenamedKind(int Count) : IParcel<RenamedKind>
+    {
+        public static RenamedKind Create(int count) => new Crate(count);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record Crate(int Count) : RenamedKind(Count);
+
+    [JsonSerializable(typeof(List<First>)), JsonSerializable(typeof(List<OptionalMembers>))]
+    [JsonSerializable(typeof(List<OtherDefault>)), JsonSerializable(typeof(List<RequiredMember>))]
+    [JsonSerializable(typeof(List<InitializedMember>)), JsonSerializable(typeof(List<RemovedMember>))]
+    [JsonSerializable(typeof(List<RenamedMember>)), JsonSerializable(typeof(List<KeptJsonName>))]
+    [JsonSerializable(typeof(List<OtherType>)), JsonSerializable(typeof(List<WiderType>))]
+    [JsonSerializable(typeof(List<AddedValue>)), JsonSerializable(typeof(List<ReorderedValues>))]
+    [JsonSerializable(typeof(List<OneKind>)), JsonSerializable(typeof(List<AddedKind>))]
+    [JsonSerializable(typeof(List<RenamedKind>))]
+    public sealed partial class ParcelJson : JsonSerializerContext;
+}
