@@ -1,0 +1,213 @@
+"""Plays one part on one engine, in the current directory. See run."""
+import http.client
+import json
+import shutil
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+ENGINE, PART, OLDER_HOST, NEWER_HOST = sys.argv[1:]
+SERVERS = (1, 2, 3)
+ALL_ROLES = "State,Command,CommandResult,Query,QueryResult,Event"
+UPGRADE_ADVICE = "upgrade this server"
+
+# The roles that change, and their older and newer type. A client in the server's process has that server's queries and results.
+SAFE = [
+    ("State,Command,Query,QueryResult", "First", "OptionalMembers"),
+    ("State,Query,QueryResult", "First", "RemovedMember"),
+    ("State,Query,QueryResult", "First", "RequiredMember"),
+    ("CommandResult,Query,QueryResult,Event", "First", "RenamedMember"),
+    (ALL_ROLES, "First", "KeptJsonName"),
+    (ALL_ROLES, "First", "WiderType"),
+    (ALL_ROLES, "First", "AddedValue"),
+    (ALL_ROLES, "OneKind", "AddedKind"),
+]
+
+# The same, and what the first upgraded server says when it stops.
+UNSAFE = [
+    ("State", "First", "RenamedMember", "has data in RenamedMember.Count"),
+    ("State", "First", "OtherType", "$[0].Count"),
+    ("State", "OneKind", "RenamedKind", "'box'"),
+    ("Command", "First", "RequiredMember", "'Fee'"),
+    ("Command", "First", "RemovedMember", "'Name'"),
+    ("Command", "First", "RenamedMember", "'Count'"),
+    ("Command", "First", "OtherType", "$.Count"),
+    ("Command", "OneKind", "RenamedKind", "'box'"),
+]
+running = {}
+
+
+def address(server):
+    return f"127.48.0.{server}"
+
+
+def log(server):
+    return Path(f"s{server}.log").read_text()
+
+
+def request(server, method, path):
+    connection = http.client.HTTPConnection(address(server), 4646, timeout=120)
+    try:
+        connection.request(method, path)
+        response = connection.getresponse()
+        return response.status, response.read()
+    except ConnectionError:
+        return 0, b""
+    finally:
+        connection.close()
+
+
+def wait_until(what, condition):
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline, f"{ENGINE}: timed out until {what}"
+        time.sleep(0.1)
+
+
+class Cluster:
+    """Three servers with empty data directories, and the number of writes that they have acknowledged."""
+
+    def __init__(self, version, snapshot_entries):
+        self.snapshot_entries = snapshot_entries
+        self.total = 0
+        stop(*running)
+        for server in SERVERS:
+            shutil.rmtree(f"s{server}", ignore_errors=True)
+        self.deploy(version, *SERVERS)
+
+    def start(self, version, server):
+        stop(*running.keys() & {server})
+        peers = [f"--Raft:Peers:{peer - 1}=s{peer}={address(peer)}:4647" for peer in SERVERS]
+        line = (
+            f"--urls=http://{address(server)}:4646 --Engine={ENGINE} --Raft:Name=s{server} --Raft:DataFolder=s{server} "
+            f"--Raft:FormationDelay=0s --Raft:InitialAutopilot:MinQuorum=3 --Raft:SnapshotEntries={self.snapshot_entries} "
+            "--Logging:LogLevel:Microsoft=Warning")
+        with open(f"s{server}.log", "wb") as output:
+            running[server] = subprocess.Popen(["dotnet", *version, *peers, *line.split()], stdout=output, stderr=output)
+
+    def deploy(self, version, *servers):
+        for server in servers:
+            self.start(version, server)
+        for server in servers:
+            wait_until(f"s{server} is ready", lambda ready=server: request(ready, "GET", "/ready") == (200, b"Healthy"))
+
+    def write(self, *servers):
+        for server in servers:
+            status, body = request(server, "PUT", "/parcels")
+            assert status == 200, f"{ENGINE}: a write through s{server} gets {status}: {body}"
+            self.total += 1
+
+    def check(self):
+        for server in SERVERS:
+            wait_until(f"s{server} has a leader", lambda asked=server: request(asked, "GET", "/total")[0] == 200)
+            total = request(server, "GET", "/total")
+            assert total == (200, str(self.total).encode()), f"{ENGINE}: s{server} has {total} of {self.total} writes"
+
+
+def stop(*servers):
+    for server in servers:
+        running[server].terminate()
+    for server in servers:
+        running.pop(server).wait()
+
+
+def lead(server):
+    path = f"/v1/operator/raft/transfer-leadership?address={address(server)}:4647"
+    wait_until(f"s{server} leads", lambda: request(server, "PUT", path)[0] == 200)
+
+
+def versions(roles, older, newer):
+    return [OLDER_HOST, f"--Roles={roles}", f"--Parcel={older}"], [NEWER_HOST, f"--Roles={roles}", f"--Parcel={newer}"]
+
+
+def await_stop(server, *texts):
+    assert running.pop(server).wait(timeout=120) != 0
+    assert any(all(text in line for text in texts) for line in log(server).splitlines()), f"{ENGINE}: s{server} lacks {texts}"
+    assert "skip the command" not in log(server)
+
+
+def play_safe(roles, *types):
+    older, newer = versions(roles, *types)
+    cluster = Cluster(older, snapshot_entries=5)
+    cluster.write(*SERVERS * 4)
+    for version in (newer, older):
+        cluster.deploy(version, 1)
+        for leader in (2, 1):
+            lead(leader)
+            cluster.write(*SERVERS * 2)
+        for server in (2, 3):
+            cluster.deploy(version, server)
+            cluster.write(*SERVERS)
+        cluster.check()
+    print(f"{ENGINE}: {types[1]} in {roles} is deployed and rolled back", flush=True)
+
+
+def play_unsafe(role, older_type, newer_type, error):
+    older, newer = versions(role, older_type, newer_type)
+    cluster = Cluster(older, snapshot_entries=5 if role == "State" else 1000)
+    cluster.write(*SERVERS * 4)
+    if role == "State":
+        wait_until("s1 has a snapshot", lambda: "snapshot taken" in log(1))
+    cluster.start(newer, 1)
+    await_stop(1, error, UPGRADE_ADVICE if role == "Command" else "snapshot")
+    cluster.deploy(older, 1)
+    cluster.check()
+    print(f"{ENGINE}: {newer_type} in {role} stops the first server, which goes back with all data", flush=True)
+
+
+def play_unguarded_command():
+    older, newer = versions("Command", "First", "InitializedMember")
+    cluster = Cluster(older, snapshot_entries=1000)
+    cluster.deploy(newer, 1)
+    lead(1)
+    cluster.write(1)
+    for server in (2, 3):
+        await_stop(server, "'Limit'", UPGRADE_ADVICE)
+    cluster.deploy(newer, 2, 3)
+    cluster.check()
+    print(f"{ENGINE}: a new command without CodeVersion stops the old servers, and their advice works", flush=True)
+
+
+def terms():
+    gauges = [gauge for server in SERVERS for gauge in json.loads(request(server, "GET", "/v1/metrics")[1])["Gauges"]]
+    found = {gauge["Value"] for gauge in gauges if gauge["Name"] == "nomad.raft.term"}
+    assert found, "the metrics lack the term"
+    return found
+
+
+def play_large():
+    version = [NEWER_HOST, "--Accounts=1000000"]
+    cluster = Cluster(version, snapshot_entries=1000)
+    cluster.write(*SERVERS)
+    before = terms()
+    longest = 0
+    while any(log(server).count("snapshot taken") < 3 for server in SERVERS):
+        assert not any("no snapshot" in log(server) for server in SERVERS), f"{ENGINE}: a snapshot has failed"
+        for server in SERVERS:
+            started = time.monotonic()
+            cluster.write(server)
+            longest = max(longest, time.monotonic() - started)
+    status, archive = request(1, "GET", "/v1/operator/snapshot")
+    assert status == 200, f"{ENGINE}: the backup gets {status}: {archive}"
+    assert terms() == before, f"{ENGINE}: the term has changed from {before} to {terms()}"
+    cluster.deploy(version, 1)
+    cluster.check()
+    print(f"{ENGINE}: three snapshots of a million entries on each server; the slowest write took {longest:.1f} s", flush=True)
+
+
+signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+try:
+    if PART == "safe":
+        for row in SAFE:
+            play_safe(*row)
+    elif PART == "unsafe":
+        for row in UNSAFE:
+            play_unsafe(*row)
+        play_unguarded_command()
+    else:
+        play_large()
+finally:
+    for left in running.values():
+        left.kill()
