@@ -141,13 +141,32 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         return site;
     }
 
+    private Site[] MemberSitesOf(TypeShape shape, Site owner)
+    {
+        if (!owner.MemberSites.TryFind(shape, out Site[] sites))
+        {
+            sites = new Site[shape.Members.Length];
+            foreach ((int index, MemberShape member) in shape.Members.Index())
+            {
+                sites[index] = SiteOf(member, shape.ShapeOf(member), StorageOf(member, shape, owner.Storage));
+            }
+
+            owner.MemberSites[shape] = sites;
+        }
+
+        return sites;
+    }
+
     private bool IsSampling(Site site) => site.Visits < _visitsMax;
 
     private void Observe(Site site, Trait trait)
     {
-        if (site.Observations.TryFind(trait, out Observation known))
+        // Most values have the same trait as the previous one, which saves hashing it.
+        Observation? known = site.LatestObservation;
+        if (known?.Trait == trait || site.Observations.TryFind(trait, out known))
         {
-            known.IsInCopy |= !_isLive;
+            known!.IsInCopy |= !_isLive;
+            site.LatestObservation = known;
         }
         else if (_isLive && site.Observations.Count < SampleSize)
         {
@@ -178,7 +197,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         if ((isSampled || shape.MayHideData) && ShouldEnter(value, site, isSampled))
         {
             shape = shape.DerivedTypeOf(value);
-            VisitMembers(value, shape, site.Storage, isSampled);
+            VisitMembers(value, shape, site, isSampled);
             VisitHiddenFields(value, shape, site.Storage);
 
             // Memory<T> is not enumerable.
@@ -256,25 +275,26 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         return !HandlesReferences && site.Shape!.MayHideData;
     }
 
-    private void VisitMembers(object owner, TypeShape shape, Storage storage, bool isSampled)
+    private void VisitMembers(object owner, TypeShape shape, Site ownerSite, bool isSampled)
     {
         // A computed member may depend on hash order. It counts only as a witness of hidden fields.
         bool visitsComputed = isSampled && !lacksCaches && shape.MayHaveHiddenFields;
-        foreach (MemberShape member in shape.Members)
+        Site[] sites = MemberSitesOf(shape, ownerSite);
+        for (int i = 0; i < sites.Length; i++)
         {
-            TypeShape? memberShape = shape.ShapeOf(member);
+            MemberShape member = shape.Members[i];
             bool isVisited = member.Role switch
             {
                 MemberRole.Computed => visitsComputed && !member.HasConverter && !IsVolatile(member, owner),
                 MemberRole.GetOnly or MemberRole.Unwritten => true,
                 _ when member.IsOmittedAsReadOnly => true,
-                _ => !member.HasConverter && (isSampled || memberShape is { MayHideData: true }),
+                _ => !member.HasConverter && (isSampled || sites[i].Shape is { MayHideData: true }),
             };
             if (isVisited)
             {
                 _path.Add(member);
-                bool isInEveryObject = storage == Storage.Saved && member.Role == MemberRole.Unwritten;
-                Visit(member.GetValue(owner), SiteOf(member, memberShape, StorageOf(member, shape, storage)), isInEveryObject);
+                bool isInEveryObject = ownerSite.Storage == Storage.Saved && member.Role == MemberRole.Unwritten;
+                Visit(member.GetValue(owner), sites[i], isInEveryObject);
                 _path.RemoveAt(_path.Count - 1);
             }
         }
@@ -340,6 +360,11 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         public Storage Storage => storage;
 
         public Lookup<Trait, Observation> Observations { get; } = new();
+
+        public Observation? LatestObservation { get; set; }
+
+        // For each type of its values, one site for each of that type's members.
+        public Lookup<TypeShape, Site[]> MemberSites { get; } = new();
 
         public long Visits { get; set; }
 
