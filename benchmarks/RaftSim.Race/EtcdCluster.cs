@@ -5,31 +5,34 @@ using RaftSim.Race.Etcd;
 
 namespace RaftSim.Race;
 
-/// <summary>Three members of etcd with their default settings, except for a larger quota.</summary>
+/// <summary>Members of etcd with their default settings, except for a larger quota.</summary>
 internal sealed class EtcdCluster : ICluster
 {
     private readonly string _program;
     private readonly string _directory;
     private readonly int[] _clientPorts;
     private readonly int[] _peerPorts;
-    private readonly ChildProcess?[] _members = new ChildProcess?[3];
+    private readonly ChildProcess?[] _members;
     private readonly GrpcChannel[] _channels;
     private readonly PutRequest _write;
     private readonly RangeRequest _read;
 
-    public EtcdCluster(string program, string directory, byte[] key, byte[] value)
+    public EtcdCluster(string program, string directory, byte[] key, byte[] value, int members = 3)
     {
         _program = program;
         _directory = directory;
-        int[] ports = Ports.Free(6);
-        _clientPorts = ports[..3];
-        _peerPorts = ports[3..];
+        _members = new ChildProcess?[members];
+        int[] ports = Ports.Free(2 * members);
+        _clientPorts = ports[..members];
+        _peerPorts = ports[members..];
         _channels = [.. _clientPorts.Select(static port => Channels.To(port))];
         _write = new() { Key = ByteString.CopyFrom(key), Value = ByteString.CopyFrom(value) };
         _read = new() { Key = _write.Key };
     }
 
     public string Name => "etcd";
+
+    public int Size => _members.Length;
 
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
         [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default)))];
@@ -39,7 +42,7 @@ internal sealed class EtcdCluster : ICluster
 
     public async Task StartAsync()
     {
-        for (int i = 0; i < 3; i++)
+        for (int i = 0; i < Size; i++)
         {
             Restart(i);
         }
@@ -49,7 +52,7 @@ internal sealed class EtcdCluster : ICluster
 
     public async Task<int> LeaderAsync()
     {
-        for (int i = 0; i < 3; i++)
+        for (int i = 0; i < Size; i++)
         {
             try
             {
@@ -75,7 +78,7 @@ internal sealed class EtcdCluster : ICluster
     private async Task ReadAsync(int member) =>
         ReadRace.RequireValue((await new KV.KVClient(_channels[member]).RangeAsync(_read)).Kvs[0].Value.Length);
 
-    public void Kill(int member) => _members[member]?.Kill();
+    public ChildProcess? ProcessOf(int member) => _members[member];
 
     public void Restart(int member)
     {

@@ -1,10 +1,13 @@
 namespace RaftSim.Race;
 
-/// <summary>A three-process cluster under benchmark.</summary>
+/// <summary>A cluster of processes under benchmark.</summary>
 internal interface ICluster : IAsyncDisposable
 {
     /// <summary>The name in the results.</summary>
     string Name { get; }
+
+    /// <summary>The number of members.</summary>
+    int Size { get; }
 
     /// <summary>The named client modes for writing through a member, each with its measurement function.</summary>
     IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes { get; }
@@ -21,8 +24,8 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>Writes one value through a member over gRPC. Returns when the write is committed; throws if it fails.</summary>
     Task WriteAsync(int member, CancellationToken cancellation);
 
-    /// <summary>Kills a member like SIGKILL does.</summary>
-    void Kill(int member);
+    /// <summary>Returns the process of a member; <see langword="null"/> if it was never started.</summary>
+    ChildProcess? ProcessOf(int member);
 
     /// <summary>Starts a killed member again.</summary>
     void Restart(int member);

@@ -15,11 +15,13 @@ namespace RaftSim.Race;
 /// </summary>
 internal static class MemberProcess
 {
-    public static async Task RunAsync(string name, string peers, string listen, string directory, string? certificates)
+    public static async Task RunAsync(
+        string name, string peers, string listen, string directory, string? certificates, IRaftEngine? engine)
     {
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
         RaftServerOptions options = OptionsOf(name, peers, directory);
         options.Certificates = tls;
+        options.Engine = engine;
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
             server, listen, builder => builder.Services.Configure<OperatorApiOptions>(api => Secure(api, tls)));

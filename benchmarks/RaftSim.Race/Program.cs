@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.DotNext;
 
 namespace RaftSim.Race;
 
@@ -9,9 +10,10 @@ internal static class Program
 {
     public static async Task<int> Main(string[] arguments)
     {
-        if (arguments is ["member", string name, string peers, string listen, string directory, .. var certificates])
+        if (arguments is ["member" or "dotnext-member", string name, string peers, string listen, string directory, .. var tls])
         {
-            await MemberProcess.RunAsync(name, peers, listen, directory, certificates.FirstOrDefault());
+            DotNextEngine? dotNext = arguments[0] is "dotnext-member" ? new() : null;
+            await MemberProcess.RunAsync(name, peers, listen, directory, tls.FirstOrDefault(), dotNext);
             return 0;
         }
 
@@ -23,6 +25,7 @@ internal static class Program
 
         RootCommand command = RaceCommand();
         command.Add(LargeCommand.Create());
+        command.Add(FailoverCommand.Create());
         command.Add(GrowthCommand());
         Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
         api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));
@@ -104,7 +107,7 @@ internal static class Program
         return growth;
     }
 
-    private static Option<T> Positive<T>(string name, string description, T defaultValue)
+    internal static Option<T> Positive<T>(string name, string description, T defaultValue)
         where T : struct, System.Numerics.INumber<T>
     {
         Option<T> option = new(name) { Description = description, DefaultValueFactory = _ => defaultValue };
@@ -174,13 +177,13 @@ internal static class Program
         }
     }
 
-    private static void KillAll(params ReadOnlySpan<ICluster> clusters)
+    internal static void KillAll(params ReadOnlySpan<ICluster> clusters)
     {
         foreach (ICluster cluster in clusters)
         {
-            for (int member = 0; member < 3; member++)
+            for (int member = 0; member < cluster.Size; member++)
             {
-                cluster.Kill(member);
+                cluster.ProcessOf(member)?.Kill();
             }
         }
     }

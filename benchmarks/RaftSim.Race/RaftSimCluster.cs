@@ -9,7 +9,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Race;
 
-/// <summary>Three processes with a server of RaftSim each, with its default settings.</summary>
+/// <summary>Processes with a server of RaftSim each, with its default settings.</summary>
 internal sealed class RaftSimCluster : ICluster
 {
     private readonly string _program;
@@ -19,7 +19,7 @@ internal sealed class RaftSimCluster : ICluster
     private readonly Metadata? _token;
     private readonly int[] _clientPorts;
     private readonly int[] _raftPorts;
-    private readonly ChildProcess?[] _members = new ChildProcess?[3];
+    private readonly ChildProcess?[] _members;
     private readonly GrpcChannel[] _channels;
     private readonly GrpcChannel[] _remoteChannels;
     private readonly RemoteServer[] _remote;
@@ -36,8 +36,9 @@ internal sealed class RaftSimCluster : ICluster
     /// <param name="certificates">
     /// The directory of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
     /// </param>
+    /// <param name="members">The number of servers.</param>
     public RaftSimCluster(
-        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null)
+        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null, int members = 3)
     {
         Name = name;
         _program = program ?? typeof(Program).Assembly.Location;
@@ -47,9 +48,10 @@ internal sealed class RaftSimCluster : ICluster
         // Older builds support only the default size, and accept no size argument.
         _size = value.Length == WriteRace.ValueBytes ? "" : string.Create(CultureInfo.InvariantCulture, $" {value.Length}");
         _token = certificates is null ? null : new() { { "x-nomad-token", RaceCertificate.Token } };
-        int[] ports = Ports.Free(6);
-        _clientPorts = ports[..3];
-        _raftPorts = ports[3..];
+        _members = new ChildProcess?[members];
+        int[] ports = Ports.Free(2 * members);
+        _clientPorts = ports[..members];
+        _raftPorts = ports[members..];
         _channels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
         _remoteChannels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
         _remote =
@@ -64,6 +66,11 @@ internal sealed class RaftSimCluster : ICluster
     }
 
     public string Name { get; }
+
+    public int Size => _members.Length;
+
+    /// <summary>Whether the servers run on DotNext instead of the built-in engine.</summary>
+    public bool UsesDotNext { get; init; }
 
     /// <summary>Whether to also measure a gRPC port without a server.</summary>
     public bool MeasuresEmptyPort { get; init; }
@@ -87,7 +94,7 @@ internal sealed class RaftSimCluster : ICluster
 
     public async Task StartAsync()
     {
-        for (int i = 0; i < 3; i++)
+        for (int i = 0; i < Size; i++)
         {
             Restart(i);
         }
@@ -97,7 +104,7 @@ internal sealed class RaftSimCluster : ICluster
 
     public async Task<int> LeaderAsync()
     {
-        for (int i = 0; i < 3; i++)
+        for (int i = 0; i < Size; i++)
         {
             if (await _members[i]!.RequestAsync("leads") is "yes")
             {
@@ -139,7 +146,7 @@ internal sealed class RaftSimCluster : ICluster
         return await Load.MeasureAsync(clients, duration, () => call(channel));
     }
 
-    public void Kill(int member) => _members[member]?.Kill();
+    public ChildProcess? ProcessOf(int member) => _members[member];
 
     public void Restart(int member)
     {
@@ -148,7 +155,7 @@ internal sealed class RaftSimCluster : ICluster
             "dotnet",
             [
                 _program,
-                "member",
+                UsesDotNext ? "dotnext-member" : "member",
                 $"s{member}",
                 peers,
                 $"127.0.0.1:{_clientPorts[member]}",

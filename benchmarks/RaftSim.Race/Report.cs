@@ -40,15 +40,22 @@ internal sealed class Report(TextWriter output)
         PrintRates("commits/s", settings, result, baseline, subject, cluster => cluster.WriteModes.Select(mode => mode.Mode));
         if (settings.Kills > 0)
         {
-            Write($"");
-            Write($"| leader killed until the next commit | median ms | spread | ratio |");
-            Write($"|---|---|---|---|");
-            foreach (ICluster cluster in new[] { baseline, subject })
-            {
-                double[] times = [.. result.FailOversOf(cluster.Name).Order()];
-                double ratio = Median(times) / Median(result.FailOversOf(baseline.Name));
-                Write($"| {cluster.Name} | {Median(times):0} | {times[0]:0} to {times[^1]:0} | {ratio:0.00} |");
-            }
+            PrintFailovers(LeaderFailure.Killed, result, [baseline, subject]);
+        }
+    }
+
+    /// <summary>Prints the failover times of clusters of one size, also relative to the first.</summary>
+    public void PrintFailovers(LeaderFailure failure, RaceResult result, ICluster[] clusters)
+    {
+        string leader = failure == LeaderFailure.Killed ? "killed" : "silent";
+        Write($"");
+        Write($"| {clusters[0].Size} servers, leader {leader} until the next commit | median ms | spread | ratio |");
+        Write($"|---|---|---|---|");
+        foreach (ICluster cluster in clusters)
+        {
+            double[] times = [.. result.FailOversOf(cluster.Name).Order()];
+            double ratio = Median(times) / Median(result.FailOversOf(clusters[0].Name));
+            Write($"| {cluster.Name} | {Median(times):0} | {times[0]:0} to {times[^1]:0} | {ratio:0.00} |");
         }
     }
 
