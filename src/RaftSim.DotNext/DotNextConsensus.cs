@@ -14,8 +14,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
 {
     private static readonly Duration _heartbeatInterval = Duration.Milliseconds(50);
 
-    // DotNext raises no event when a new member list takes effect, and commands are blocked until then, so it is polled.
-    private static readonly Duration _membersPollInterval = Duration.Milliseconds(2);
+    // No event says that a new member list is in use, or that a transfer's target has responded. Commands wait for both.
+    private static readonly Duration _pollInterval = Duration.Milliseconds(2);
 
     private readonly ConsensusStart _start;
     private readonly ServerOptions _options;
@@ -26,6 +26,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     private readonly LogCursor _cursor;
     private readonly PeerTracker _peers;
     private readonly StandbyController _standby;
+    private readonly SilentMembers _silent;
     private readonly List<RaftMessage> _messages = [];
     private readonly ReadOnlyMemory<LogEntry>[] _slices = new ReadOnlyMemory<LogEntry>[1];
     private Leadership? _leadership;
@@ -46,6 +47,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         _cursor = new(_committed, _options);
         _peers = new(services.Name, EngineLog.LoggerOf(services), _options.ElectionTimeout) { Stalls = services.Stalls };
         _standby = new(_options.ElectionTimeout);
+        _silent = new(_options.ElectionTimeout);
         if (start.Recovered.Snapshot is { } snapshot)
         {
             _cursor.Restore(snapshot);
@@ -96,11 +98,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     public bool IsDisplaced { get; set; }
 
     /// <inheritdoc/>
-    public MonoTime NextDeadline => _leadership switch
-    {
-        { Membership.IsChangingMembers: true } => MonoTime.Min(_heartbeatAt, _now + _membersPollInterval),
-        _ => _heartbeatAt,
-    };
+    public MonoTime NextDeadline =>
+        IsChangingMembers || !TransferTarget.IsNone ? MonoTime.Min(_heartbeatAt, _now + _pollInterval) : _heartbeatAt;
 
     /// <inheritdoc/>
     public RaftStatus Status => new()
@@ -146,6 +145,10 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     [MemberNotNullWhen(true, nameof(_leadership))]
     private bool IsLeader => _leadership is not null && _committed.IsReplicated;
 
+    // Early enough to know the silent members when the first campaign begins.
+    private bool IsLeaderLate => !IsLeader && !Leader.IsNone && Configuration.IsVoter(_start.Id)
+        && _now - _peers.LeaderHeartbeat?.At > _heartbeatInterval + (_options.ElectionTimeout / 4);
+
     private bool IsChangingMembers => _leadership is { Membership.IsChangingMembers: true };
 
     // Can be ahead of Commit, because entries are delivered only as fast as they are applied (backpressure).
@@ -163,6 +166,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             SendHeartbeats();
             MaintainNode();
         }
+
+        StepDownIfReady();
     }
 
     /// <inheritdoc/>
@@ -250,10 +255,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     /// <inheritdoc/>
     public ProposeOutcome TransferLeadership(ServerId? target, MonoTime now)
     {
-        ProposeOutcome outcome =
-            IsLeader ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
-        StepDownIfReady();
-        return outcome;
+        _now = MonoTime.Max(_now, now);
+        return IsLeader ? _leadership.BeginTransfer(target, _now) : new(ProposeResult.NotLeader, default, Term, Leader);
     }
 
     /// <inheritdoc/>
@@ -437,7 +440,9 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     {
         bool isLeaderless = Node is { IsStarted: true } ? Leader.IsNone : _bootstrap.IsFirstLeader;
         _peers.WarnIfTooSlow(!isLeaderless, _now);
-        if (_leadership is null && !isLeaderless)
+        bool isProbing = isLeaderless || IsLeaderLate;
+        _silent.SetProbing(isProbing, _now);
+        if (_leadership is null && !isProbing)
         {
             return;
         }
@@ -483,6 +488,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     {
         _peers.RecordResponse(message, _now);
         _bootstrap.RecordResponse(message.Disk);
+        _silent.RecordResponse(message.Disk, PeerHeartbeat.IsDiskStalled(message), _now);
         _leadership?.Monitor.RecordResponse(message.Disk, PeerHeartbeat.IsDiskStalled(message), _now);
         long term = PeerHeartbeat.TermOf(message);
         if (Leader.IsNone && Node is { IsStarted: true } node && PeerHeartbeat.ShouldAdoptTerm(node.Term, term))
@@ -508,6 +514,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         node.Log.Tick();
         node.CommitIfLeader();
         UpdateRoutes(node);
+        node.Connections.Silent = _silent.Among(node.OtherMembers(), _now);
         bool mayCampaign = MayCampaign(node);
         _bootstrap.StartIfReady(node, Commit, mayCampaign);
         if (!node.IsStarted)
@@ -530,7 +537,6 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
         }
 
         _standby.Apply(node, Leader.IsNone ? null : Term, mayCampaign || _leadership is not null, _now);
-        StepDownIfReady();
     }
 
     private void StepDownIfReady()

@@ -1,3 +1,4 @@
+using DotNext.Net.Cluster.Consensus.Raft;
 using Microsoft.Extensions.Logging;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -11,6 +12,9 @@ namespace RaftSim.DotNext;
 /// </summary>
 public sealed class DotNextEngine : IRaftEngine
 {
+    // The guards in DESIGN.md rely on the behaviour of this version. NuGet only warns if a program references another one.
+    private const string TestedVersion = "6.12.2";
+
     private static readonly RaftServerOptions _defaults = new();
 
     // DotNext takes the upper bound, which is twice the election timeout, in milliseconds as an Int32.
@@ -30,6 +34,9 @@ public sealed class DotNextEngine : IRaftEngine
 
     /// <summary>The protocol level that servers announce. Tests lower it to emulate an earlier release.</summary>
     internal ulong ProtocolLevel { get; init; } = PeerHeartbeat.LoggedListLevel;
+
+    /// <summary>The version of DotNext.Net.Cluster in this process. Tests replace it.</summary>
+    internal string LoadedVersion { get; init; } = typeof(RaftCluster).Assembly.GetName().Version?.ToString(3) ?? "unknown";
 
     /// <inheritdoc/>
     public IReadOnlyList<string> Problems(RaftServerOptions options)
@@ -55,6 +62,11 @@ public sealed class DotNextEngine : IRaftEngine
     public IOpenEngine Open(EngineServices services)
     {
         ArgumentNullException.ThrowIfNull(services);
+        if (LoadedVersion is not TestedVersion)
+        {
+            EngineLog.UntestedVersion(EngineLog.LoggerOf(services), services.Name, LoadedVersion, TestedVersion);
+        }
+
         if (services.ServerFiles is { } server)
         {
             LogMigration.Run(Path.GetDirectoryName(services.Folder)!, server, EngineLog.LoggerOf(services));

@@ -20,4 +20,8 @@ internal static partial class EngineLog
 
     [LoggerMessage(3, LogLevel.Warning, "The disk of {Server} hangs or is full. It steps down if a majority has faster disks")]
     public static partial void DiskHangs(ILogger logger, string server);
+
+    [LoggerMessage(4, LogLevel.Error, "{Server} runs on DotNext.Net.Cluster {Loaded}, but the engine dotnext is safe only with "
+        + "{Tested}. Remove your program's reference to the other version")]
+    public static partial void UntestedVersion(ILogger logger, string server, string loaded, string tested);
 }

@@ -3,9 +3,9 @@ using RaftSim.Raft;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// An out-of-band heartbeat, separate from DotNext's protocol, that a leader or a leaderless server sends to every configured
-/// server. It is addressed by server identity, so it also reaches servers whose node is not running yet. On the wire it is a
-/// <see cref="RaftMessageKind.Heartbeat"/> with repurposed fields; only this type knows the mapping.
+/// An out-of-band heartbeat, separate from DotNext's protocol, that a leader, or a server that misses one, sends to every
+/// configured server. It is addressed by server identity, so it also reaches servers whose node is not running yet. On the wire
+/// it is a <see cref="RaftMessageKind.Heartbeat"/> with repurposed fields; only this type knows the mapping.
 /// </summary>
 internal sealed record PeerHeartbeat
 {

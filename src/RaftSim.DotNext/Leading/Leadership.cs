@@ -24,6 +24,7 @@ internal sealed class Leadership(
 
     // The transfer's target, its deadline, and whether standby requests were sent to the other servers.
     private (ServerId Target, MonoTime Until, bool HasYielded) _transfer;
+    private MonoTime _transferBeganAt;
     private MonoTime? _diskHangsSince;
     private MonoTime _warnAt;
 
@@ -89,20 +90,27 @@ internal sealed class Leadership(
         if (result == ProposeResult.Accepted)
         {
             _transfer = (to, now + _options.ElectionTimeout, false);
+            _transferBeganAt = now;
+            node.ScheduleRound();
         }
 
         return new(result, default, term, to);
     }
 
     /// <summary>
-    /// Returns true once per transfer, when the target has caught up with the whole log. Before that, servers with longer logs
-    /// would not vote for it (dissertation §3.10).
+    /// Returns true once per transfer, when the target has responded and has caught up with the whole log. Before that, it may be
+    /// dead, or servers with longer logs would not vote for it (dissertation §3.10).
     /// </summary>
     public bool TryStepDown(MonoTime now)
     {
         if (_transfer.HasYielded || Membership.IsChangingMembers
             || !Configuration.TryFind(TransferTargetAt(now), out ConfiguredServer target)
-            || !(ProgressOfCandidate(target)?.Match >= node.Log.LastEntryIndex))
+            || ProgressOfCandidate(target) is not { RespondedAt: { } respondedAt } progress)
+        {
+            return false;
+        }
+
+        if (respondedAt <= _transferBeganAt || progress.Match < node.Log.LastEntryIndex)
         {
             return false;
         }
@@ -191,16 +199,16 @@ internal sealed class Leadership(
             ? node.ProgressOf(name)
             : null;
 
-    // Returns the responsive voter with the highest match index.
+    // Returns the responsive voter with the highest match index. In an idle cluster, one that has just died still has that index.
     private ServerId FindTransferTarget(MonoTime now)
     {
-        (ServerId Id, long Match) best = (default, -1);
+        (ServerId Id, (long Match, MonoTime RespondedAt) Rank) best = (default, (-1, default));
         foreach (ConfiguredServer server in Configuration.Servers)
         {
             if (server.Suffrage == Suffrage.Voter && ProgressOfCandidate(server) is { RespondedAt: { } respondedAt } progress
-                && now - respondedAt <= _options.ElectionTimeout && progress.Match > best.Match)
+                && now - respondedAt <= _options.ElectionTimeout && (progress.Match, respondedAt).CompareTo(best.Rank) > 0)
             {
-                best = (server.Id, progress.Match);
+                best = (server.Id, (progress.Match, respondedAt));
             }
         }
 

@@ -141,12 +141,22 @@ internal sealed class DotNextNode : IAsyncDisposable
                         HasLoggedMembers = () => Name is { } name && MayCampaignAs(name),
                         RequestReplicationRound = RequestReplicationRound,
                         Wake = _services.Wake,
+                        Fail = _services.Fail,
                         HigherTermSeen = higher => _ = ObserveTermAsync(higher),
                     };
                 }
 
                 return _replicators;
             }
+        }
+    }
+
+    /// <summary>Returns the data directory ids of the other members in use; none for a member without a route.</summary>
+    public IEnumerable<DiskId> OtherMembers()
+    {
+        foreach (string member in MemberNames.Where(member => !string.Equals(member, Name, StringComparison.Ordinal)))
+        {
+            yield return Connections.Routes.Find(member)?.Disk ?? default;
         }
     }
 
@@ -346,8 +356,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         return true;
     });
 
-    // DotNext reports lost leadership or an unresponsive member with many exception types, so any exception just means that the
-    // action failed. Node failures surface in IsLeaderIn. The server loop is signaled on completion.
+    // DotNext reports lost leadership or an unresponsive member with many exception types, so any but a broken invariant just
+    // means that the action failed. Node failures surface in IsLeaderIn. The server loop is signaled on completion.
     private Task<bool> TryAsync(Func<Task<bool>> action)
     {
         Task<bool> attempt = RunAsync();
@@ -360,6 +370,11 @@ internal sealed class DotNextNode : IAsyncDisposable
             try
             {
                 return await action().ConfigureAwait(false);
+            }
+            catch (InvariantException e)
+            {
+                _services.Fail(e);
+                return false;
             }
             catch (Exception)
             {

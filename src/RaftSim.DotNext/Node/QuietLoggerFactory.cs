@@ -4,7 +4,7 @@ namespace RaftSim.DotNext;
 
 /// <summary>
 /// Creates loggers that lower DotNext's messages below critical to debug level. DotNext logs a warning on every heartbeat to an
-/// unresponsive member, which the server already reports once.
+/// unresponsive member, which the server already reports once. A message with a broken invariant becomes critical.
 /// </summary>
 internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
 {
@@ -25,7 +25,8 @@ internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactor
             where TState : notnull =>
             logger.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(Lowered(logLevel));
+        // Only Log sees the exception.
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning || logger.IsEnabled(Lowered(logLevel));
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -34,12 +35,15 @@ internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactor
             Exception? exception,
             Func<TState, Exception?, string> formatter)
         {
-            LogLevel lowered = Lowered(logLevel);
-            if (logger.IsEnabled(lowered))
+            LogLevel level = IsBrokenInvariant(exception) ? LogLevel.Critical : Lowered(logLevel);
+            if (logger.IsEnabled(level))
             {
-                logger.Log(lowered, eventId, state, exception, formatter);
+                logger.Log(level, eventId, state, exception, formatter);
             }
         }
+
+        private static bool IsBrokenInvariant(Exception? exception) =>
+            exception is not null && (exception is InvariantException || IsBrokenInvariant(exception.InnerException));
 
         private static LogLevel Lowered(LogLevel level) =>
             level is LogLevel.Information or LogLevel.Warning or LogLevel.Error ? LogLevel.Debug : level;

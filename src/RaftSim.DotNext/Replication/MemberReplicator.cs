@@ -177,6 +177,11 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         {
             return null;
         }
+        catch (InvariantException e)
+        {
+            all.Fail(e);
+            return null;
+        }
     }
 
     private void RecordResponse(long term, long ackedIndex, long read)

@@ -52,6 +52,9 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     /// <summary>Signals the server that entries are committed or reads are confirmed.</summary>
     public required Action Wake { get; init; }
 
+    /// <summary>Stops the server, for an error in a task that nothing awaits.</summary>
+    public required Action<Exception> Fail { get; init; }
+
     /// <summary>Called when a member has responded with a higher term.</summary>
     public required Action<long> HigherTermSeen { get; init; }
 

@@ -32,6 +32,15 @@ internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
         }
     }
 
+    /// <summary>Begins an attempt for a later call of <see cref="ConnectAsync"/>, unless there is one.</summary>
+    public void ConnectInBackground(TKey key, Func<CancellationToken, Task<Stream>> dial)
+    {
+        if (!_abandoned.ContainsKey(key))
+        {
+            _ = KeepAsync(key, DialAsync(dial));
+        }
+    }
+
     /// <summary>Closes the unclaimed connections, each as soon as its attempt has ended.</summary>
     public void Dispose() => _disposed.TrySetResult();
 

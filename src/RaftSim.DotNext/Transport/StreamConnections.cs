@@ -27,6 +27,7 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
 
     private readonly BackgroundDialer<(Route Route, ServerAddress MovedTo)> _dialer = new(timeouts.Connect);
     private volatile Routes _routes = new([], default);
+    private volatile IReadOnlyList<DiskId> _silent = [];
 
     /// <summary>The timeouts.</summary>
     public RpcTimeouts Timeouts => timeouts;
@@ -41,6 +42,13 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         set => _routes = value;
     }
 
+    /// <summary>The <see cref="SilentMembers"/>, to which new requests fail at once. Any thread may set this.</summary>
+    public IReadOnlyList<DiskId> Silent
+    {
+        get => _silent;
+        set => _silent = value;
+    }
+
     /// <inheritdoc/>
     public async ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
@@ -48,10 +56,17 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         Routes routes = Routes;
         Route route = routes.Find(name) ?? throw new IOException($"the member {name} is not in the configuration");
         RequireCurrent(route);
-        Stream stream = await _dialer
-            .ConnectAsync((route, routes.MovedTo), token => DialAsync(route, routes.MovedTo, token), cancellationToken)
-            .ConfigureAwait(false);
-        return new StreamConnection(new(stream, timeouts, isClient: true) { BeforeWrite = () => RequireCurrent(route) });
+        if (Silent.Contains(route.Disk))
+        {
+            // It may only be distant, and the next campaign may need it.
+            _dialer.ConnectInBackground((route, routes.MovedTo), Dial);
+            throw SilenceOf(route);
+        }
+
+        Stream stream = await _dialer.ConnectAsync((route, routes.MovedTo), Dial, cancellationToken).ConfigureAwait(false);
+        return new StreamConnection(new(stream, timeouts, isClient: true) { BeforeWrite = () => RequireUsable(route) });
+
+        Task<Stream> Dial(CancellationToken token) => DialAsync(route, routes.MovedTo, token);
     }
 
     /// <inheritdoc/>
@@ -71,6 +86,17 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, disk.High);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes.AsSpan(sizeof(ulong)), disk.Low);
         return bytes;
+    }
+
+    private static IOException SilenceOf(Route route) => new($"the member {route.Name} does not respond to heartbeats");
+
+    private void RequireUsable(Route route)
+    {
+        RequireCurrent(route);
+        if (Silent.Contains(route.Disk))
+        {
+            throw SilenceOf(route);
+        }
     }
 
     // DotNext keeps a connection for as long as its name is a member, even if it has skipped a list without that name.

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
@@ -28,6 +29,21 @@ public sealed class EngineSettingsTests
         apply.Open();
         ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(TestBed.Timeout);
         AssertEach(accepted, static reply => Assert.IsType<CommandReply>(reply));
+    }
+
+    [Fact]
+    public async Task Only_another_version_of_DotNext_is_logged_as_an_error()
+    {
+        ListeningLogger logger = new();
+        using LoggerFactory loggers = new([logger.AsProvider()]);
+        await using EngineHost host = new(1);
+
+        await new DotNextEngine().Open(host.Services with { Loggers = loggers }).DisposeAsync();
+        Assert.Empty(logger.Lines);
+
+        await new DotNextEngine { LoadedVersion = "7.0.0" }.Open(host.Services with { Loggers = loggers }).DisposeAsync();
+        Assert.StartsWith(
+            "Error: s1 runs on DotNext.Net.Cluster 7.0.0, but", Assert.Single(logger.Lines), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -31,6 +31,10 @@ public sealed class LeadershipTransferTests
 
         Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
         cluster.Step();
+
+        // As if it had responded to a probe, which does not wait for its disk.
+        cluster.Leader.Node.ProgressOf(cluster[2].Name)!.RecordResponse(ackedIndex: 0);
+        cluster.Step();
         AssertStillLeads(cluster);
 
         cluster.OpenGates();
@@ -40,6 +44,38 @@ public sealed class LeadershipTransferTests
             [(RaftMessageKind.TimeoutNow, cluster[2].Id, term), (RaftMessageKind.StandBy, cluster[3].Id, term)],
             TransferMessages(cluster));
         Assert.Equal((true, false), (cluster.Leader.Node.IsStandby, cluster[2].Node.IsStandby));
+    }
+
+    [Fact]
+    public async Task A_leader_stays_if_the_target_has_its_whole_log_but_no_longer_responds()
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
+        await cluster.BlockRequestsAsync(2);
+
+        // Its last response comes between the leader's last tick and the transfer.
+        cluster.Advance(Duration.Milliseconds(1));
+        cluster.Leader.Node.ProgressOf(cluster[2].Name)!.RecordResponse(ackedIndex: 0);
+        cluster.Advance(Duration.Milliseconds(1));
+        Transfer(cluster, 2);
+        await cluster.AwaitRequestsAsync(3);
+        AssertStillLeads(cluster);
+
+        cluster.Advance(_timeout);
+        await cluster.AwaitRequestsAsync(3);
+        await cluster.CommitAsync(cluster.Propose());
+        AssertStillLeads(cluster);
+    }
+
+    [Theory]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    public async Task Among_equal_logs_the_successor_is_the_voter_that_has_responded_last(int stopped, int expected)
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
+        await cluster.BlockRequestsAsync(stopped);
+        await cluster.AwaitRequestsAsync(expected);
+
+        Assert.Equal(cluster[expected].Id, Transfer(cluster, null).Server);
     }
 
     [Fact]
@@ -85,8 +121,9 @@ public sealed class LeadershipTransferTests
         cluster.Advance(_timeout / 10);
         cluster.Step();
 
-        Assert.False(cluster.Leader.Node.IsLeaderIn(1));
+        Assert.False(cluster.Leader.Engine.TransferTarget.IsNone);
         await cluster.UntilAsync(() => TransferMessages(cluster).Any());
+        Assert.False(cluster.Leader.Node.IsLeaderIn(1));
         Assert.Single(cluster.Logger.Lines, line => line.StartsWith("Warning: The disk of s1 hangs", StringComparison.Ordinal));
     }
 
@@ -168,6 +205,7 @@ public sealed class LeadershipTransferTests
         Assert.False(leadership.TryStepDown(now));
 
         leadership.BeginTransfer(cluster[2].Id, now);
+        await cluster.AwaitRequestsAsync(2);
 
         Assert.Equal((true, false), (leadership.TryStepDown(now), leadership.TryStepDown(now)));
         Assert.Equal(cluster[2].Id, leadership.TransferTargetAt(now + _timeout + Duration.Seconds(1)));
@@ -217,7 +255,7 @@ public sealed class LeadershipTransferTests
         await cluster.UntilAsync(() => cluster.Leader.Node.ProgressOf(cluster[2].Name)?.Match == (long)reserved.Previous.Value);
 
         Assert.Equal(ProposeResult.Accepted, Transfer(cluster, 2).Result);
-        cluster.Step();
+        await cluster.AwaitRequestsAsync(2);
 
         AssertStillLeads(cluster);
     }

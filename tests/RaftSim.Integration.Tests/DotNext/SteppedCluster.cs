@@ -147,11 +147,11 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     public void Step()
     {
         Advance(_step);
-        foreach (SteppedServer sender in _servers)
+        foreach (SteppedServer sender in _servers.Where(static server => !server.IsFrozen))
         {
             foreach (RaftMessage message in sender.Step(Now))
             {
-                _servers.Find(server => server.Id == message.To)?.Engine
+                _servers.Find(server => server.Id == message.To && !server.IsFrozen)?.Engine
                     .Receive(message with { Disk = EngineHost.DiskOf(sender.Host.Number) }, Now);
             }
         }

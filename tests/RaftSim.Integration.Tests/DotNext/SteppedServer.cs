@@ -33,6 +33,9 @@ internal sealed class SteppedServer
     /// <summary>Whether the state machine keeps up with the delivered entries.</summary>
     public bool Applies { get; set; } = true;
 
+    /// <summary>Whether its server loop is stopped, and the messages to it are lost. DotNext's threads continue.</summary>
+    public bool IsFrozen { get; set; }
+
     public List<RaftMessage> Sent { get; } = [];
 
     public List<LogEntry> Delivered { get; } = [];

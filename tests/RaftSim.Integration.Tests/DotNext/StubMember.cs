@@ -24,6 +24,7 @@ internal class StubMember : DispatchProxy, ILogEntryConsumer<IRaftLogEntry, Resu
         MemberReplicators all = new(leader.Log, term, leader.Options, static () => default)
         {
             Members = () => members, RequestReplicationRound = () => { }, Wake = () => { }, HigherTermSeen = _ => { },
+            Fail = leader.Services.Fail,
             HasLoggedMembers = () => true,
         };
         foreach ((int index, StubMember member) in members.Cast<StubMember>().Index())
