@@ -8,16 +8,16 @@ namespace RaftSim.Integration.Tests.DotNext;
 [Deterministic]
 public sealed class ReplicaLogModelTests
 {
-    public enum Step { Append, Replace, Duplicate, AppendAsLeader, Commit, TakeSnapshot, InstallSnapshot, Restart }
+    public enum Operation { Append, Replace, Duplicate, AppendAsLeader, Commit, TakeSnapshot, InstallSnapshot, Restart }
 
     [Property(Replay = "1,7", QuietOnSuccess = true, MaxTest = 500)]
-    public async Task Every_derived_value_follows_from_the_entries((Step Step, byte Position, byte Content)[] steps)
+    public async Task Every_derived_value_follows_from_the_entries((Operation Operation, byte Position, byte Content)[] steps)
     {
         await using EngineHost host = EngineHost.WithNode(static options => options with { TrailingEntries = 0 });
         ListLog model = new(host);
-        foreach ((Step step, byte position, byte content) in steps)
+        foreach ((Operation operation, byte position, byte content) in steps)
         {
-            await model.RunAsync(step, position, content);
+            await model.RunAsync(operation, position, content);
             host.Sync();
             model.AssertSame();
         }
@@ -37,38 +37,38 @@ public sealed class ReplicaLogModelTests
 
         private LogEntry[] MemberLists => [.. _entries.Where(static entry => EntryKinds.IsMemberList(entry))];
 
-        public async Task RunAsync(Step step, byte position, byte content)
+        public async Task RunAsync(Operation operation, byte position, byte content)
         {
             int uncommitted = _entries.Count - _commit;
             int kept = _commit + (position % (uncommitted + 1));
-            switch (step)
+            switch (operation)
             {
-                case Step.Append:
+                case Operation.Append:
                     Receive(_entries.Count, content);
                     break;
-                case Step.Replace:
+                case Operation.Replace:
                     _term++;
                     Receive(kept, content);
                     break;
-                case Step.Duplicate:
+                case Operation.Duplicate:
                     Log.AppendAsFollower([.. _entries.Skip(position % (_entries.Count + 1)).Take(content % 4)]);
                     break;
-                case Step.AppendAsLeader:
+                case Operation.AppendAsLeader:
                     host.Lead((long)++_term);
                     _entries.Add(NextEntry(content % 3));
                     Log.AppendAsLeader(new(_term), _entries[^1].Kind, new Proposal(_entries[^1].Payload));
                     break;
-                case Step.Commit:
+                case Operation.Commit:
                     _commit = kept;
                     Log.CommitAsFollower(_commit);
                     break;
-                case Step.TakeSnapshot when ServerCommit > (int)(_snapshot?.Index.Value ?? 0):
+                case Operation.TakeSnapshot when ServerCommit > (int)(_snapshot?.Index.Value ?? 0):
                     StoreSnapshot(ServerCommit);
                     break;
-                case Step.InstallSnapshot:
+                case Operation.InstallSnapshot:
                     InstallSnapshot(kept + 1, continuesLog: content % 2 == 0);
                     break;
-                case Step.Restart:
+                case Operation.Restart:
                     // The second tick makes the commit index durable.
                     Log.Tick();
                     Log.Tick();

@@ -126,7 +126,7 @@ internal static class ClusterAssumptions
         yield return report.Engine switch
         {
             "" or "builtin" => "",
-            "dotnext" => "The built-in engine is simulated. With dotnext, an election takes about 1 s longer.",
+            "dotnext" => "The built-in engine is simulated. With dotnext, an election after a crash takes about 1 s longer.",
             _ => $"The built-in engine is simulated, not {report.Engine}.",
         };
     }

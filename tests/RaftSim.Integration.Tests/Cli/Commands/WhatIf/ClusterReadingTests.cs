@@ -187,7 +187,7 @@ public sealed class ClusterReadingTests
 
     [Theory]
     [InlineData("builtin", "Autopilot only checks health")]
-    [InlineData("dotnext", "With dotnext, an election takes")]
+    [InlineData("dotnext", "With dotnext, an election after a crash takes")]
     public async Task A_RaftSim_server_reports_its_timing_and_its_engine(string engine, string assumed)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
