@@ -38,7 +38,7 @@ public sealed class LeadershipTransferTests
         AssertStillLeads(cluster);
 
         cluster.OpenGates();
-        await cluster.UntilAsync(() => cluster[3].Node.IsStandby && cluster[2].IsStarted);
+        await cluster.UntilAsync(() => TransferMessages(cluster).Any() && cluster[3].Node.IsStandby && cluster[2].IsStarted);
         Term term = cluster.Leader.Engine.Term;
         Assert.Equal(
             [(RaftMessageKind.TimeoutNow, cluster[2].Id, term), (RaftMessageKind.StandBy, cluster[3].Id, term)],
@@ -88,7 +88,8 @@ public sealed class LeadershipTransferTests
 
         Transfer(cluster, 2);
 
-        await cluster.UntilAsync(() => cluster[3].Node.IsStandby);
+        // A server that was just promoted may still be in standby.
+        await cluster.UntilAsync(() => TransferMessages(cluster).Any() && cluster[3].Node.IsStandby);
         Assert.Equal([(RaftMessageKind.StandBy, cluster[3].Id, cluster.Leader.Engine.Term)], TransferMessages(cluster));
     }
 
