@@ -18,11 +18,12 @@ internal sealed class ApplyStage : IApplyStage
     private readonly WorkQueue<Job> _queue = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // The apply thread captures and releases snapshots, and pool threads read them, one at a time. A read can be slow, so only
-    // the release of the same snapshot waits for it. Lock order: _readLock, then _sourcesLock.
+    // The apply thread captures and releases snapshots, and other threads read them, one at a time. A read can be slow, so an
+    // export that is being read is released later. Lock order: _readLock, then _sourcesLock.
     private readonly Lock _readLock = new();
     private readonly Lock _sourcesLock = new();
     private ulong _readingSnapshot;
+    private SnapshotOp? _deferredRelease;
     private readonly Thread _thread;
     private ulong _polledRestore;
     private volatile bool _isStopping;
@@ -323,8 +324,15 @@ internal sealed class ApplyStage : IApplyStage
             {
                 return _runner.CarryOut(op);
             }
+
+            if (_runner.IsExport(op.Number))
+            {
+                _deferredRelease = op;
+                return null;
+            }
         }
 
+        // The leader's snapshot replaces this server's own, which must be released before the state machine restores.
         lock (_readLock)
         {
             return _runner.CarryOut(op);
@@ -347,6 +355,11 @@ internal sealed class ApplyStage : IApplyStage
             lock (_sourcesLock)
             {
                 _readingSnapshot = 0;
+                if (_deferredRelease is { } release)
+                {
+                    _deferredRelease = null;
+                    Submit(release);
+                }
             }
         }
 

@@ -147,6 +147,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
     }
 
+    /// <summary>Whether a captured state is an operator's export, as opposed to the server's own snapshot.</summary>
+    internal bool IsExport(ulong number) => _exports.ContainsKey(number);
+
     /// <summary>Returns a captured state; <see langword="null"/> if it was released.</summary>
     internal ISnapshotSource? SourceOf(ulong number) =>
         _captured?.Number == number ? _captured.Value.Source : _exports.GetValueOrDefault(number);

@@ -1,3 +1,6 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftSim.Server;
 using static RaftSim.Core.Tests.Server.Shapes;
@@ -22,6 +25,41 @@ public sealed partial class LargeStateTests
 
         Assert.Equal(created, Probe.Created);
         Assert.InRange(probes.Sum(probe => probe.Reads), Entries, Entries * 11 / 10);
+    }
+
+    [Fact]
+    public void The_check_allocates_little_more_than_one_copy_even_if_that_has_another_hash_order()
+    {
+        IEnumerable<KeyValuePair<string, Label>> entries =
+            Enumerable.Range(0, Entries * 4).Select(key => KeyValuePair.Create($"{key}", new Label($"label {key}")));
+        ConcurrentDictionary<string, Label> oversized = new(concurrencyLevel: 1, capacity: Entries * 40 + 1);
+        entries.ToList().ForEach(entry => oversized[entry.Key] = entry.Value);
+
+        Assert.InRange(AllocatedCopies(entries.ToDictionary()), 1, 1.1);
+        Assert.InRange(AllocatedCopies(oversized), 1, 1.1);
+    }
+
+    [Theory]
+    [InlineData("""{"a":[1,2],"b":{"c":"d","e":null}}""", """{"b":{"e":null,"c":"d"},"a":[1,2]}""", true)]
+    [InlineData("""{"a":[1,2]}""", """{"a":[2,1]}""", false)]
+    [InlineData("""{"a":1,"b":2}""", """{"a":2,"b":1}""", false)]
+    [InlineData("""{"a":{"x":1},"b":{"y":1}}""", """{"a":{"y":1},"b":{"x":1}}""", false)]
+    [InlineData("""{"a":1,"a":1}""", """{"a":1}""", false)]
+    [InlineData("[[1],[]]", "[[],[1]]", false)]
+    [InlineData("[]", "{}", false)]
+    [InlineData("12", "\"12\"", false)]
+    [InlineData("12", "12", true)]
+    [InlineData("/* saved */ [1,2,]", "[1,/* loaded */2]", true)]
+    public void The_digest_of_a_copy_ignores_only_the_order_of_keys(string saved, string loaded, bool isEqual)
+    {
+        JsonDigestWriter writer = new(depthMax: 0);
+        foreach (byte next in Encoding.UTF8.GetBytes(loaded))
+        {
+            writer.GetSpan(1)[0] = next;
+            writer.Advance(1);
+        }
+
+        Assert.Equal(isEqual, writer.Complete() == JsonDigestWriter.Of(Encoding.UTF8.GetBytes(saved), depthMax: 0));
     }
 
     [Fact]
@@ -106,6 +144,21 @@ public sealed partial class LargeStateTests
         Assert.Contains("State[\"a\ufffd\"] is not loaded, or shares its JSON key", error, StringComparison.Ordinal);
     }
 
+    // What the check allocates, relative to deserializing the state.
+    private static double AllocatedCopies<T>(T state)
+    {
+        StateHolder<T> machine = new(state, LargeJson.Default);
+        byte[] json = Encoding.UTF8.GetBytes(machine.TakeSnapshot());
+        JsonSerializer.Deserialize(json, typeof(T), LargeJson.Default);
+        using ISnapshotSource source = ((IStateMachine)machine).Capture()!;
+
+        long start = GC.GetAllocatedBytesForCurrentThread();
+        source.Read(new byte[1]);
+        long checkEnd = GC.GetAllocatedBytesForCurrentThread();
+        JsonSerializer.Deserialize(json, typeof(T), LargeJson.Default);
+        return (double)(checkEnd - start) / (GC.GetAllocatedBytesForCurrentThread() - checkEnd);
+    }
+
     private static void AssertNamed<T>(Func<T> ordinary, T odd, string error)
     {
         Dictionary<string, T> state = Enumerable.Range(0, Entries).ToDictionary(key => $"{key}", _ => ordinary());
@@ -135,6 +188,8 @@ public sealed partial class LargeStateTests
         }
     }
 
+    private sealed record Label(string Text);
+
     private sealed record Loan(long Amount)
     {
         public long Left = Amount;
@@ -160,6 +215,7 @@ public sealed partial class LargeStateTests
     private sealed partial class StrictJson : JsonSerializerContext;
 
     [JsonSerializable(typeof(List<Loan>)), JsonSerializable(typeof(Lease))]
+    [JsonSerializable(typeof(Dictionary<string, Label>)), JsonSerializable(typeof(ConcurrentDictionary<string, Label>))]
     [JsonSerializable(typeof(List<Probe>)), JsonSerializable(typeof(Dictionary<string, PublicField>))]
     [JsonSerializable(typeof(Dictionary<string, Animal>)), JsonSerializable(typeof(Dictionary<string, Omitted>))]
     [JsonSerializable(typeof(Dictionary<string, double>)), JsonSerializable(typeof(Dictionary<string, string>))]

@@ -46,6 +46,28 @@ public sealed class ApplyStageTests
         await stage.Ended.WaitAsync(TestBed.Timeout);
     }
 
+    // A typed state is checked in its first read, which takes seconds, and the client of a backup may give up meanwhile.
+    [Fact]
+    public async Task Commands_do_not_wait_for_the_release_of_an_export_that_is_being_read()
+    {
+        using BusyMachine machine = new() { ReadsSlowly = true };
+        ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
+        stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
+        await machine.HasCaptured.Task.WaitAsync(TestBed.Timeout);
+        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
+        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
+
+        stage.Submit(new SnapshotOp(1, SnapshotOpKind.Release));
+        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
+        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
+
+        Assert.False(machine.ReleasingThread.Task.IsCompleted);
+        machine.MayEnd.Set();
+        Assert.Equal("apply s1", await machine.ReleasingThread.Task.WaitAsync(TestBed.Timeout));
+        stage.Stop();
+        await stage.Ended.WaitAsync(TestBed.Timeout);
+    }
+
     private sealed class BusyMachine : IStateMachine, ISnapshotSource
     {
         public TaskCompletionSource HasBegun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -53,6 +75,8 @@ public sealed class ApplyStageTests
         public TaskCompletionSource HasRead { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource HasCaptured { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource<string?> ReleasingThread { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public ManualResetEventSlim MayEnd { get; } = new();
 
@@ -81,8 +105,6 @@ public sealed class ApplyStageTests
             return 0;
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() => ReleasingThread.TrySetResult(Thread.CurrentThread.Name);
     }
 }

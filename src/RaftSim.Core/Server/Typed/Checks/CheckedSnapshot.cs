@@ -107,12 +107,22 @@ internal sealed class CheckedSnapshot<TState>(
 
         if (_shape is not null)
         {
-            return SnapshotComparison.Compare(snapshot, serializer.ToBytes(copy), _shape);
+            // The comparison names the difference, but it needs more memory than the copy.
+            return DiffersOnlyInKeyOrder(copy, _shape.Info.Options.MaxDepth)
+                ? null
+                : SnapshotComparison.Compare(snapshot, serializer.ToBytes(copy), _shape);
         }
 
         // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
         ulong? saved = LacksCaches ? null : Digest.OfJson(snapshot.Span);
         bool isSame = saved is null || saved == Digest.OfJson(serializer.ToBytes(copy));
         return isSame ? null : " is saved as other JSON once it is loaded";
+    }
+
+    private bool DiffersOnlyInKeyOrder(TState copy, int depthMax)
+    {
+        JsonDigestWriter savedAgain = new(depthMax);
+        serializer.Write(copy, savedAgain);
+        return savedAgain.Complete() == JsonDigestWriter.Of(snapshot.Span, depthMax);
     }
 }
