@@ -27,6 +27,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     // Whether the next commit index comes from a leader's message. DotNext's last round may still call while the node stores a
     // higher term or stops, so neither the term nor the node's state can tell.
     private volatile bool _follows;
+    private volatile bool _isStoringOwnVote;
 
     private AuditTrail()
         : base(null!, null!)
@@ -35,7 +36,9 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
 
     long IPersistentState.Term => Log.Term;
 
-    int IPersistentState.Version => 0;
+    // DotNext refuses a pre-vote from a higher version. A candidate asks for votes only when its own is durable, and a server
+    // that got its pre-vote until then would split the vote.
+    int IPersistentState.Version => _isStoringOwnVote ? -1 : 0;
 
     bool IAuditTrail.IsLogEntryLengthAlwaysPresented => true;
 
@@ -71,6 +74,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
         long term = Log.Term + 1;
         _follows = false;
         bool isEligible = _node.UsesStoredMembers;
+        _isStoringOwnVote = true;
         Log.SetHardState(term, EngineState.VoteFor(member));
 
         // Cancelled when the node stops. DotNext would log an exception as critical, so the campaign goes on, but cannot win.
@@ -78,6 +82,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(token, _node.Stopping);
         Task durable = Log.WhenDurableAsync(0, stopping.Token).AsTask();
         await durable.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _isStoringOwnVote = false;
         if (isEligible && durable.IsCompletedSuccessfully)
         {
             Volatile.Write(ref _eligibleTerm, term);
@@ -89,6 +94,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     // The term need not be durable before the vote or the acknowledgement that follows.
     ValueTask IPersistentState.UpdateTermAsync(long term, bool resetLastVote, CancellationToken token)
     {
+        Log.DeferNextWrite();
         MemberAdvertisement.PrepareForTerm(_node, term);
         Log.SetHardState(term, resetLastVote ? default : Log.Vote);
         return ValueTask.CompletedTask;

@@ -9,6 +9,7 @@ internal sealed partial class ReplicaLog
     private EngineState _written;
     private long _commitDue;
     private long _commitAtTick;
+    private int _deferredTicks;
 
     // When the disk last began or completed a write.
     private MonoTime _progressAt;
@@ -38,6 +39,11 @@ internal sealed partial class ReplicaLog
     /// <summary>Waits until term, vote, member list and the entries through an index are durable.</summary>
     public ValueTask WhenDurableAsync(long index, CancellationToken token)
     {
+        lock (_gate)
+        {
+            _deferredTicks = 0;
+        }
+
         ValueTask durable = WhenAsync(
             static (log, index) => log._durability.HardStateIsDurable && log._durability.DurableIndex >= index,
             IndexOf(index),
@@ -50,11 +56,27 @@ internal sealed partial class ReplicaLog
         return durable;
     }
 
+    /// <summary>
+    /// Defers the next batch until something waits for it, or for one full tick. A new term then shares its sync with the vote
+    /// that follows. On a slow disk, the request for that vote would time out during a second sync.
+    /// </summary>
+    public void DeferNextWrite()
+    {
+        lock (_gate)
+        {
+            _deferredTicks = 2;
+        }
+    }
+
     /// <summary>Lets the commit index get a batch of its own if none has carried it since the previous call.</summary>
     public void Tick()
     {
-        _commitDue = _commitAtTick;
-        _commitAtTick = LastCommittedEntryIndex;
+        lock (_gate)
+        {
+            _commitDue = _commitAtTick;
+            _commitAtTick = LastCommittedEntryIndex;
+            _deferredTicks = Math.Max(0, _deferredTicks - 1);
+        }
     }
 
     /// <inheritdoc cref="Ready.Write"/>
@@ -63,7 +85,8 @@ internal sealed partial class ReplicaLog
         lock (_gate)
         {
             bool isIdle = _durability.Durable == _durability.Issued;
-            if (!_durability.HasWork(_log.LastIndex) && !(isIdle && _written.Commit < _commitDue))
+            bool hasWork = _durability.HasWork(_log.LastIndex) || (isIdle && _written.Commit < _commitDue);
+            if (!hasWork || _deferredTicks > 0)
             {
                 return null;
             }

@@ -96,7 +96,7 @@ public sealed class ReplicaLogTests
     {
         await using EngineHost host = WithNode();
         ClusterMemberId candidate = ClusterMemberId.FromEndPoint(MemberList.EndPointOf(NameOf(2)));
-        await host.Node.Trail.UpdateTermAsync(5, resetLastVote: true, CancellationToken.None);
+        host.Log.SetHardState(5, default);
         host.Write();
 
         Task pending = call switch
@@ -111,6 +111,23 @@ public sealed class ReplicaLogTests
         await host.CrashAsync();
         IPersistentState stored = host.Node.Trail;
         Assert.Equal((term, true, mayVoteAgain), (stored.Term, stored.IsVotedFor(candidate), stored.IsVotedFor(default)));
+    }
+
+    [Fact]
+    public async Task A_new_term_is_written_with_the_vote_that_follows_or_after_a_full_tick()
+    {
+        await using EngineHost host = WithNode();
+        await host.Node.Trail.UpdateTermAsync(5, resetLastVote: true, CancellationToken.None);
+        Assert.False(host.Write());
+        Task vote = host.Node.Trail.UpdateVotedForAsync(default, CancellationToken.None).AsTask();
+        Assert.True(host.Write());
+        await host.SyncAsync(vote);
+
+        await host.Node.Trail.UpdateTermAsync(6, resetLastVote: true, CancellationToken.None);
+        host.Log.Tick();
+        Assert.False(host.Write());
+        host.Log.Tick();
+        Assert.True(host.Write());
     }
 
     [Theory]
