@@ -254,6 +254,9 @@ public sealed class ServerNode
     /// <inheritdoc cref="SnapshotTaker.Failure"/>
     internal string? SnapshotFailure => _snapshots.Failure;
 
+    /// <inheritdoc cref="Snapshots.IsPending"/>
+    internal bool HasPendingSnapshot => _snapshots.IsPending;
+
     /// <inheritdoc cref="LeaderAutopilot.Commits"/>
     internal RecentCommits Commits => _leadership.Autopilot.Commits;
 

@@ -209,7 +209,8 @@ public sealed partial class ServerHost
             || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
             || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
             || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
-            || last.HasApplyBacklog != raft.HasApplyBacklog || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure))
+            || last.HasApplyBacklog != raft.HasApplyBacklog || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure)
+            || last.HasPendingSnapshot != _node.HasPendingSnapshot)
         {
             Publish(new ServerStatus
             {
@@ -229,6 +230,7 @@ public sealed partial class ServerHost
                 HasApplyBacklog = raft.HasApplyBacklog,
                 Divergence = _node.Divergence,
                 SnapshotFailure = _node.SnapshotFailure,
+                HasPendingSnapshot = _node.HasPendingSnapshot,
                 ConfigurationIndex = now.ConfigurationIndex,
                 Configuration = now.Configuration,
             });

@@ -60,6 +60,9 @@ public sealed record ServerStatus
     /// <summary>Why its state machine has failed the latest snapshot; <see langword="null"/> if it has not.</summary>
     internal string? SnapshotFailure { get; init; }
 
+    /// <summary>Whether it is taking, fetching or restoring a snapshot.</summary>
+    internal bool HasPendingSnapshot { get; init; }
+
     /// <summary>The index of the latest configuration in its log; 0 for none.</summary>
     public LogIndex ConfigurationIndex { get; init; }
 

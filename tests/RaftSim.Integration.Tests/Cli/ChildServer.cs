@@ -106,8 +106,8 @@ internal sealed class ChildServer : IAsyncDisposable
             .Where(IsFree).Take(count),
     ];
 
-    /// <summary>Whether a reply of the API only says that there was no leader, or that it was lost meanwhile.</summary>
-    public static bool LacksLeader(string reply) => Array.Exists(
+    /// <summary>False if a reply of the API only says that there was no leader, or that it was lost meanwhile.</summary>
+    public static bool HasLeader(string reply) => !Array.Exists(
         ["No cluster leader", "Not ready to serve consistent reads", "outcome unknown", "the query timed out"],
         text => reply.Replace("rpc error: ", "", StringComparison.Ordinal).StartsWith(text, StringComparison.Ordinal));
 
@@ -115,7 +115,7 @@ internal sealed class ChildServer : IAsyncDisposable
     public async Task KillAsync()
     {
         _process.Kill();
-        await _process.WaitForExitAsync().WaitAsync(TestBed.Timeout);
+        await _process.WaitForExitAsync().DefaultTimeout();
     }
 
     /// <summary>Sends SIGTERM, and returns the exit code.</summary>
@@ -145,13 +145,13 @@ internal sealed class ChildServer : IAsyncDisposable
     public static async Task SignalAsync(string id, string signal)
     {
         using Process kill = Process.Start("sh", ["-c", $"kill -s {signal} {id}"]);
-        await kill.WaitForExitAsync().WaitAsync(TestBed.Timeout);
+        await kill.WaitForExitAsync().DefaultTimeout();
     }
 
     /// <summary>Waits until the process ends, and returns the exit code.</summary>
     public async Task<int> EndAsync()
     {
-        await _process.WaitForExitAsync().WaitAsync(TestBed.Timeout);
+        await _process.WaitForExitAsync().DefaultTimeout();
         return _process.ExitCode;
     }
 

@@ -70,7 +70,7 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
     /// <summary>Waits until the screen meets a condition, and returns its text.</summary>
     public async Task<string> WaitForAsync(Func<string, bool> condition)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (true)
         {
             string text = Text;

@@ -16,7 +16,7 @@ internal sealed class InProcess : IAsyncDisposable
         string[] args,
         Func<Terminal, Terminal>? with = null)
     {
-        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : TestBed.Timeout;
+        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : Wait.Timeout;
         Out = new() { Limit = _limit };
         Error = new() { Limit = _limit };
         Terminal terminal = new()

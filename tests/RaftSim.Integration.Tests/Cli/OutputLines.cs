@@ -17,7 +17,7 @@ internal sealed class OutputLines : TextWriter
     public override Encoding Encoding => Encoding.UTF8;
 
     /// <summary>How long to wait for a line.</summary>
-    public TimeSpan Limit { get; init; } = TestBed.Timeout;
+    public TimeSpan Limit { get; init; } = Wait.Timeout;
 
     /// <summary>All text that has been printed so far.</summary>
     public string Text

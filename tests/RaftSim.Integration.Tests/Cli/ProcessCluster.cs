@@ -11,7 +11,7 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class ProcessCluster(string engine) : IAsyncDisposable
 {
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new() { Timeout = TestBed.Timeout };
+    private readonly HttpClient _client = new() { Timeout = Wait.Timeout };
     private readonly ChildServer?[] _servers = new ChildServer?[3];
     private readonly int[] _ports = ChildServer.FreePorts(6);
 
@@ -67,7 +67,7 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     public async Task<Health> HealthAsync(int through, Func<Health, bool> condition)
     {
         using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (true)
         {
             (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
@@ -96,7 +96,7 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
     private async Task<(HttpStatusCode Status, string Text)> AskLeaderAsync(int through, string path, string? body = null)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (true)
         {
             using HttpRequestMessage request = new(
@@ -105,7 +105,7 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
             request.Content = body is null ? null : new StringContent(body);
             using HttpResponseMessage reply = await _client.SendAsync(request, timeout.Token);
             string text = await reply.Content.ReadAsStringAsync(timeout.Token);
-            if (!ChildServer.LacksLeader(text))
+            if (ChildServer.HasLeader(text))
             {
                 Assert.True(reply.StatusCode is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, text);
                 return (reply.StatusCode, text);

@@ -29,7 +29,7 @@ public sealed class BlockedPoolTests
         TaskCompletionSource end = new();
         int before = MinThreads();
         Task[] calls = [.. Enumerable.Range(0, Callers).Select(_ => Task.Run(() => BlockingCall.Wait(end.Task)))];
-        int during = await TestBed.RetryAsync(() => Task.Run(MinThreads), threads => threads < before + Callers);
+        int during = await Wait.UntilAsync(() => Task.Run(MinThreads), threads => threads >= before + Callers);
         end.SetResult();
         await Task.WhenAll(calls);
         Console.WriteLine($"added {during - before}, then {MinThreads() - before}");

@@ -23,7 +23,7 @@ public sealed class ClientConnectionTests
     public async Task A_retry_uses_a_new_connection()
     {
         using RawServer balancer = new((connection, _) => connection == 0 ? "500 No cluster leader" : "200 {}");
-        using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = TestBed.Timeout });
+        using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = Wait.Timeout });
 
         Assert.NotNull(await client.GetVariableAsync("a"));
     }
@@ -33,7 +33,7 @@ public sealed class ClientConnectionTests
     {
         using StoppedServerHandler server = new();
         using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = TestBed.Timeout });
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Wait.Timeout });
 
         await client.GetVariableAsync("a");
 
@@ -45,7 +45,7 @@ public sealed class ClientConnectionTests
     {
         using ResettingHandler server = new();
         using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = TestBed.Timeout });
+            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Wait.Timeout });
 
         // Nothing was sent, so even a check-and-set has a known outcome.
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
@@ -60,7 +60,7 @@ public sealed class ClientConnectionTests
         using RawServer server = new((_, request) =>
             (request.StartsWith("GET", StringComparison.Ordinal) ? 0 : ++deletions) switch { 0 => "200 {}", 1 => null,
                 _ => "409 {}" });
-        using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = TestBed.Timeout });
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = Wait.Timeout });
         await client.GetVariableAsync("a");
 
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
@@ -80,7 +80,7 @@ public sealed class ClientConnectionTests
         TimeSpan timeout = TimeSpan.FromSeconds(seconds);
         using ClusterClient client = new(new ClusterClientOptions
         {
-            Address = "a:1,b:1,c:1", Time = time, Handler = () => servers, RetryTime = locks ? TestBed.Timeout : timeout,
+            Address = "a:1,b:1,c:1", Time = time, Handler = () => servers, RetryTime = locks ? Wait.Timeout : timeout,
         });
         Task call = locks ? client.TryLockAsync("a", timeout) : client.GetVariableAsync("a");
 
@@ -121,12 +121,12 @@ public sealed class ClientConnectionTests
             new(new ClusterClientOptions { Address = $"127.0.0.1:{port}", RetryTime = default, Log = _ => waiting.Release() });
         Task<VariableLock> locking = client.LockAsync("a", new() { Ttl = TimeSpan.FromHours(1) });
         Task<Variable?> watching = client.WatchVariableAsync("a").FirstAsync().AsTask();
-        Assert.True(await waiting.WaitAsync(TestBed.Timeout) && await waiting.WaitAsync(TestBed.Timeout));
+        await Task.WhenAll(waiting.WaitAsync(), waiting.WaitAsync()).DefaultTimeout();
 
         using RawServer server = new(static (_, _) => "200 {}", port);
 
-        await using VariableLock held = await locking.WaitAsync(TestBed.Timeout);
-        Assert.NotNull(await watching.WaitAsync(TestBed.Timeout));
+        await using VariableLock held = await locking.DefaultTimeout();
+        Assert.NotNull(await watching.DefaultTimeout());
     }
 
     [Fact]
@@ -143,7 +143,7 @@ public sealed class ClientConnectionTests
         Assert.Null(await client.TryLockAsync("a"));
         Assert.Equal(requests, server.Requests.Length);
         await first.DisposeAsync();
-        await Task.WhenAll(others).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(others).DefaultTimeout();
         Assert.Equal(151 * (requests + 1), server.Requests.Length);
     }
 
@@ -180,7 +180,7 @@ public sealed class ClientConnectionTests
         time.Advance(TimeSpan.FromMinutes(20));
 
         Assert.Equal((4UL, "2"), (conflict.Current!.ModifyIndex, conflict.Current.Items["n"]));
-        Assert.StartsWith("A lock was lost, because", await logged.Task.WaitAsync(TestBed.Timeout), StringComparison.Ordinal);
+        Assert.StartsWith("A lock was lost, because", await logged.Task.DefaultTimeout(), StringComparison.Ordinal);
         Assert.Equal(ClusterErrorKind.Conflict, (await Assert.ThrowsAsync<ClusterException>(() => held.PutAsync(items))).Kind);
     }
 

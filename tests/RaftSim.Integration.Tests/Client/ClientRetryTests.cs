@@ -46,7 +46,7 @@ public sealed class ClientRetryTests
 
         time.Advance(TimeSpan.FromMinutes(20));
 
-        await lost.Task.WaitAsync(TestBed.Timeout);
+        await lost.Task.DefaultTimeout();
         Assert.Contains("is lost: Unexpected response code: 409", held.LossReason, StringComparison.Ordinal);
         Assert.False(held.IsHeld);
     }
@@ -76,7 +76,7 @@ public sealed class ClientRetryTests
         Assert.Throws<ClusterException>(() => new ConfigurationBuilder().AddVariable(client, "a").Build());
         settings.AddVariable(client, "a", optional: true);
 
-        await seen.Task.WaitAsync(TestBed.Timeout);
+        await seen.Task.DefaultTimeout();
         Assert.Equal("3", settings["k"]);
     }
 

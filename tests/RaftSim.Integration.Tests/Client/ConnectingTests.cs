@@ -83,7 +83,7 @@ public sealed class ConnectingTests
         using Socket filling = await Dialer.OpenAsync(silent.LocalEndpoint, default);
 
         using Socket found =
-            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).WaitAsync(TestBed.Timeout);
+            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).DefaultTimeout();
 
         Assert.Equal(working.LocalEndpoint, found.RemoteEndPoint);
     }

@@ -21,7 +21,7 @@ public sealed class LiveClientTests : IDisposable
     private static readonly string? _nomad = Environment.GetEnvironmentVariable("TESTED_NOMAD");
     private static readonly LockOptions _lasting = new() { Ttl = TimeSpan.FromHours(1) };
 
-    private readonly CancellationTokenSource _net = new(TestBed.Timeout * 8);
+    private readonly CancellationTokenSource _net = new(Wait.Timeout * 8);
 
     public static TheoryData<string> Products => _nomad is null ? new Engines() : new TheoryData<string>("nomad");
 
@@ -60,7 +60,7 @@ public sealed class LiveClientTests : IDisposable
     private static ClusterClient Connect(string[][] servers) => new(new ClusterClientOptions
     {
         Address = string.Join(',', servers.Select(static one => one[0])),
-        RetryTime = TestBed.Timeout,
+        RetryTime = Wait.Timeout,
     });
 
     private static async Task RequireConflictAsync(Task write)
@@ -128,7 +128,7 @@ public sealed class LiveClientTests : IDisposable
             .AddClusterClient(options =>
             {
                 options.Address = client.Servers.Options.Address;
-                options.RetryTime = TestBed.Timeout;
+                options.RetryTime = Wait.Timeout;
             })
             .BuildServiceProvider();
         IDistributedLock standard = services.GetRequiredService<IDistributedLockProvider>().CreateLock(path);

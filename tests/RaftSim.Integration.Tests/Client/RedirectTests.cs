@@ -101,7 +101,7 @@ public sealed class RedirectTests
         first.Origin = other.Url;
         await using RemoteServer remote = new(first.Url) { Token = "hush" };
 
-        ServerReply reply = await remote.RequestAsync(new QueryRequest(new byte[1])).WaitAsync(TestBed.Timeout);
+        ServerReply reply = await remote.RequestAsync(new QueryRequest(new byte[1])).DefaultTimeout();
 
         Assert.Empty(other.Requests);
         Assert.Equal($"{Refusal(first)}: {Rule}", Assert.IsType<ErrorReply>(reply).Text);
@@ -113,7 +113,7 @@ public sealed class RedirectTests
         await using RedirectingServer server = await RedirectingServer.StartAsync(protocols: HttpProtocols.Http2);
         await using RemoteServer remote = new(server.Url) { Token = "hush" };
 
-        await remote.RequestAsync(new QueryRequest(new byte[1])).WaitAsync(TestBed.Timeout);
+        await remote.RequestAsync(new QueryRequest(new byte[1])).DefaultTimeout();
 
         Assert.Equal(["POST|hush||"], server.Requests);
     }
@@ -127,6 +127,6 @@ public sealed class RedirectTests
     {
         using ServerPool servers = new(new() { Address = addresses, Token = token, TlsSkipVerify = true });
         return await servers.SendAsync(
-            body is null ? HttpMethod.Get : HttpMethod.Put, "/v1/var/a", body, RetryPolicy.Once(TestBed.Timeout), default);
+            body is null ? HttpMethod.Get : HttpMethod.Put, "/v1/var/a", body, RetryPolicy.Once(Wait.Timeout), default);
     }
 }

@@ -32,9 +32,9 @@ public sealed class EndpointExampleTests
         await using LocalCluster cluster =
             await TestBed.StartAsync(5, null, new LoopbackHub(), static _ => new VariableStore(), TestBed.KeepDeadServers);
         LocalServer first = cluster.Servers[0];
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         await TestBed.LeadAsync(cluster, first);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         await using ApiServer api = await ApiServer.StartAsync(first, static options => options.Access.Enabled = true);
         ExampleRunner runner = new(cluster, api, usesTwinsAndAliases);
 
@@ -45,7 +45,7 @@ public sealed class EndpointExampleTests
         }
 
         // Force-leave also responds with 200 for an unknown server, so only the result shows that it had an effect.
-        AutopilotState state = await TestBed.HealthAsync(cluster, cluster.Servers[1], static state => state.Servers.Count == 2);
+        AutopilotState state = await TestBed.HealthAsync(cluster.Servers[1], static state => state.Servers.Count == 2);
         Assert.Equal(
             ["s2.global", "s3.global"], state.Servers.Select(static one => one.Server.Name).Order(StringComparer.Ordinal));
         Assert.True(runner.Differences.Count == 0, string.Join('\n', runner.Differences));
@@ -117,14 +117,14 @@ public sealed class EndpointExampleTests
             switch (id)
             {
                 case "removeRaftPeer":
-                    await cluster.Servers[3].KillAsync().WaitAsync(TestBed.Timeout);
-                    await cluster.Servers[4].KillAsync().WaitAsync(TestBed.Timeout);
-                    await TestBed.HealthAsync(cluster, first, static state =>
+                    await cluster.Servers[3].KillAsync().DefaultTimeout();
+                    await cluster.Servers[4].KillAsync().DefaultTimeout();
+                    await TestBed.HealthAsync(first, static state =>
                         state.Servers.Count(static one => one.Server.NodeStatus == NodeStatus.Failed) == 2);
                     break;
                 case "leave":
                     await TestBed.HealthAsync(
-                        cluster, first, state => state.Healthy && state.Leader == cluster.Servers[1].Status.Id);
+                        first, state => state.Healthy && state.Leader == cluster.Servers[1].Status.Id);
                     break;
             }
         }
@@ -177,7 +177,7 @@ public sealed class EndpointExampleTests
             {
                 Reply response = await api
                     .SendAsync("PUT", "/v1/acl/" + path, JsonSerializer.Serialize(body), ("X-Nomad-Token", management))
-                    .WaitAsync(TestBed.Timeout);
+                    .DefaultTimeout();
                 RequireStatus("200", response, path);
                 return response;
             }
@@ -200,7 +200,7 @@ public sealed class EndpointExampleTests
                     : _archive);
             }
 
-            return await api.SendAsync(request).WaitAsync(TestBed.Timeout);
+            return await api.SendAsync(request).DefaultTimeout();
         }
 
         private string WithActualValues(string text) =>

@@ -123,7 +123,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
     private static async Task<string> AskAsync(HttpStatusCode status, Func<Task<HttpResponseMessage>> ask)
     {
-        using CancellationTokenSource net = new(TestBed.Timeout);
+        using CancellationTokenSource net = new(Wait.Timeout);
         while (true)
         {
             using HttpResponseMessage response = await ask().WaitAsync(net.Token);

@@ -86,9 +86,9 @@ internal sealed partial class SampleCluster : IAsyncDisposable
     }
 
     // Asks the leader, because the screen may still show the health from an earlier term of s1.
-    private Task<string> WaitUntilHealthyAsync() => TestBed.RetryAsync(
+    private Task<string> WaitUntilHealthyAsync() => Wait.UntilAsync(
         () => SampleShell.RunAsync($"curl http://{_http[0]}/v1/operator/autopilot/health", _http),
-        static health => !health.StartsWith("""{"FailureTolerance":1,"Healthy":true""", StringComparison.Ordinal));
+        static health => health.StartsWith("""{"FailureTolerance":1,"Healthy":true""", StringComparison.Ordinal));
 
     private Task<string> ActAsync(string action, string server) =>
         SampleShell.RunAsync($$"""curl http://{{_http[0]}}/ui/lab -d '{"Action":"{{action}}","Server":"{{server}}"}'""", _http);

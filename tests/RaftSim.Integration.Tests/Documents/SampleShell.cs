@@ -59,7 +59,7 @@ internal static partial class SampleShell
             args.Single(static word => word.StartsWith("http://", StringComparison.Ordinal)));
         request.Content = body is null ? null : new StringContent(body, Encoding.UTF8, "application/x-www-form-urlencoded");
         using HttpClient client = new();
-        using HttpResponseMessage reply = await client.SendAsync(request).WaitAsync(TestBed.Timeout);
+        using HttpResponseMessage reply = await client.SendAsync(request).DefaultTimeout();
         return await reply.Content.ReadAsStringAsync();
     }
 

@@ -30,17 +30,17 @@ public sealed class BootstrapFailureTests
         };
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: network.Attach, engine: Engines.DotNext);
-        await gone.Task.WaitAsync(TestBed.Timeout);
+        await gone.Task.DefaultTimeout();
         LocalServer first = cluster.Servers[0];
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
 
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
 
         network.Heal();
-        await first.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        await first.StartAsync().DefaultTimeout();
+        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
     }
 
     // A cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
@@ -63,9 +63,9 @@ public sealed class BootstrapFailureTests
                 TestBed.KeepDeadServers(options);
                 options.Engine = new DotNextEngine { NodeOpened = nodes.Enqueue };
             });
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 2 });
+        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await cluster.AddServerAsync().DefaultTimeout();
+        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 2 });
 
         // The event comes before any request can carry the commit index of the list.
         ReplicaLog log = nodes.First().Log;
@@ -79,8 +79,8 @@ public sealed class BootstrapFailureTests
 
             return ValueTask.CompletedTask;
         };
-        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.UntilAsync(cluster, async () =>
+        await cluster.AddServerAsync().DefaultTimeout();
+        await Wait.ForAsync(async () =>
         {
             // After an election, the next leader may need the blocked link.
             if (first.Status is var status && (status.Role, status.Term) != (RaftRole.Leader, term))
@@ -93,10 +93,10 @@ public sealed class BootstrapFailureTests
         });
 
         network.Isolate(0);
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
 
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
     }
 
     [Fact]
@@ -120,14 +120,14 @@ public sealed class BootstrapFailureTests
             },
             engine: Engines.DotNext);
         LocalServer first = cluster.Servers[0];
-        await TestBed.UntilAsync(cluster, () => Task.FromResult(first.Status.Cluster.IsNone ? null : first));
+        await Wait.ForAsync(() => Task.FromResult(first.Status.Cluster.IsNone ? null : first));
         ClusterId formed = first.Status.Cluster;
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
         gone.SetResult();
 
-        await first.StartAsync().WaitAsync(TestBed.Timeout);
+        await first.StartAsync().DefaultTimeout();
 
-        await TestBed.HealthAsync(cluster, first, state => state is { Healthy: true, Voters.Count: 3 });
+        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 3 });
         AssertEach(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
     }
 }

@@ -19,14 +19,14 @@ public sealed class DivergentLogTests
         using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(engine, directory.Path);
         (LocalServer first, LocalServer second, LocalServer behind) = await SettledRolesAsync(cluster);
-        await behind.KillAsync().WaitAsync(TestBed.Timeout);
+        await behind.KillAsync().DefaultTimeout();
         for (int i = 0; i < 70; i++)
         {
             await WriteAsync(cluster, first);
         }
 
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
-        await behind.StartAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
+        await behind.StartAsync().DefaultTimeout();
 
         Assert.InRange(await WriteAsync(cluster, second), 71, long.MaxValue);
     }
@@ -46,14 +46,14 @@ public sealed class DivergentLogTests
         }
 
         await WriteAsync(cluster, second);
-        await third.KillAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.UntilAsync(cluster, () => first.Status.Leader.IsNone && second.Status.Leader.IsNone);
+        await third.KillAsync().DefaultTimeout();
+        await Wait.UntilAsync(() => first.Status.Leader.IsNone && second.Status.Leader.IsNone);
         Assert.True(first.Status.LastIndex > second.Status.LastIndex);
 
         _network.Heal();
 
         Assert.InRange(await WriteAsync(cluster, first), 2, long.MaxValue);
-        await Task.WhenAll(lost).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(lost).DefaultTimeout();
 
         // Gives the leader entries that no other server has. Returns false if it has lost its term before that.
         async Task<bool> TryLengthenAsync()
@@ -61,7 +61,7 @@ public sealed class DivergentLogTests
             _network.Isolate(NumberedNetwork.NumberOf(first));
             LogIndex end = first.Status.LastIndex + 15;
             lost.AddRange(Enumerable.Range(0, 15).Select(_ => first.RequestAsync(SumMachine.Add(0))));
-            await TestBed.UntilAsync(cluster, () => first.Status.LastIndex >= end || first.Status.Role != RaftRole.Leader);
+            await Wait.UntilAsync(() => first.Status.LastIndex >= end || first.Status.Role != RaftRole.Leader);
             return first.Status.LastIndex >= end;
         }
     }
@@ -75,7 +75,7 @@ public sealed class DivergentLogTests
         LocalServer target = null!;
 
         // Another election can end a transfer, but one that did not wait would always fail.
-        TransferLeadershipReply moved = await TestBed.UntilAsync(cluster, async () =>
+        TransferLeadershipReply moved = await Wait.ForAsync(async () =>
         {
             _network.Heal();
             (LocalServer first, target, _) = await SettledRolesAsync(cluster);
@@ -91,11 +91,11 @@ public sealed class DivergentLogTests
 
     // Adds 1 until that is acknowledged, and returns the sum.
     private static async Task<long> WriteAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(
-        await TestBed.UntilAsync(cluster, async () => await through.RequestAsync(SumMachine.Add(1)) as CommandReply));
+        await Wait.ForAsync(async () => await through.RequestAsync(SumMachine.Add(1)) as CommandReply));
 
     private static async Task<(LocalServer Leader, LocalServer Second, LocalServer Third)> SettledRolesAsync(LocalCluster cluster)
     {
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         return (leader, others[0], others[1]);
     }
 

@@ -21,18 +21,18 @@ public sealed class DotNextClusterTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             3, _directory.Path, new LoopbackHub(), _ => new SumMachine(), TestBed.KeepDeadServers, engine);
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
-        await others[0].KillAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await others[0].KillAsync().DefaultTimeout();
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
 
-        await Task.WhenAll(leader.KillAsync(), others[1].KillAsync()).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(leader.KillAsync(), others[1].KillAsync()).DefaultTimeout();
         Directory.Delete(Path.Combine(_directory.Path, others[1].Name), recursive: true);
-        await Task.WhenAll(others.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(others.Select(server => server.StartAsync())).DefaultTimeout();
         await Assert.ThrowsAsync<TimeoutException>(() => cluster.WaitForLeaderAsync().WaitAsync(TimeSpan.FromSeconds(4)));
 
-        await leader.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(8, SumMachine.SumOf(await others[1].RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        await leader.StartAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(8, SumMachine.SumOf(await others[1].RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
     }
 
     // One set of servers never forms two clusters: the server that has formed the first one loses its directory, and all start
@@ -43,20 +43,20 @@ public sealed class DotNextClusterTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             directory: _directory.Path, hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
         ClusterId id = leader.Status.Cluster;
 
-        await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).DefaultTimeout();
         Directory.Delete(Path.Combine(_directory.Path, leader.Name), recursive: true);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
 
         AutopilotState healed = await TestBed.HealthAsync(
-            cluster, leader, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3 });
+            leader, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3 });
         Assert.Equal(1, healed.FailureTolerance);
         AssertEach(cluster.Servers, server => Assert.Equal(id, server.Status.Cluster));
-        Assert.Equal(8, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(8, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
     }
 
     [Theory]
@@ -64,11 +64,11 @@ public sealed class DotNextClusterTests : IDisposable
     public async Task A_transfer_that_is_cut_short_leaves_every_server_able_to_lead(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
-        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
         Task<ServerReply> moving = first.RequestAsync(new TransferLeadershipRequest(others[0].Status.Id.Value, null));
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
-        await moving.WaitAsync(TestBed.Timeout);
-        LocalServer second = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
+        await moving.DefaultTimeout();
+        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await TestBed.LeadAsync(cluster, others.Single(server => server != second));
         await TestBed.LeadAsync(cluster, second);
     }
@@ -89,13 +89,13 @@ public sealed class DotNextClusterTests : IDisposable
             stateMachine: _ => new SumMachine(),
             configure: network.Attach,
             engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout)));
+        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
 
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
 
-        LocalServer second = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
     }
 
     // What snapshots include is dropped from the log, so that the directory does not grow for ever.
@@ -114,15 +114,15 @@ public sealed class DotNextClusterTests : IDisposable
                 options.SegmentBytes = 1 << 20;
             },
             engine: Engines.DotNext);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         for (int i = 0; i < Writes; i++)
         {
-            await TestBed.UntilAsync(
-                cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])) as CommandReply);
+            await Wait.ForAsync(
+                async () => await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])) as CommandReply);
         }
 
         // A leader postpones its next snapshot after a lagging follower has fetched one.
-        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(server =>
+        await Wait.UntilAsync(() => cluster.Servers.All(server =>
             server.Status.Applied.Value >= Writes && BytesOf(server) is > 0 and <= Writes * WriteBytes * 3 / 4));
 
         // A file may be deleted after it was listed. Exists also caches its length.

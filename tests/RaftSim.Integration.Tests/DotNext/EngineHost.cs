@@ -170,7 +170,7 @@ internal sealed class EngineHost : IAsyncDisposable
     public Task SyncAsync(Task pending)
     {
         Sync();
-        return pending.WaitAsync(TestBed.Timeout);
+        return pending.DefaultTimeout();
     }
 
     /// <summary>Handles a leader's message. Completes when the node acknowledges it.</summary>
@@ -204,7 +204,7 @@ internal sealed class EngineHost : IAsyncDisposable
         var enqueue = (Func<ObservedMemberList, CancellationToken, ValueTask>)_heldHandlers!;
         ObservedMemberList last = new(Node.Members.List);
         await enqueue(last, CancellationToken.None);
-        await last.Taken.WaitAsync(TestBed.Timeout);
+        await last.Taken.DefaultTimeout();
     }
 
     public void ReleaseMemberLists()
@@ -225,7 +225,7 @@ internal sealed class EngineHost : IAsyncDisposable
     /// <summary>Syncs and checks a condition whenever the engine wakes its server, until it holds.</summary>
     public async Task WokenUntilAsync(Func<bool> holds)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         for (Sync(); !holds(); Sync())
         {
             await _wakes.Reader.ReadAsync(timeout.Token);

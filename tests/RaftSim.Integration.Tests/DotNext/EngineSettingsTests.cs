@@ -22,12 +22,12 @@ public sealed class EngineSettingsTests
                 options.UncommittedEntriesMax = 5;
             },
             engine);
-        LocalServer leader = (await TestBed.SettledAsync(cluster)).Leader;
+        LocalServer leader = (await cluster.StabilizeAsync()).Leader;
         Task<ServerReply>[] replies = [.. Enumerable.Range(0, 6).Select(_ => leader.RequestAsync(SumMachine.Add(1)))];
 
-        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].WaitAsync(TestBed.Timeout)).Kind);
+        Assert.Equal(ServerErrorKind.Busy, Assert.IsType<ErrorReply>(await replies[5].DefaultTimeout()).Kind);
         apply.Open();
-        ServerReply[] accepted = await Task.WhenAll(replies[..5]).WaitAsync(TestBed.Timeout);
+        ServerReply[] accepted = await Task.WhenAll(replies[..5]).DefaultTimeout();
         AssertEach(accepted, static reply => Assert.IsType<CommandReply>(reply));
     }
 
@@ -67,8 +67,8 @@ public sealed class EngineSettingsTests
         });
         await using (cluster)
         {
-            await cluster.StartAsync().WaitAsync(TestBed.Timeout);
-            await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            await cluster.StartAsync().DefaultTimeout();
+            await cluster.WaitForLeaderAsync().DefaultTimeout();
         }
 
         Assert.Equal(

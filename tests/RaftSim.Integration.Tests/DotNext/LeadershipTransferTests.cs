@@ -219,7 +219,7 @@ public sealed class LeadershipTransferTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         Assert.Equal(cluster.Leader.Id, cluster[2].Engine.Leader);
 
-        await cluster[2].Node.ObserveTermAsync(9).WaitAsync(TestBed.Timeout);
+        await cluster[2].Node.ObserveTermAsync(9).DefaultTimeout();
         cluster[2].Step(cluster.Now);
 
         Assert.True(cluster[2].Engine.Leader.IsNone);
@@ -296,7 +296,7 @@ public sealed class LeadershipTransferTests
         standby.Apply(node, leaderTerm is { } term ? new Term(term) : null, mayCampaign, cluster.Now + (_timeout * timeouts));
 
         // DotNext handles this after the change of state.
-        Assert.True(await node.ObserveTermAsync(node.Term).WaitAsync(TestBed.Timeout));
+        Assert.True(await node.ObserveTermAsync(node.Term).DefaultTimeout());
         Assert.Equal(expected, node.IsStandby);
     }
 

@@ -84,7 +84,7 @@ public sealed class MemberListCommitTests
         host.Log.CommitAsFollower(2);
         long early = await CampaignAsync(host);
         host.ReleaseMemberLists();
-        await TestBed.UntilAsync(() => host.Node.UsesStoredMembers);
+        await Wait.UntilAsync(() => host.Node.UsesStoredMembers);
 
         await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, early));
 
@@ -138,7 +138,7 @@ public sealed class MemberListCommitTests
         Assert.True(await leader.ResignAsync());
 
         leader.Members.Save(MembersOf(1, 2, 3), index + 5);
-        await TestBed.UntilAsync(() => leader.MemberNames.Count == 3);
+        await Wait.UntilAsync(() => leader.MemberNames.Count == 3);
         leader.CommitIfLeader();
 
         Assert.Equal(index - 1, leader.Log.LastCommittedEntryIndex);
@@ -153,7 +153,7 @@ public sealed class MemberListCommitTests
 
         await host.DisposeAsync();
 
-        long term = await campaign.WaitAsync(TestBed.Timeout);
+        long term = await campaign.DefaultTimeout();
         await Assert.ThrowsAsync<NotLeaderException>(() => WinAsync(host, term));
     }
 

@@ -221,7 +221,7 @@ public sealed class MemberReplicationTests
         }
 
         // DotNext handles this after the change of state.
-        await cluster.Leader.Node.ObserveTermAsync(0).WaitAsync(TestBed.Timeout);
+        await cluster.Leader.Node.ObserveTermAsync(0).DefaultTimeout();
         Assert.Equal(resigns, !cluster.Leader.Node.IsLeaderIn(1));
     }
 

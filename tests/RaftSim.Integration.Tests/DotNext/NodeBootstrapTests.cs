@@ -215,7 +215,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
         _host.Node.CommitIfLeader();
 
         Assert.Equal((3, 2), (_host.Log.LastCommittedEntryIndex, _host.Log.LastTerm));
-        await TestBed.UntilAsync(() => _host.Node.IsLeaderIn(2));
+        await Wait.UntilAsync(() => _host.Node.IsLeaderIn(2));
     }
 
     private async Task RestartAsync(ConsensusStart? start = null)

@@ -81,13 +81,13 @@ public sealed class NonVoterReplicationTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
         DotNextNode leader = cluster.Leader.Node;
-        Assert.True(await replica.Node.ObserveTermAsync(1_000).WaitAsync(TestBed.Timeout));
+        Assert.True(await replica.Node.ObserveTermAsync(1_000).DefaultTimeout());
         await using RpcClient client = new(
             new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
 
         await new NonVoterReplicator(leader, leader.Log.ElectedTerm, TimeSpan.Zero, () => cluster.Now)
             .RunAsync(await client.OpenAsync(CancellationToken.None), CancellationToken.None)
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
 
         Assert.Equal((1_000, false), (leader.Term, leader.IsLeaderIn(1_000)));
     }

@@ -24,26 +24,26 @@ public sealed class NonVoterTests
         });
         ConcurrentQueue<string> events = [];
         using IDisposable subscription = cluster.Subscribe((_, raised) => events.Enqueue(raised.Text));
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
 
         await cluster.AddServerAsync();
         AutopilotConfig zoned = leader.Options.InitialAutopilot with { EnableRedundancyZones = true };
-        await TestBed.RetryAsync(
-            () => leader.RequestAsync(new SetAutopilotConfigRequest(zoned, null)), static reply => reply is ErrorReply);
+        await Wait.UntilAsync(
+            () => leader.RequestAsync(new SetAutopilotConfigRequest(zoned, null)), static reply => reply is not ErrorReply);
 
         await ReportedAsync("is a read replica, and is not admitted until every server supports non-voters");
         await ReportedAsync("EnableRedundancyZones has no effect until every server supports non-voters");
-        Assert.Equal(3, (await TestBed.HealthAsync(cluster, leader, static _ => true)).Servers.Count);
+        Assert.Equal(3, (await TestBed.HealthAsync(leader, static _ => true)).Servers.Count);
 
         LocalServer old = cluster.Servers[2];
         await old.KillAsync();
         old.Options.Engine = new DotNextEngine();
         await old.StartAsync();
         await TestBed.HealthAsync(
-            cluster, old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
+            old, static state => state is { Healthy: true, ReadReplicas.Count: 1, Voters.Count: 3 });
 
         Task ReportedAsync(string text) =>
-            TestBed.UntilAsync(cluster, () => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
+            Wait.UntilAsync(() => events.Any(one => one.Contains(text, StringComparison.Ordinal)));
     }
 
     // s2 ran an earlier release when s1 last heard it. A later leader has recorded its upgrade.
@@ -76,11 +76,11 @@ public sealed class NonVoterTests
             options.Meta[ServerTraits.NonVoterTag] = options.Name is "s2" ? "1" : "";
         });
         LocalServer replica = await cluster.AddServerAsync();
-        await TestBed.HealthAsync(cluster, cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
+        await TestBed.HealthAsync(cluster.Servers[0], static state => state is { Healthy: true, Servers.Count: 2 });
 
         await nodes["s2"].Trail.UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
         LogIndex last = await TestBed.AddAsync(cluster.Servers[0], times: 3);
-        await TestBed.UntilAsync(cluster, () => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
+        await Wait.UntilAsync(() => replica.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
     }
 }

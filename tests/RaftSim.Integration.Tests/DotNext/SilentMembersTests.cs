@@ -73,7 +73,7 @@ public sealed class SilentMembersTests
         async Task ConnectToAsync(int server)
         {
             await using ConnectionContext connection = await cluster[2].Node.Connections
-                .ConnectAsync(MemberList.EndPointOf(NameOf(server))).AsTask().WaitAsync(TestBed.Timeout);
+                .ConnectAsync(MemberList.EndPointOf(NameOf(server))).AsTask().DefaultTimeout();
         }
     }
 }

@@ -31,7 +31,7 @@ public sealed class SlowNetworkTests
             options.InitialAutopilot = AutopilotConfig.Default;
             options.AutopilotStateInterval = new RaftServerOptions().AutopilotStateInterval;
         });
-        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
         await TestBed.AddAsync(first, times: 1);
 
         await first.KillAsync();
@@ -48,20 +48,20 @@ public sealed class SlowNetworkTests
         await using LocalCluster cluster = await StartAsync(options =>
             options.Meta[ServerTraits.NonVoterTag] = isReplica && options.Name is "s3" ? "1" : "");
         await TestBed.HealthAsync(
-            cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == (isReplica ? 2 : 3));
+            cluster.Servers[0], state => state.Healthy && state.Voters.Count == (isReplica ? 2 : 3));
         LocalServer slow = cluster.Servers[2];
         await slow.KillAsync();
         LogIndex last = default;
         for (int i = 0; i < entries; i++)
         {
-            last = (await TestBed.UntilAsync(cluster, async () =>
+            last = (await Wait.ForAsync(async () =>
                 await cluster.Servers[0].RequestAsync(new ProposeRequest(new byte[bytes])) as CommandReply)).Index;
         }
 
         _network[0, 2].BytesPerSecond = _network[1, 2].BytesPerSecond = 1_000_000;
         await slow.StartAsync();
 
-        await TestBed.UntilAsync(cluster, () => slow.Status.Applied >= last);
+        await Wait.UntilAsync(() => slow.Status.Applied >= last);
     }
 
     [Theory]

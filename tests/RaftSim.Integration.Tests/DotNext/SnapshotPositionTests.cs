@@ -151,5 +151,5 @@ public sealed class SnapshotPositionTests
 
     private static Task RequestAsync(EngineHost host, LogPosition last, CancellationToken token = default) => host.Node.Trail
         .AppendAsync(new PlaceholderSnapshot(last), (long)last.Index.Value, token).AsTask()
-        .WaitAsync(TestBed.Timeout, CancellationToken.None);
+        .WaitAsync(Wait.Timeout, CancellationToken.None);
 }

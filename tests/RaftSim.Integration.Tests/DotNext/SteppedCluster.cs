@@ -116,7 +116,7 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
 
     /// <summary>Tells the leader of a higher term. Its engine notices that in the next step.</summary>
     public async Task DeposeAsync() =>
-        Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).WaitAsync(TestBed.Timeout));
+        Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).DefaultTimeout());
 
     /// <summary>Waits until a server has received several more of DotNext's requests.</summary>
     public Task AwaitRequestsAsync(int server)
@@ -166,7 +166,7 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     public async Task WithoutStepsUntilAsync(Func<bool> holds)
     {
         await using Timer idle = new(_ => _wakes.Writer.TryWrite(true), null, _idleStep, _idleStep);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (!holds())
         {
             await _wakes.Reader.ReadAsync(timeout.Token);

@@ -131,8 +131,8 @@ public sealed class StoredFilesTests : IDisposable
 
         Assert.StartsWith("note: entries 141 to 146 are beyond", await VerifyAsync(), StringComparison.Ordinal);
         await using ServerHost server = Open();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await server.StopAsync().DefaultTimeout();
         Assert.Matches("^ok: .* 20 entries", await VerifyAsync());
     }
 
@@ -149,7 +149,7 @@ public sealed class StoredFilesTests : IDisposable
 
         await VerifyAsync();
         await using ServerHost server = Open();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
     }
 
     [Theory]
@@ -228,8 +228,8 @@ public sealed class StoredFilesTests : IDisposable
         await using ServerHost server = Open();
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(async () =>
         {
-            await server.StartAsync().WaitAsync(TestBed.Timeout);
-            await server.Completion.WaitAsync(TestBed.Timeout);
+            await server.StartAsync().DefaultTimeout();
+            await server.Completion.DefaultTimeout();
         });
         return refused.Message;
     }

@@ -40,7 +40,7 @@ internal class StubMember : DispatchProxy, ILogEntryConsumer<IRaftLogEntry, Resu
     public Task SendAsync(long from = 1)
     {
         _response = new();
-        return _request = _replicator.ReplicateAsync(this, from, CancellationToken.None).WaitAsync(TestBed.Timeout);
+        return _request = _replicator.ReplicateAsync(this, from, CancellationToken.None).DefaultTimeout();
     }
 
     public Task RespondAsync(long term)

@@ -19,21 +19,21 @@ public sealed class TermChangeTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        (LocalServer first, _) = await TestBed.SettledAsync(cluster);
-        Assert.IsType<CommandReply>(await first.RequestAsync(SumMachine.Add(7)).WaitAsync(TestBed.Timeout));
+        (LocalServer first, _) = await cluster.StabilizeAsync();
+        Assert.IsType<CommandReply>(await first.RequestAsync(SumMachine.Add(7)).DefaultTimeout());
 
         first.CutOff();
         List<Task<ServerReply>> reads = [];
-        await TestBed.UntilAsync(cluster, () =>
+        await Wait.ForAsync(() =>
         {
             reads.Add(first.RequestAsync(_read));
             return Task.FromResult(cluster.Leader);
         });
         first.Reconnect();
-        await Task.WhenAll(reads).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(reads).DefaultTimeout();
         await TestBed.LeadAsync(cluster, first);
 
-        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).DefaultTimeout()));
     }
 
     [Theory]
@@ -49,7 +49,7 @@ public sealed class TermChangeTests
                 options.RpcHoldTimeout = options.RequestTimeout = Duration.Seconds(30);
             },
             engine: engine);
-        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
 
         // The new leader hears late that its first entry is stored.
         for (int link = 0; link < 9; link++)
@@ -57,11 +57,11 @@ public sealed class TermChangeTests
             network[link / 3, link % 3].Latency = TimeSpan.FromMilliseconds(60);
         }
 
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.UntilAsync(cluster, () => others.Any(server => server.Status.Leader != first.Status.Id));
+        await first.KillAsync().DefaultTimeout();
+        await Wait.UntilAsync(() => others.Any(server => server.Status.Leader != first.Status.Id));
 
         ServerReply[] replies =
-            await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
+            await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
     }
 
@@ -74,18 +74,18 @@ public sealed class TermChangeTests
             TestBed.KeepDeadServers(options);
             options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
         });
-        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
         (LocalServer behind, LocalServer ahead) = (others[0], others[1]);
         behind.CutOff();
         await TestBed.AddAsync(ahead, times: 2);
-        await first.KillAsync().WaitAsync(TestBed.Timeout);
+        await first.KillAsync().DefaultTimeout();
 
         // As if it had voted for the first server in the next terms, without receiving an entry.
-        Assert.True(await nodes[behind.Name].ObserveTermAsync(nodes[ahead.Name].Term + 3).WaitAsync(TestBed.Timeout));
+        Assert.True(await nodes[behind.Name].ObserveTermAsync(nodes[ahead.Name].Term + 3).DefaultTimeout());
         behind.Reconnect();
 
         await TestBed.AddAsync(behind, times: 1);
-        ServerReply sum = await TestBed.RetryAsync(() => behind.RequestAsync(_read), static reply => reply is ErrorReply);
+        ServerReply sum = await Wait.UntilAsync(() => behind.RequestAsync(_read), static reply => reply is not ErrorReply);
         Assert.Equal(3, SumMachine.SumOf(sum));
     }
 
@@ -99,16 +99,12 @@ public sealed class TermChangeTests
         await cluster.DeposeAsync();
 
         // A last request may still arrive, after which DotNext would wait for its election timeout.
-        bool hasLeader = await TestBed.RetryAsync(
-            async () =>
-            {
-                await follower.SetStandByAsync(false);
-                await follower.SetStandByAsync(true);
-                return follower.HasLeader;
-            },
-            isTransient: static hasLeader => hasLeader);
-
-        Assert.False(hasLeader);
+        await Wait.UntilAsync(async () =>
+        {
+            await follower.SetStandByAsync(false);
+            await follower.SetStandByAsync(true);
+            return !follower.HasLeader;
+        });
     }
 
     [Fact]
@@ -133,8 +129,8 @@ public sealed class TermChangeTests
                 options.Transport = received => transports[options.Name[1] - '1'] = connect(received);
             },
             engine: Engines.DotNext);
-        (LocalServer first, LocalServer[] others) = await TestBed.SettledAsync(cluster);
-        await TestBed.UntilAsync(cluster, async () =>
+        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
+        await Wait.ForAsync(async () =>
             await others[0].RequestAsync(new TransferLeadershipRequest(null, null)) is not null && standBy.Task.IsCompleted
                 ? standBy
                 : null);
@@ -142,7 +138,7 @@ public sealed class TermChangeTests
         LocalServer last = cluster.Servers.Single(server => server.Address == late.ToAddress);
 
         // A leader that obeyed the copy would never keep its term through this.
-        await TestBed.UntilAsync(cluster, async () =>
+        await Wait.ForAsync(async () =>
         {
             await TestBed.LeadAsync(cluster, last);
             Term term = last.Status.Term;

@@ -55,13 +55,13 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
 
         await AwaitResponsesAsync(100);
         await stop.CancelAsync();
-        int[] counts = await Task.WhenAll(callers).WaitAsync(TestBed.Timeout);
+        int[] counts = await Task.WhenAll(callers).DefaultTimeout();
 
         await using ClientSession session = await ClientSession.OpenAsync(_remotes);
         CommandReply last = await session.ApplyWithIndexAsync(SqliteProcess.Put("end"u8, []));
         foreach (RaftClient raft in _remotes.Select(static remote => new RaftClient(remote)))
         {
-            await raft.WaitForIndexAsync(last.Index).WaitAsync(TestBed.Timeout);
+            await raft.WaitForIndexAsync(last.Index).DefaultTimeout();
             for (int caller = 0; caller < Callers; caller++)
             {
                 Assert.Equal(Value(counts[caller]), (await raft.QueryStaleAsync(Key(caller))).ToArray());
@@ -119,7 +119,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     {
         for (int left = _answers.Reader.Count + count; left > 0; left--)
         {
-            await _answers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+            await _answers.Reader.ReadAsync().AsTask().DefaultTimeout();
         }
     }
 

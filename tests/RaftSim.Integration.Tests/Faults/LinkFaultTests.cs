@@ -24,14 +24,14 @@ public sealed class LinkFaultTests
             engine: engine);
         for (int bytes = CommandBytes; bytes > 0; bytes -= 331)
         {
-            (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+            (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
             _network[NumberedNetwork.NumberOf(leader), NumberedNetwork.NumberOf(others[0])].CutAfter(bytes);
 
-            CommandReply reply = await TestBed.UntilAsync(
-                cluster, async () => await leader.RequestAsync(new ProposeRequest(new byte[CommandBytes])) as CommandReply);
+            CommandReply reply = await Wait.ForAsync(
+                async () => await leader.RequestAsync(new ProposeRequest(new byte[CommandBytes])) as CommandReply);
 
-            await TestBed.UntilAsync(
-                cluster, () => cluster.Servers.All(server => server.Status.Applied >= reply.Index || !server.IsRunning));
+            await Wait.UntilAsync(
+                () => cluster.Servers.All(server => server.Status.Applied >= reply.Index || !server.IsRunning));
             Assert.Null(cluster.Completion.Exception);
             Assert.Equal([CommandBytes], lengths.Keys);
         }
@@ -47,7 +47,7 @@ public sealed class LinkFaultTests
             Attach(options);
             options.Engine = new DotNextEngine { NodeOpened = node => nodes[options.Name] = node };
         });
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         LocalServer distant = others[0];
         _network[NumberedNetwork.NumberOf(distant), NumberedNetwork.NumberOf(leader)].Latency = TimeSpan.FromMilliseconds(150);
         await TestBed.AddAsync(leader, times: 1);
@@ -56,7 +56,7 @@ public sealed class LinkFaultTests
         await nodes[distant.Name].Trail.UpdateTermAsync(1_000, resetLastVote: true, CancellationToken.None);
 
         LogIndex last = await TestBed.AddAsync(leader, times: 1);
-        await TestBed.UntilAsync(cluster, () => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
+        await Wait.UntilAsync(() => distant.Status.Applied >= last && cluster.Leader?.Status.Term.Value > 1_000);
     }
 
     private void Attach(RaftServerOptions options)

@@ -29,7 +29,7 @@ public sealed class PipelineMemoryTests : IDisposable
 
         await _ending.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => taking);
-        await call.WhenDrainedAsync().WaitAsync(TestBed.Timeout);
+        await call.WhenDrainedAsync().DefaultTimeout();
         Assert.Equal(0, _memory.Requests.Reserved);
     }
 
@@ -41,7 +41,7 @@ public sealed class PipelineMemoryTests : IDisposable
         PipelineCall call = new(new FakeOperator { Script = _ => large }, _caller, _memory, _ending);
         await call.StartBatchAsync(Queries(100), AclPermissions.All);
         _caller.Reads.SetResult();
-        await call.WhenDrainedAsync().WaitAsync(TestBed.Timeout);
+        await call.WhenDrainedAsync().DefaultTimeout();
         Assert.Equal(67, _caller.Replies.Count(static reply => reply.Query is not null));
         Assert.Equal(33, _caller.Replies.Count(static reply => reply.Error?.Kind == Error.Types.Kind.Busy));
         Assert.Equal(0, _memory.Replies.Reserved);
@@ -55,7 +55,7 @@ public sealed class PipelineMemoryTests : IDisposable
         Task taking = new PipelineCall(server, _caller, _memory, _ending).StartBatchAsync(Queries(10), AclPermissions.All);
         Assert.Single(server.Requests);
         _caller.Reads.SetResult();
-        await taking.WaitAsync(TestBed.Timeout);
+        await taking.DefaultTimeout();
         Assert.Equal(10, _caller.Replies.Count(static reply => reply.Query is not null));
     }
 

@@ -21,22 +21,22 @@ public sealed class RemoteServerTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: TestBed.KeepDeadServers);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         GrpcPort[] ports = await Task.WhenAll(cluster.Servers.Select(server => GrpcPort.StartAsync(server)));
         await using ClientSession session =
-            await ClientSession.OpenAsync([.. ports.Select(port => port.Remote)]).WaitAsync(TestBed.Timeout);
+            await ClientSession.OpenAsync([.. ports.Select(port => port.Remote)]).DefaultTimeout();
         List<Task<ServerReply>> replies = [];
         for (int round = 0; round < 2; round++)
         {
             replies.AddRange(Enumerable.Range(1, 50).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-            await leader.KillAsync().WaitAsync(TestBed.Timeout);
-            await Task.WhenAll(replies).WaitAsync(TestBed.Timeout);
-            await leader.StartAsync().WaitAsync(TestBed.Timeout);
+            LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+            await leader.KillAsync().DefaultTimeout();
+            await Task.WhenAll(replies).DefaultTimeout();
+            await leader.StartAsync().DefaultTimeout();
         }
 
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
-        ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
+        ServerReply sum = await Wait.ForAsync(async () =>
             await ports[0].Remote.RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
         Assert.Equal(2 * 1_275, SumMachine.SumOf(sum));
         await session.DisposeAsync();
@@ -96,7 +96,7 @@ public sealed class RemoteServerTests
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(port.Remote).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout));
+            () => new RaftClient(port.Remote).ApplyAsync(SumMachine.Add(1).Payload).DefaultTimeout());
         Assert.True(failure.IsTransient, failure.Message);
         RaftSim.Grpc.Protocol.ApplyRequest one = new() { Command = ByteString.CopyFrom(1) };
         RpcException call = await Assert.ThrowsAsync<RpcException>(async () => await port.Client.ApplyAsync(one));
@@ -113,8 +113,8 @@ public sealed class RemoteServerTests
         Task<ServerReply> small = port.Remote.RequestAsync(Echo(7, 100));
 
         Assert.StartsWith(
-            "a response of ", Assert.IsType<ErrorReply>(await large.WaitAsync(TestBed.Timeout)).Text, StringComparison.Ordinal);
-        Assert.IsType<CommandReply>(await small.WaitAsync(TestBed.Timeout));
+            "a response of ", Assert.IsType<ErrorReply>(await large.DefaultTimeout()).Text, StringComparison.Ordinal);
+        Assert.IsType<CommandReply>(await small.DefaultTimeout());
     }
 
     [Fact]
@@ -126,9 +126,9 @@ public sealed class RemoteServerTests
             builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
         await app.StartAsync();
         await using RemoteServer remote = new(app.Urls.Single());
-        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
 
-        await app.StopAsync().WaitAsync(TestBed.Timeout);
+        await app.StopAsync().DefaultTimeout();
     }
 
     [Fact]
@@ -139,19 +139,19 @@ public sealed class RemoteServerTests
         await using RemoteServer remote = new(port.Url);
         Task<ServerReply> write = remote.RequestAsync(SumMachine.Add(1));
         Task<ServerReply> read = remote.RequestAsync(new QueryRequest(default));
-        await silent.Asked.WaitAsync(TestBed.Timeout);
+        await silent.Asked.DefaultTimeout();
         await port.DisposeAsync();
 
-        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(TestBed.Timeout)).Kind);
-        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(TestBed.Timeout)).Kind);
-        ErrorReply refused = Assert.IsType<ErrorReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.DefaultTimeout()).Kind);
+        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.DefaultTimeout()).Kind);
+        ErrorReply refused = Assert.IsType<ErrorReply>(await remote.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
         Assert.StartsWith($"{port.Url} cannot be reached: ", refused.Text, StringComparison.Ordinal);
 
         await using ServerHost host = TestBed.Single(new SumMachine());
         await host.StartAsync();
         await using GrpcPort next = await GrpcPort.StartAsync(host, listen: new Uri(port.Url).Authority);
-        ServerReply reply = await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        ServerReply reply = await remote.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
         Assert.True(reply is CommandReply, reply.ToString());
     }
 

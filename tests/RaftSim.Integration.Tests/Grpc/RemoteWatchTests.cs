@@ -22,14 +22,14 @@ public sealed class RemoteWatchTests
     public async Task A_remote_reader_gets_what_a_local_one_gets()
     {
         await using ServerHost host = TestBed.Single(new EventMachine());
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
         RaftClient raft = new(port.Remote);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await raft.OpenSessionAsync().DefaultTimeout();
         LogIndex first = (await session.ApplyWithIndexAsync(EventMachine.PublishCommand(events: 2))).Index;
         Task<string[]> events = ReadAsync(raft, first.Previous, 2);
         Task later = raft.WaitForIndexAsync(first + 1_000);
-        await raft.WaitForIndexAsync(first).WaitAsync(TestBed.Timeout);
+        await raft.WaitForIndexAsync(first).DefaultTimeout();
 
         LogIndex second = (await session.ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
         Assert.Equal([$"{first}: 0 1", $"{second}: 0"], await events);
@@ -42,7 +42,7 @@ public sealed class RemoteWatchTests
             await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => raft.ApplyAsync(EventMachine.PublishCommand(events: 0))));
         }
 
-        await later.WaitAsync(TestBed.Timeout);
+        await later.DefaultTimeout();
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class RemoteWatchTests
     public async Task Waiting_needs_the_right_to_read(string token, bool mayRead)
     {
         await using ServerHost host = TestBed.Single(new EventMachine());
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
         await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
         {
@@ -63,7 +63,7 @@ public sealed class RemoteWatchTests
         RaftClient raft = new(remote);
         foreach (Task call in (Task[])[ReadAsync(raft, index.Previous, 1), raft.WaitForIndexAsync(index)])
         {
-            Exception? failure = await Record.ExceptionAsync(() => call.WaitAsync(TestBed.Timeout));
+            Exception? failure = await Record.ExceptionAsync(() => call.DefaultTimeout());
             Assert.Equal(mayRead ? null : "Permission denied", failure?.Message);
         }
     }
@@ -85,11 +85,11 @@ public sealed class RemoteWatchTests
             await server.NextAsync();
         }
 
-        await raft.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
+        await raft.ApplyAsync(new byte[1]).DefaultTimeout();
         await stop.CancelAsync();
         foreach (Task reader in NonEmpty(readers))
         {
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.WaitAsync(TestBed.Timeout));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reader.DefaultTimeout());
         }
     }
 
@@ -106,7 +106,7 @@ public sealed class RemoteWatchTests
         await using RemoteServer remote = new(channel);
         Task reader = ReadAsync(new(remote), new(1), 1);
         await server.NextAsync();
-        await (portStops ? app.StopAsync() : remote.DisposeAsync().AsTask()).WaitAsync(TestBed.Timeout);
+        await (portStops ? app.StopAsync() : remote.DisposeAsync().AsTask()).DefaultTimeout();
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(reader)).Error);
     }
 
@@ -122,7 +122,7 @@ public sealed class RemoteWatchTests
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
-        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
+        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().DefaultTimeout();
 
     private static Task<RaftRequestException> FailureOfAsync(Task reader) =>
         Assert.ThrowsAsync<RaftRequestException>(() => reader);
@@ -136,7 +136,7 @@ public sealed class RemoteWatchTests
 
         public string Region => "global";
 
-        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().DefaultTimeout();
 
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
             request is not ProposeRequest && _waiting.Writer.TryWrite(request)

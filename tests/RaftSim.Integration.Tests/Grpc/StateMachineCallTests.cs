@@ -93,7 +93,7 @@ public sealed class StateMachineCallTests
     {
         try
         {
-            await call.ResponseAsync.WaitAsync(TestBed.Timeout);
+            await call.ResponseAsync.DefaultTimeout();
             return StatusCode.OK;
         }
         catch (RpcException e)

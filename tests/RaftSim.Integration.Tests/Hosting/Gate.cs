@@ -24,7 +24,7 @@ internal sealed class Gate : IDisposable
     {
         for (int i = 0; i < threads; i++)
         {
-            await _reached.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+            await _reached.Reader.ReadAsync().AsTask().DefaultTimeout();
         }
     }
 

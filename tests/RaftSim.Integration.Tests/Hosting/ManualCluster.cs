@@ -34,7 +34,7 @@ internal sealed class ManualCluster(string engine) : IAsyncDisposable
             _events.Enqueue((host, raised));
             _raised.Release();
         });
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         return host;
     }
 
@@ -59,7 +59,7 @@ internal sealed class ManualCluster(string engine) : IAsyncDisposable
     /// <summary>Checks a condition after every event, and as often as autopilot computes a state.</summary>
     public async Task UntilAsync(Func<Task<bool>> holds)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (!await holds())
         {
             Assert.False(

@@ -1,16 +1,13 @@
-using System.Threading.Channels;
+using System.Runtime.CompilerServices;
 using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Starts servers and clusters with short timings, and waits for their events instead of sleeping.</summary>
+/// <summary>Starts servers and clusters with short timings.</summary>
 internal static class TestBed
 {
-    /// <summary>Much longer than any operation takes. It only prevents a broken test from hanging.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(90);
-
     /// <summary>The time between two autopilot states.</summary>
     public static readonly TimeSpan StateInterval = TimeSpan.FromMilliseconds(100);
 
@@ -75,7 +72,7 @@ internal static class TestBed
                 }
             },
         });
-        await cluster.StartAsync().WaitAsync(Timeout);
+        await TestReport.Current.Add(cluster).StartAsync().DefaultTimeout();
         return cluster;
     }
 
@@ -87,7 +84,7 @@ internal static class TestBed
         LoopbackHub hub = new();
         options.Transport = received => hub.Connect(options.Address, received);
         configure?.Invoke(options);
-        return new ServerHost(options, stateMachine);
+        return TestReport.Current.Add(new ServerHost(options, stateMachine));
     }
 
     /// <summary>
@@ -97,11 +94,11 @@ internal static class TestBed
     public static async Task<LogIndex> AddAsync(IOperator through, int times)
     {
         ClientSession session = await ClientSession
-            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).WaitAsync(Timeout);
+            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).DefaultTimeout();
         LogIndex last = LogIndex.Zero;
         for (int i = 0; i < times; i++)
         {
-            last = (await session.ApplyWithIndexAsync(SumMachine.Add(1).Payload).WaitAsync(Timeout)).Index;
+            last = (await session.ApplyWithIndexAsync(SumMachine.Add(1).Payload).DefaultTimeout()).Index;
         }
 
         return last;
@@ -112,73 +109,16 @@ internal static class TestBed
     public static Task<T> OnThreadAsync<T>(Func<T> work) => Task.Factory
         .StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <summary>Retries an attempt, which must wait by itself, for as long as it has a transient result.</summary>
-    /// <typeparam name="T">The type of the result.</typeparam>
-    public static async Task<T> RetryAsync<T>(Func<Task<T>> attempt, Func<T, bool> isTransient)
-    {
-        using CancellationTokenSource timeout = new(Timeout);
-        while (true)
-        {
-            T result = await attempt();
-            if (!isTransient(result) || timeout.IsCancellationRequested)
-            {
-                return result;
-            }
-        }
-    }
-
-    // Checks after every event of the cluster until the result is there. Also checks as often as autopilot computes a
-    // state, because that raises no event.
-    public static async Task<T> UntilAsync<T>(LocalCluster cluster, Func<Task<T?>> look)
-        where T : class
-    {
-        Channel<bool> events = Channel.CreateUnbounded<bool>();
-        using IDisposable subscription = cluster.Subscribe((_, _) => events.Writer.TryWrite(true));
-        await using Timer states = new(_ => events.Writer.TryWrite(true), null, StateInterval, StateInterval);
-        using CancellationTokenSource timeout = new(Timeout);
-        while (true)
-        {
-            if (await look() is { } found)
-            {
-                return found;
-            }
-
-            await events.Reader.ReadAsync(timeout.Token);
-        }
-    }
-
-    /// <summary>Waits until a condition holds that raises no event.</summary>
-    public static async Task UntilAsync(Func<bool> holds)
-    {
-        using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(10));
-        using CancellationTokenSource timeout = new(Timeout);
-        while (!holds())
-        {
-            await poll.WaitForNextTickAsync(timeout.Token);
-        }
-    }
-
-    /// <summary>Waits until a condition holds.</summary>
-    public static Task UntilAsync(LocalCluster cluster, Func<bool> holds) =>
-        UntilAsync(cluster, () => Task.FromResult(holds() ? cluster : null));
-
-    /// <summary>Waits until all servers are healthy voters, and returns the one that leads then, and the others.</summary>
-    public static async Task<(LocalServer Leader, LocalServer[] Others)> SettledAsync(LocalCluster cluster)
-    {
-        await HealthAsync(cluster, cluster.Servers[0], state => state.Healthy && state.Voters.Count == cluster.Servers.Count);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(Timeout);
-        return (leader, [.. cluster.Servers.Where(server => server != leader)]);
-    }
-
     /// <summary>Asks for a transfer until a server leads.</summary>
-    public static Task LeadAsync(LocalCluster cluster, LocalServer server) => UntilAsync(cluster, async () =>
+    public static Task LeadAsync(LocalCluster cluster, LocalServer server) => Wait.UntilAsync(async () =>
         await server.RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null)) is TransferLeadershipReply
-        && cluster.Leader == server ? server : null);
+        && cluster.Leader == server);
 
     /// <summary>Requests the health until it meets the condition.</summary>
     public static Task<AutopilotState> HealthAsync(
-        LocalCluster cluster, IOperator through, Func<AutopilotState, bool> condition) =>
-        UntilAsync(cluster, async () =>
-            await through.RequestAsync(new GetAutopilotHealthRequest()) is AutopilotHealthReply { State: { } state }
-            && condition(state) ? state : null);
+        IOperator through, Func<AutopilotState, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        Wait.ForAsync(
+            async () => await through.RequestAsync(new GetAutopilotHealthRequest()) is AutopilotHealthReply { State: { } state }
+                && holds(state) ? state : null,
+            what);
 }

@@ -92,9 +92,9 @@ public sealed class AgentApiTests
     public async Task Statistics_follow_the_cluster()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
         await using ApiServer atOther = await ApiServer.StartAsync(others[0]);
         Assert.Equal($"\"{leader.Address}\"", (await atOther.SendAsync("GET", "/v1/status/leader")).Text);
@@ -105,22 +105,22 @@ public sealed class AgentApiTests
         Assert.Equal(("Follower", Text(before, "term")), (Text(follower, "state"), Text(follower, "term")));
         Assert.NotEqual("never", Text(follower, "last_contact"));
 
-        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        await leader.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
         JsonElement after = await StatsAsync(atLeader);
         foreach (string value in new[] { "last_log_index", "commit_index", "applied_index" })
         {
             Assert.True(Number(after, value) > Number(before, value), $"{value}: {before} {after}");
         }
 
-        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state.Servers.Count == 2);
-        await TestBed.UntilAsync(cluster, async () =>
+        await others[1].KillAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state.Servers.Count == 2);
+        await Wait.ForAsync(async () =>
             (await atOther.SendAsync("GET", "/v1/agent/members")).Text.Contains("\"Status\":\"left\"", StringComparison.Ordinal)
                 ? "left" : null);
         Assert.Equal("1", Text(await StatsAsync(atLeader), "num_peers"));
 
-        await leader.KillAsync().WaitAsync(TestBed.Timeout);
-        Reply health = await TestBed.UntilAsync(cluster, async () =>
+        await leader.KillAsync().DefaultTimeout();
+        Reply health = await Wait.ForAsync(async () =>
             await atOther.SendAsync("GET", "/v1/agent/health?stale") is { Status: 500 } reply ? reply : null);
         Assert.Equal("{\"server\":{\"ok\":false,\"message\":\"no leader\"}}", health.Text);
     }
@@ -131,8 +131,8 @@ public sealed class AgentApiTests
     public async Task Metrics_follow_the_cluster()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         await using ApiServer api = await ApiServer.StartAsync(leader);
         JsonElement metrics = JsonSerializer.Deserialize<JsonElement>((await api.SendAsync("GET", "/v1/metrics")).Bytes);
         JsonElement healthy = metrics.GetProperty("Gauges").EnumerateArray()
@@ -144,7 +144,7 @@ public sealed class AgentApiTests
 
         Reply first = await api.SendAsync("GET", "/v1/metrics?format=prometheus");
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8; escaping=underscores", first.ContentType);
-        await leader.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        await leader.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
         string text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         foreach (string name in new[] { "nomad_raft_appliedIndex", "nomad_raft_lastIndex", "nomad_raft_apply" })
         {
@@ -159,7 +159,7 @@ public sealed class AgentApiTests
 
         LocalServer next = cluster.Servers.First(server => server != leader);
         Assert.IsType<TransferLeadershipReply>(
-            await leader.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)).WaitAsync(TestBed.Timeout));
+            await leader.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)).DefaultTimeout());
         text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         Assert.DoesNotContain("\nnomad_nomad_autopilot_", text, StringComparison.Ordinal);
         Assert.Equal(3, MetricOf(text, "nomad_raft_peers"));

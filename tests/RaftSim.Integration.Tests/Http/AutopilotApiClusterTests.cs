@@ -16,19 +16,19 @@ public sealed class AutopilotApiClusterTests
     public async Task Omitted_fields_take_their_defaults_through_every_server(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 2, engine: engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         ulong logs = 0;
         foreach (LocalServer server in cluster.Servers)
         {
             await using ApiServer api = await ApiServer.StartAsync(server);
 
             // The leader may change at any time.
-            await TestBed.RetryAsync(
+            await Wait.UntilAsync(
                 () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""),
-                static reply => reply.Status == 500);
+                static reply => reply.Status != 500);
 
-            AutopilotConfigReply stored = await TestBed.UntilAsync(
-                cluster, async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
+            AutopilotConfigReply stored = await Wait.ForAsync(
+                async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
             Assert.Equal(AutopilotConfig.Default with { MaxTrailingLogs = logs }, stored.Config);
             logs += 500;
         }
@@ -42,7 +42,7 @@ public sealed class AutopilotApiClusterTests
     public async Task The_last_contact_of_a_dead_server_grows(string engine, bool wasLeader)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         LocalServer dead = wasLeader ? leader : others[0];
         string id = dead.Status.Id.Value;
 
@@ -56,7 +56,7 @@ public sealed class AutopilotApiClusterTests
         }
 
         Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) =>
-            TestBed.UntilAsync(cluster, async () =>
+            Wait.ForAsync(async () =>
             {
                 Reply reply = await api.SendAsync("GET", Prefix + path);
                 JsonNode? found =

@@ -63,7 +63,7 @@ public sealed class ConnectionLimiterTests : IDisposable
     {
         await SendAsync();
         Task<bool> admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        await TestBed.UntilAsync(() =>
+        await Wait.UntilAsync(() =>
         {
             _time.Advance(_pause);
             return admitted.IsCompleted;
@@ -120,7 +120,7 @@ public sealed class ConnectionLimiterTests : IDisposable
     private async Task<bool> IsEvictedAsync()
     {
         Task admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        return admitted == await Task.WhenAny(admitted, _log.LineWithAsync("connections are in use")).WaitAsync(TestBed.Timeout);
+        return admitted == await Task.WhenAny(admitted, _log.LineWithAsync("connections are in use")).DefaultTimeout();
     }
 
     private sealed record SocketPipes(Socket Socket, PipeReader Input, PipeWriter Output) : IDuplexPipe, IConnectionSocketFeature;

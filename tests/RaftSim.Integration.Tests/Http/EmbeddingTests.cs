@@ -169,10 +169,10 @@ public sealed class EmbeddingTests
         using HttpClient client = app.GetTestClient();
         using CancellationTokenSource gone = new();
         Task<HttpResponseMessage> request = client.GetAsync("/v1/operator/autopilot/health", gone.Token);
-        await server.Asked.Task.WaitAsync(TestBed.Timeout);
+        await server.Asked.Task.DefaultTimeout();
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
-        await server.Cancelled.Task.WaitAsync(TestBed.Timeout);
+        await server.Cancelled.Task.DefaultTimeout();
     }
 
     [Fact]

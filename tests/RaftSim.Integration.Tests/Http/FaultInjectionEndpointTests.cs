@@ -17,7 +17,7 @@ public sealed class FaultInjectionEndpointTests
     public async Task Every_action_is_carried_out()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer other = cluster.Servers.First(server => server != leader);
         await using ApiServer api = await StartAsync(cluster, other);
 
@@ -40,7 +40,7 @@ public sealed class FaultInjectionEndpointTests
                 StringComparison.Ordinal);
         }
 
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         Reply transferred = await ActAsync(api, "lead", other.Name);
         Assert.True(transferred.Status == 200, transferred.Text);
         Assert.Same(other, cluster.Leader);
@@ -74,7 +74,7 @@ public sealed class FaultInjectionEndpointTests
     public async Task Other_pages_and_senders_without_a_token_are_rejected()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ApiServer api = await StartAsync(cluster, server, options =>
         {
             options.Access.Enabled = true;

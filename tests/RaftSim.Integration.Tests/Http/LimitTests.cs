@@ -247,7 +247,7 @@ public sealed class LimitTests
     }
 
     // A connection is idle only once the server has read its bytes, which raises no event.
-    private Task AdvanceUntilAsync(Task done) => TestBed.UntilAsync(() =>
+    private Task AdvanceUntilAsync(Task done) => Wait.UntilAsync(() =>
     {
         _clock.Advance(TimeSpan.FromMilliseconds(100));
         return done.IsCompleted;
@@ -291,7 +291,7 @@ public sealed class LimitTests
             await stream.WriteAsync(Encoding.ASCII.GetBytes(request));
             while (end is null || !reply.ToString().EndsWith(end, StringComparison.Ordinal))
             {
-                int count = await stream.ReadAsync(buffer).AsTask().WaitAsync(TestBed.Timeout);
+                int count = await stream.ReadAsync(buffer).AsTask().DefaultTimeout();
                 if (count == 0)
                 {
                     break;

@@ -68,8 +68,8 @@ public sealed class OpenApiTests
                 options.InitialAutopilot = options.InitialAutopilot with { EnableRedundancyZones = true };
             }
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state =>
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state =>
             state is { Healthy: true, Voters.Count: 3 } && (state.RedundancyZones.Count == 3) == hasZones);
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
@@ -79,7 +79,7 @@ public sealed class OpenApiTests
         foreach (ApiServer api in new[] { atLeader, atOther })
         {
             // The first pass transfers leadership, and a new leader has no health yet.
-            await TestBed.HealthAsync(cluster, leader, static state => state.Healthy);
+            await TestBed.HealthAsync(leader, static state => state.Healthy);
             await described.CheckAsync(api, 200, "PUT", Variable, "?lock-acquire", """{"Items":{"k":"v"},"Lock":{"ID":"x"}}""");
             await described.CheckAsync(api, 200, "GET", Variable, "");
             await described.CheckAsync(api, 409, "DELETE", Variable, "");
@@ -94,10 +94,10 @@ public sealed class OpenApiTests
             await described.CheckAsync(api, 500, "DELETE", "/v1/operator/raft/peer", "?id=x");
         }
 
-        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => !state.Healthy || state.Servers.Count == 2);
+        await others[1].KillAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => !state.Healthy || state.Servers.Count == 2);
         await described.CheckReadsAsync(atLeader, 0, "");
-        await others[0].KillAsync().WaitAsync(TestBed.Timeout);
+        await others[0].KillAsync().DefaultTimeout();
         await described.CheckReadsAsync(atLeader, 0, "?stale");
     }
 

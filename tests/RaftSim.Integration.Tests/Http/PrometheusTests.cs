@@ -26,17 +26,17 @@ public sealed partial class PrometheusTests
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1, directory.Path, new LoopbackHub(), _ => new SumMachine(), engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ApiServer api = await ApiServer.StartAsync(server);
         await Task.WhenAll(Enumerable.Range(0, Writes).Select(_ => server.RequestAsync(SumMachine.Add(1))))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
         Assert.True(await AppliedAsync(api) >= Writes);
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         Assert.Null(await AppliedAsync(api));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
 
         Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
     }
@@ -53,10 +53,10 @@ public sealed partial class PrometheusTests
         await using ApiServer third = await ApiServer.StartAsync(cluster.Servers[2]);
         Assert.InRange(await AppliedAsync(first) + await AppliedAsync(second) + await AppliedAsync(third) ?? 0, 15, 39);
 
-        await cluster.Servers[2].KillAsync().WaitAsync(TestBed.Timeout);
+        await cluster.Servers[2].KillAsync().DefaultTimeout();
 
-        await TestBed.UntilAsync(
-            cluster, async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500
+        await Wait.ForAsync(
+            async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500
             ? cluster
             : null);
 
@@ -83,10 +83,10 @@ public sealed partial class PrometheusTests
             options.Tls.Rpc = encryptsRpc;
             options.Tls.Http = true;
         }, engine: engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
 
         // Only the leader reports autopilot's metrics, and it may change between two scrapes.
-        await TestBed.UntilAsync(cluster, async () =>
+        await Wait.ForAsync(async () =>
         {
             List<string[]> missing = [];
             foreach (LocalServer server in cluster.Servers)
@@ -106,7 +106,7 @@ public sealed partial class PrometheusTests
     public async Task Counters_are_declared_as_counters()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new LoopbackHub());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
         await api.SendAsync("GET", Path);
 
         string[] lines = (await api.SendAsync("GET", Path)).Text.Split('\n');
@@ -137,7 +137,7 @@ public sealed partial class PrometheusTests
     // Gauges expire by the real clock, also during a scrape. A scrape that stalls for so long is not checked.
     private static async Task<string[]> FirstScrapeAsync(IOperator server)
     {
-        (string text, _) = await TestBed.RetryAsync(ScrapeAsync, static scrape => scrape.Took >= _gaugeTtl);
+        (string text, _) = await Wait.UntilAsync(ScrapeAsync, static scrape => scrape.Took < _gaugeTtl);
         return text.Split('\n');
 
         async Task<(string Text, TimeSpan Took)> ScrapeAsync()

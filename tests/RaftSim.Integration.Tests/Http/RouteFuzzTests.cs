@@ -63,8 +63,8 @@ public sealed class RouteFuzzTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             1, null, new LoopbackHub(), _ => new VariableStore(), options => options.RpcHoldTimeout = Duration.Milliseconds(20));
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, server, state => state.Healthy);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(server, state => state.Healthy);
         await using WebApplication app = Create(cluster, server, needsTokens);
         app.MapVariables(server);
         await app.StartAsync();
@@ -207,7 +207,7 @@ public sealed class RouteFuzzTests
             {
                 request.Headers[name] = value;
             }
-        }).WaitAsync(TestBed.Timeout);
+        }).DefaultTimeout();
         await using MemoryStream bytes = new();
         await answered.Response.Body.CopyToAsync(bytes);
         Reply reply = new(

@@ -66,7 +66,7 @@ public sealed class SharedReadTests
         try
         {
             one.Reply("one");
-            (await _server.NextAsync().AsTask().WaitAsync(TestBed.Timeout)).Reply("two");
+            (await _server.NextAsync().AsTask().DefaultTimeout()).Reply("two");
         }
         finally
         {

@@ -84,7 +84,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         await MeasureAsync("callers with garbage on the Raft port", _raft, i =>
             i % 2 == 0 ? hugeFrame : garbage[i % garbage.Length]);
 
-        Assert.Equal("true", await TestBed.RetryAsync(() => WriteAsync(0), ChildServer.LacksLeader));
+        Assert.Equal("true", await Wait.UntilAsync(() => WriteAsync(0), ChildServer.HasLeader));
         Assert.Equal(term, await TermAsync());
 
         // Each server warns per cause, not per caller. There are three causes, and a warning is repeated each minute.
@@ -100,7 +100,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         // An operator with a connection from before the burst uses every server.
         for (int i = 0; i < _http.Length; i++)
         {
-            Assert.Equal("true", await TestBed.RetryAsync(() => WriteAsync(i), ChildServer.LacksLeader));
+            Assert.Equal("true", await Wait.UntilAsync(() => WriteAsync(i), ChildServer.HasLeader));
         }
 
         Stopwatch time = Stopwatch.StartNew();

@@ -24,6 +24,8 @@ internal sealed class TestGroupRunner(
             ParallelOptions parallel = new() { MaxDegreeOfParallelism = ParallelismOf(group) };
             await Parallel.ForEachAsync(classes[group], parallel, async (one, _) =>
             {
+                // The tests of a class run one after another.
+                TestReport.Begin();
                 RunSummary summary = await RunTestCollectionAsync(messageBus, one.Collection, one.Cases, cancellationTokenSource);
                 lock (totalLock)
                 {

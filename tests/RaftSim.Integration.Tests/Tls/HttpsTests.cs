@@ -95,8 +95,8 @@ public sealed class HttpsTests : IDisposable
         tls.ClientCertificates = [certificate];
         await using RemoteServer remote = new(port.Url, tls);
 
-        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
-        Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await remote.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
+        Assert.IsType<ErrorReply>(await port.Remote.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
     }
 
     [Fact]

@@ -64,7 +64,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         await client.ConnectAsync(_server.BoundEndPoint);
         await using SslStream tls = new(client.GetStream());
         await tls.AuthenticateAsClientAsync(_authority.Trusted("server.global.nomad"));
-        await Assert.ThrowsAnyAsync<IOException>(() => tls.ReadExactlyAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAnyAsync<IOException>(() => tls.ReadExactlyAsync(new byte[1]).AsTask().DefaultTimeout());
         Assert.EndsWith(": it has no certificate", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
@@ -76,7 +76,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, _ => Count(), _dialer);
         plain.Start();
         await using Timer again = new(_ => plain.TrySend(Message()), null, 0, 1);
-        await tried.Task.WaitAsync(TestBed.Timeout);
+        await tried.Task.DefaultTimeout();
 
         Assert.Contains("it accepts only connections with TLS", Assert.Single(_dialer.Lines), StringComparison.Ordinal);
         Assert.EndsWith(
@@ -134,7 +134,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         Assert.True(other.TrySend(Message()));
         if (reason is null)
         {
-            Assert.Equal("sender", (await _received.Task.WaitAsync(TestBed.Timeout)).From.Value);
+            Assert.Equal("sender", (await _received.Task.DefaultTimeout()).From.Value);
             return;
         }
 

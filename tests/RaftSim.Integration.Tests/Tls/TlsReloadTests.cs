@@ -125,7 +125,7 @@ public sealed class TlsReloadTests : IDisposable
         await using TcpTransport c = new(TcpHarness.Defaults with { Certificates = renewed }, _ => { });
         c.Start();
         Assert.True(c.TrySend(Message(b.Address, 0)));
-        await arrivals.Other.WaitAsync(TestBed.Timeout);
+        await arrivals.Other.DefaultTimeout();
         await arrivals.MoreAsync(1_000);
         ended.Set();
         await sending;
@@ -198,7 +198,7 @@ public sealed class TlsReloadTests : IDisposable
             {
                 _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 _goal = _last + count;
-                return _reached.Task.WaitAsync(TestBed.Timeout);
+                return _reached.Task.DefaultTimeout();
             }
         }
 

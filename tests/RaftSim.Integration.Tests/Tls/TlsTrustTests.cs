@@ -248,7 +248,7 @@ public sealed class TlsTrustTests : IDisposable
             Lane = Lane.Control,
             Message = ServerMessage.Of(new StatsRequest(1)),
         }));
-        await received.Task.WaitAsync(TestBed.Timeout);
+        await received.Task.DefaultTimeout();
 
         await using WebApplication api = await ServeAsync(certificates);
         await InProcess.EndAsync(

@@ -27,8 +27,8 @@ public sealed class DeadPeerTests
 
         await Task.WhenAll(Enum.GetValues<Lane>().Select(lane =>
             log.LineWithAsync($"The {lane} connection to {proxy.Address} ended: no keepalive arrived for 5 s")));
-        await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
-        await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().DefaultTimeout());
+        await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().DefaultTimeout());
         SendOnEveryLane(a, proxy);
         Assert.True(await world.RunUntilAsync(() => b.Count == 6));
     }
@@ -71,7 +71,7 @@ public sealed class DeadPeerTests
         await outgoing.WriteAsync(written);
         await outgoing.DisposeAsync();
 
-        await reading.WaitAsync(TestBed.Timeout);
+        await reading.DefaultTimeout();
         Assert.Equal(written, read.ToArray());
     }
 

@@ -33,7 +33,7 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0, stored);
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await PresentAsync(hosts, 0));
         await hosts.StartAllAsync(stored);
-        await TestBed.UntilAsync(() => NonEmpty(Directory.GetDirectories(directory.Path))
+        await Wait.UntilAsync(() => NonEmpty(Directory.GetDirectories(directory.Path))
             .All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
         AssertEach(
             await Task.WhenAll(Enumerable.Range(0, 3).Select(server => PresentAsync(hosts, server))),
@@ -60,8 +60,8 @@ public sealed class LegacySecretTests
         await hosts.StartAsync(0);
         Assert.Equal(
             _credential,
-            (await TestBed.RetryAsync(
-                peer.NextRequestAsync, static headers => !headers.ContainsKey(WebSocketHeaders.LegacySecret)))
+            (await Wait.UntilAsync(
+                peer.NextRequestAsync, static headers => headers.ContainsKey(WebSocketHeaders.LegacySecret)))
                 [WebSocketHeaders.LegacySecret]);
 
         _ = hosts.ServerOf(0).RequestAsync(new JoinRequest([hosts.AddressOf(2)]));

@@ -67,7 +67,7 @@ public sealed class StarvedPoolTests
         TcpTransportOptions options = _options with
         {
             Certificates = authority?.Open(),
-            ConnectTimeout = TestBed.Timeout,
+            ConnectTimeout = Wait.Timeout,
         };
         Starve();
         ListeningLogger log = new();

@@ -43,8 +43,8 @@ public sealed class StreamConnectionsTests
         await using IConnectionListener listener = await accepting.BindAsync(MemberList.EndPointOf("b:1"));
 
         await using ConnectionContext connection =
-            await calling.ConnectAsync(MemberList.EndPointOf("b:1")).AsTask().WaitAsync(TestBed.Timeout);
+            await calling.ConnectAsync(MemberList.EndPointOf("b:1")).AsTask().DefaultTimeout();
 
-        Assert.NotNull(await listener.AcceptAsync().AsTask().WaitAsync(TestBed.Timeout));
+        Assert.NotNull(await listener.AcceptAsync().AsTask().DefaultTimeout());
     }
 }

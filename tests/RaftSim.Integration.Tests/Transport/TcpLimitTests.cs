@@ -45,7 +45,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         ServerMessage large = ServerMessage.Of(new ForwardedRequest(
             new(other.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
         Assert.True(other.Send(server.Address, default, Lane.Bulk, large));
-        Assert.Equal(other.Id, (await received.Task.WaitAsync(TestBed.Timeout)).From);
+        Assert.Equal(other.Id, (await received.Task.DefaultTimeout()).From);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         await using TcpTransport server = Start(TcpHarness.Defaults, _ => arrived.TrySetResult());
         RawPeer peer = await IntroduceAsync(server);
         await peer.SendAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
-        await arrived.Task.WaitAsync(TestBed.Timeout);
+        await arrived.Task.DefaultTimeout();
         await EndsAsync(peer);
         Assert.Contains("did not arrive within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
@@ -79,7 +79,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         for (ulong round = 1; round <= 2; round++)
         {
             await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round)));
-            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
+            await arrivals.WaitAsync().DefaultTimeout();
             for (int minutes = 0; minutes < 200; minutes++)
             {
                 _time.Advance(TimeSpan.FromMinutes(1));
@@ -96,7 +96,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 8 }, _ => arrivals.Release());
         RawPeer early = await IntroduceAsync(server);
         await early.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-        Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
+        await arrivals.WaitAsync().DefaultTimeout();
         for (int peers = 0; peers < 30; peers++)
         {
             _ = await IntroduceAsync(server);
@@ -105,7 +105,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         foreach (RawPeer peer in (RawPeer[])[early, await IntroduceAsync(server)])
         {
             await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 2)));
-            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
+            await arrivals.WaitAsync().DefaultTimeout();
         }
     }
 
@@ -118,7 +118,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         {
             RawPeer peer = await IntroduceAsync(server);
             await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-            Assert.True(await arrivals.WaitAsync(TestBed.Timeout));
+            await arrivals.WaitAsync().DefaultTimeout();
         }
     }
 

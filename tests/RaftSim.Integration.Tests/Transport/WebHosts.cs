@@ -68,7 +68,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     /// <summary>Starts all servers at once, and waits for a write.</summary>
     public async Task StartAllAsync(WebHostSetup? setup = null)
     {
-        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).DefaultTimeout();
         await WriteThroughAllAsync();
     }
 
@@ -98,7 +98,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
         if (Interlocked.Exchange(ref _apps[server], null) is { } app)
         {
             bool hasStarted = app.Lifetime.ApplicationStarted.IsCancellationRequested;
-            await (hasStarted ? app.StopAsync().WaitAsync(TestBed.Timeout) : Task.CompletedTask);
+            await (hasStarted ? app.StopAsync().DefaultTimeout() : Task.CompletedTask);
             await app.DisposeAsync();
         }
     }
@@ -110,7 +110,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     public async Task<int> FindLeaderAsync()
     {
         int leader = -1;
-        await TestBed.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
+        await Wait.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
         return leader;
 
         bool Leads(int server) =>

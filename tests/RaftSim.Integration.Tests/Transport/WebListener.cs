@@ -34,7 +34,7 @@ internal sealed class WebListener : IAsyncDisposable
     }
 
     /// <summary>Returns the headers of the next request.</summary>
-    public Task<HeaderDictionary> NextRequestAsync() => _requests.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+    public Task<HeaderDictionary> NextRequestAsync() => _requests.Reader.ReadAsync().AsTask().DefaultTimeout();
 
     public async ValueTask DisposeAsync()
     {

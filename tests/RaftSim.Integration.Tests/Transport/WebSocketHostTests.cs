@@ -68,11 +68,11 @@ public sealed class WebSocketHostTests
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         Uri url = new($"http://{hosts.AddressOf(leader)}/");
         Task<HttpResponseMessage> inFlight = http.GetAsync(url);
-        await arrived.Task.WaitAsync(TestBed.Timeout);
+        await arrived.Task.DefaultTimeout();
 
         Task stopping = hosts.StopAsync(leader);
         using HttpResponseMessage later =
-            await TestBed.RetryAsync(() => http.GetAsync(url), static one => one.IsSuccessStatusCode);
+            await Wait.UntilAsync(() => http.GetAsync(url), static one => !one.IsSuccessStatusCode);
         released.SetResult();
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));

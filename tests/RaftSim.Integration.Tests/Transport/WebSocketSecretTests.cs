@@ -115,7 +115,7 @@ public sealed class WebSocketSecretTests
 
         _ = hosts.ServerOf(0).RequestAsync(new JoinRequest([hosts.AddressOf(2)]));
 
-        Assert.NotNull(await outcome.Task.WaitAsync(TestBed.Timeout));
+        Assert.NotNull(await outcome.Task.DefaultTimeout());
     }
 
     [Fact]

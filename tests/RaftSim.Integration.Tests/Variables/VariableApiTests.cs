@@ -20,8 +20,8 @@ public sealed class VariableApiTests
     public async Task Variables_work_through_followers_and_outlive_the_leader(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
         WaitingServer waiting = new(followers[1]);
         await using ApiServer one = await ApiServer.StartAsync(followers[0]);
@@ -33,12 +33,12 @@ public sealed class VariableApiTests
         Assert.Contains("""
             "Items":{"Sky":"é","sky":"<blue>\n"}
             """, written.Text, StringComparison.Ordinal);
-        Reply woken = await watch.WaitAsync(TestBed.Timeout);
+        Reply woken = await watch.DefaultTimeout();
         Assert.Equal((written.Text, TextOf(written, "ModifyIndex")), (woken.Text, woken.Header(Index)));
         Reply locked = await one.SendAsync("PUT", "/v1/var/boss?lock-acquire", """{"Lock":{"TTL":"1h"}}""");
 
-        await leader.KillAsync().WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await leader.KillAsync().DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         Assert.Equal(written.Text, (await other.SendAsync("GET", "/v1/var/app%2Fdb")).Text);
         Assert.Equal(409, (await other.SendAsync("PUT", "/v1/var/boss?lock-acquire", "{}")).Status);
         Assert.Equal(locked.Text, (await other.SendAsync("PUT", "/v1/var/boss?lock-renew", locked.Text)).Text);
@@ -51,7 +51,7 @@ public sealed class VariableApiTests
     {
         const string Stale = """{"Items":{"n":"stale"},"Lock":{"ID":"mine","TTL":"1h"}}""";
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
         await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"n":"first"}}""");
 
         for (int n = 0; n < 50; n++)
@@ -81,7 +81,7 @@ public sealed class VariableApiTests
             ("false", "sent"), ("False", "sent"), ("0", "sent"), ("no", "sent"),
         ];
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
 
         foreach ((string value, string item) in cases)
         {
@@ -191,12 +191,12 @@ public sealed class VariableApiTests
         await api.SendAsync("PUT", "/v1/var/app", Blue);
         await waiting.NextWaitAsync();
         Reply released = await api.SendAsync("PUT", "/v1/var/app/db?lock-release", locked.Text);
-        Assert.Equal((released.Header(Index), 2), ((await watch.WaitAsync(TestBed.Timeout)).Header(Index), waiting.Queries));
+        Assert.Equal((released.Header(Index), 2), ((await watch.DefaultTimeout()).Header(Index), waiting.Queries));
         Assert.Equal(released.Header(Index), (await api.SendAsync("GET", $"{path}999&wait=1ms")).Header(Index));
 
         watch = api.SendAsync("GET", path + released.Header(Index));
         Reply deleted = await api.SendAsync("DELETE", "/v1/var/app/db");
-        Reply woken = await watch.WaitAsync(TestBed.Timeout);
+        Reply woken = await watch.DefaultTimeout();
         Assert.Equal((statusWhenDeleted, deleted.Header(Index)), (woken.Status, woken.Header(Index)));
     }
 
@@ -216,7 +216,7 @@ public sealed class VariableApiTests
         await waiting.NextWaitAsync();
         await new RaftClient(host).RestoreAsync(archive);
 
-        Assert.Equal(saved.Text, (await watch.WaitAsync(TestBed.Timeout)).Text);
+        Assert.Equal(saved.Text, (await watch.DefaultTimeout()).Text);
     }
 
     /// <summary>Starts a single server with variables, and waits until it leads.</summary>

@@ -27,15 +27,15 @@ public sealed class VariableEdgeCaseTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         LocalServer alone = isLeader ? leader : others[0];
         WaitingServer waiting = new(alone);
         await using GuardedApi guarded = await OfAsync(alone);
         await using ApiServer api = await ApiServer.StartAsync(waiting), other = await ApiServer.StartAsync(others[1]);
-        await TestBed.UntilAsync(cluster, async () => (await guarded.BootstrapAsync()).Status < 500 ? api : null);
+        await Wait.ForAsync(async () => (await guarded.BootstrapAsync()).Status < 500 ? api : null);
 
         // A follower that is cut off before it has the token would deny it.
-        await TestBed.UntilAsync(cluster, async () => (await guarded.GetAsync("tokens")).Status is 200 ? api : null);
+        await Wait.ForAsync(async () => (await guarded.GetAsync("tokens")).Status is 200 ? api : null);
         Task<Reply> read = api.SendAsync("GET", "/v1/var/a?index=1"), stale = api.SendAsync("GET", "/v1/var/a?index=1&stale");
         Task<Reply> tokens = guarded.GetAsync("tokens?index=999");
         Task watch = new RaftClient(alone).WatchAsync(LogIndex.Zero).AnyAsync().AsTask();
@@ -44,13 +44,13 @@ public sealed class VariableEdgeCaseTests
         alone.CutOff();
 
         AssertEach(
-            await Task.WhenAll(read, tokens).WaitAsync(TestBed.Timeout),
+            await Task.WhenAll(read, tokens).DefaultTimeout(),
             static reply => Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text)));
-        Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.WaitAsync(TestBed.Timeout))).IsTransient);
-        await TestBed.UntilAsync(
-            cluster, async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
+        Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.DefaultTimeout())).IsTransient);
+        await Wait.ForAsync(
+            async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
         alone.Reconnect();
-        Assert.Equal(200, (await stale.WaitAsync(TestBed.Timeout)).Status);
+        Assert.Equal(200, (await stale.DefaultTimeout()).Status);
     }
 
     // After a restore into a new cluster, every index is above all those of the old one, and check-and-set works with it.
@@ -71,9 +71,9 @@ public sealed class VariableEdgeCaseTests
         ulong last = IndexOf(await before.GetAsync("/v1/var/a"));
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true }, stateMachine: _ => new VariableStore(), engine: engine);
-        LocalServer follower = (await TestBed.SettledAsync(cluster)).Others[0];
+        LocalServer follower = (await cluster.StabilizeAsync()).Others[0];
 
-        await new RaftClient(follower).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        await new RaftClient(follower).RestoreAsync(archive).DefaultTimeout();
 
         await using GuardedApi api = await OfAsync(follower);
         Reply settings = await api.GetAsync(Settings);
@@ -88,7 +88,7 @@ public sealed class VariableEdgeCaseTests
         Assert.Equal("true", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
         Assert.Equal("false", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
         RaftRequestException lost = await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(follower).WatchAsync(new(last)).AnyAsync().AsTask().WaitAsync(TestBed.Timeout));
+            () => new RaftClient(follower).WatchAsync(new(last)).AnyAsync().AsTask().DefaultTimeout());
         Assert.Equal(RaftRequestError.EventsLost, lost.Error);
 
         static ulong IndexOf(Reply reply) => ulong.Parse(TextOf(reply, "ModifyIndex"), CultureInfo.InvariantCulture);

@@ -47,10 +47,10 @@ public sealed class VariableStorageTests : IDisposable
                 refusals.Writer.TryWrite(raised.Text);
             }
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         Assert.StartsWith(
             "the log has commands that are not for variables",
-            await refusals.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout),
+            await refusals.Reader.ReadAsync().AsTask().DefaultTimeout(),
             StringComparison.Ordinal);
         await using ApiServer api = await ApiServer.StartAsync(server);
         Assert.Equal("[]", (await api.SendAsync("GET", "/v1/vars")).Text.Trim());
@@ -68,7 +68,7 @@ public sealed class VariableStorageTests : IDisposable
 
         Assert.Contains("error: the log has commands that are not for variables", error, StringComparison.Ordinal);
         await using ServerHost owner = Open(engine, new ForeignMachine(), snapshotEntries: 1_000);
-        await owner.StartAsync().WaitAsync(TestBed.Timeout);
+        await owner.StartAsync().DefaultTimeout();
         Assert.Equal(9, BitConverter.ToInt64((await new RaftClient(owner).ApplyAsync(VersionedMachine.Add)).Span));
     }
 
@@ -79,12 +79,12 @@ public sealed class VariableStorageTests : IDisposable
         await WriteAsync(engine, snapshotEntries: 4);
         await using (ServerHost server = Open(engine, new VariableStore(), snapshotEntries: 4))
         {
-            Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => server.StartAsync().WaitAsync(TestBed.Timeout));
+            Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => server.StartAsync().DefaultTimeout());
             Assert.Contains("the saved variables are", failure.Message, StringComparison.Ordinal);
         }
 
         await using ServerHost owner = Open(engine, new ForeignMachine(), snapshotEntries: 4);
-        await owner.StartAsync().WaitAsync(TestBed.Timeout);
+        await owner.StartAsync().DefaultTimeout();
         Assert.Equal(9, BitConverter.ToInt64((await new RaftClient(owner).ApplyAsync(VersionedMachine.Add)).Span));
     }
 
@@ -100,13 +100,13 @@ public sealed class VariableStorageTests : IDisposable
                 taken.TrySetResult();
             }
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 8; i++)
         {
-            await new RaftClient(server).ApplyAsync(VersionedMachine.Add).WaitAsync(TestBed.Timeout);
+            await new RaftClient(server).ApplyAsync(VersionedMachine.Add).DefaultTimeout();
         }
 
-        await (snapshotEntries < 8 ? taken.Task : Task.CompletedTask).WaitAsync(TestBed.Timeout);
+        await (snapshotEntries < 8 ? taken.Task : Task.CompletedTask).DefaultTimeout();
     }
 
     private ServerHost Open(string engine, IStateMachine machine, ulong snapshotEntries) => TestBed.Single(machine, options =>
@@ -114,7 +114,7 @@ public sealed class VariableStorageTests : IDisposable
         options.DataFolder = _directory.Path;
         options.Engine = Engines.Of(engine);
         options.SnapshotEntries = snapshotEntries;
-        options.RpcHoldTimeout = options.RequestTimeout = TestBed.Timeout;
+        options.RpcHoldTimeout = options.RequestTimeout = Wait.Timeout;
     });
 
     private sealed class ForeignMachine() : VersionedMachine(1)

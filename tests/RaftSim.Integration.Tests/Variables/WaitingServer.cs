@@ -19,7 +19,7 @@ internal sealed class WaitingServer(IOperator server) : IOperator
 
     public Task QueriesWaitFor { get; init; } = Task.CompletedTask;
 
-    public Task NextWaitAsync() => _waits.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+    public Task NextWaitAsync() => _waits.Reader.ReadAsync().AsTask().DefaultTimeout();
 
     public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
     {

@@ -60,6 +60,9 @@ internal sealed class Snapshots
     /// <inheritdoc cref="SnapshotTaker.Failure"/>
     public string? Failure => _taker.Failure;
 
+    /// <summary>Whether a snapshot is being taken, fetched or restored.</summary>
+    public bool IsPending => _taker.IsTaking || Fetcher.IsFetching || _installer.IsRestoring;
+
     public MonoTime NextDeadline =>
         MonoTime.Min(Fetcher.NextDeadline, MonoTime.Min(Exports.NextDeadline, _checkpoints.NextDeadline));
 

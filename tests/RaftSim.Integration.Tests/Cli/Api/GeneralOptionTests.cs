@@ -138,7 +138,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        await using WebApplication api = OperatorWebHost.Create((await TestBed.SettledAsync(cluster)).Leader, "127.0.0.1:0");
+        await using WebApplication api = OperatorWebHost.Create((await cluster.StabilizeAsync()).Leader, "127.0.0.1:0");
         await api.StartAsync();
         string address = api.Urls.Single().Replace("://", "://me:hush@", StringComparison.Ordinal);
 

@@ -196,11 +196,11 @@ public sealed class AutopilotSettingsTests : IDisposable
             _directory.Path, _environment, ["cluster", "--servers", "1", "--base-port", "0", .. options]);
         await run.Out.WaitForAsync(isNew ? "autopilot configuration written" : "leads in term");
         string address = run.Out.Text[run.Out.Text.IndexOf("http://", StringComparison.Ordinal)..].Split(' ')[0];
-        string settings = await _client.GetStringAsync(address + Path).WaitAsync(TestBed.Timeout);
+        string settings = await _client.GetStringAsync(address + Path).DefaultTimeout();
         if (put is not null)
         {
             using StringContent content = new(put);
-            HttpResponseMessage response = await _client.PutAsync(address + Path, content).WaitAsync(TestBed.Timeout);
+            HttpResponseMessage response = await _client.PutAsync(address + Path, content).DefaultTimeout();
             response.EnsureSuccessStatusCode();
         }
 

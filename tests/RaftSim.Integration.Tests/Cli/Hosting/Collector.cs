@@ -44,7 +44,7 @@ internal sealed class Collector : IAsyncDisposable
     /// <summary>Waits for the next export that meets the condition.</summary>
     public async Task<ExportMetricsServiceRequest> WaitForAsync(Predicate<ExportMetricsServiceRequest> condition)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (true)
         {
             ExportMetricsServiceRequest export = await _exports.Reader.ReadAsync(timeout.Token);

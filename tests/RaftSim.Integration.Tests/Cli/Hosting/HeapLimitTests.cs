@@ -40,7 +40,7 @@ public sealed class HeapLimitTests : IDisposable
                 "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m",
             ]);
         await server.Out.WaitForAsync("Engine");
-        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = TestBed.Timeout });
+        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });
         Dictionary<string, string> items = new() { ["k"] = new('x', Characters) };
         await Parallel.ForAsync(0, Variables, async (i, token) => await client.PutVariableAsync($"v{i}", items, null, token));
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "-address", address, "own.snap");
@@ -81,7 +81,7 @@ public sealed class HeapLimitTests : IDisposable
         foreach (int server in ProcessCluster.All)
         {
             using ClusterClient client =
-                new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = TestBed.Timeout });
+                new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = Wait.Timeout });
             Exception? failure = await Record.ExceptionAsync(
                 () => client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" }));
             Assert.True(failure is null, $"{failure?.Message}\n{cluster[server].Out.Text}\n{cluster[server].Error.Text}");

@@ -26,8 +26,8 @@ public sealed class PipeliningTests
             "raftsim.dll", directory.Path, runtime,
             ["server", "--name", "s1", "--engine", engine, "--ephemeral", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}"]);
         await server.Out.WaitForAsync("Engine");
-        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = TestBed.Timeout });
-        using CancellationTokenSource end = new(TestBed.Timeout);
+        using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });
+        using CancellationTokenSource end = new(Wait.Timeout);
         using SemaphoreSlim served = new(0);
 
         Task[] connections = [.. Enumerable.Range(0, 16).Select(_ => PipelineAsync(ports[0], served, end.Token))];

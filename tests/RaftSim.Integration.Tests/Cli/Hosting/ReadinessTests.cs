@@ -26,9 +26,9 @@ public sealed class ReadinessTests
 
         foreach (string method in (string[])["GET", "HEAD", "OPTIONS"])
         {
-            Assert.Equal($"HTTP/1.1 {status}", await TestBed.RetryAsync(
+            Assert.Equal($"HTTP/1.1 {status}", await Wait.UntilAsync(
                 () => StatusLineAsync(ports[0], method),
-                line => status is "200 OK" && line is "HTTP/1.1 503 Service Unavailable"));
+                line => status is not "200 OK" || line is not "HTTP/1.1 503 Service Unavailable"));
         }
     }
 
@@ -38,6 +38,6 @@ public sealed class ReadinessTests
         await client.ConnectAsync(IPAddress.Loopback, port);
         await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{method} /ready HTTP/1.0\r\n\r\n"));
         using StreamReader response = new(client.GetStream());
-        return await response.ReadLineAsync().WaitAsync(TestBed.Timeout);
+        return await response.ReadLineAsync().DefaultTimeout();
     }
 }

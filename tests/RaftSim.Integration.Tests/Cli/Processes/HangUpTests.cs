@@ -116,7 +116,7 @@ public sealed partial class HangUpTests : IDisposable
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Ctrl+C");
         using PeriodicTimer looks = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         try
         {
             await UntilAsync(hasThread: true);

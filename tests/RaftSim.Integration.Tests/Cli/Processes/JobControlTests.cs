@@ -87,7 +87,7 @@ public sealed partial class JobControlTests : IDisposable
 
     private static async Task AssertRunningAsync(ChildServer shell, string address)
     {
-        using HttpClient client = new() { Timeout = TestBed.Timeout };
+        using HttpClient client = new() { Timeout = Wait.Timeout };
         Assert.Equal(HttpStatusCode.OK, (await client.GetAsync($"{address}/ui/")).StatusCode);
         await TypeAsync(shell, "jobs | tr '[:lower:]' '[:upper:]'\n");
         Assert.Contains("RUNNING", await shell.Out.WaitForAsync("SH -C"), StringComparison.Ordinal);

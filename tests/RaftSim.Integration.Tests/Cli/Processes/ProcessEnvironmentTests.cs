@@ -25,7 +25,7 @@ public sealed class ProcessEnvironmentTests : IDisposable
             _directory.Path, terminal => terminal with { Out = output, Error = output },
             $"server --name s1 --ephemeral --http 127.0.0.1:{port} --rpc 127.0.0.1:0 --log-level debug".Split(' '));
         using PeriodicTimer again = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         using HttpClient client = new();
         while (!await IsWrittenAsync())
         {

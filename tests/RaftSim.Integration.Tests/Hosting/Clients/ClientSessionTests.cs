@@ -14,23 +14,23 @@ public sealed class ClientSessionTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             3, null, new LoopbackHub { EncodesMessages = true }, _ => new SumMachine(), TestBed.KeepDeadServers, engine);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ClientSession session =
-            await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).WaitAsync(TestBed.Timeout);
+            await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).DefaultTimeout();
         List<Task<ServerReply>> replies = [];
         for (int round = 0; round < 3; round++)
         {
             replies.AddRange(Enumerable.Range(1, 20).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-            await leader.KillAsync().WaitAsync(TestBed.Timeout);
+            LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+            await leader.KillAsync().DefaultTimeout();
             replies.AddRange(Enumerable.Range(1, 20).Select(number => session.ProposeAsync(SumMachine.Add(number).Payload)));
-            await Task.WhenAll(replies).WaitAsync(TestBed.Timeout);
-            await leader.StartAsync().WaitAsync(TestBed.Timeout);
+            await Task.WhenAll(replies).DefaultTimeout();
+            await leader.StartAsync().DefaultTimeout();
         }
 
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
         Assert.Equal(120, replies.Select(reply => ((CommandReply)reply.Result).Index).Distinct().Count());
-        ServerReply sum = await TestBed.UntilAsync(cluster, async () =>
+        ServerReply sum = await Wait.ForAsync(async () =>
             await cluster.Servers[0].RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
         Assert.Equal(6 * 210, SumMachine.SumOf(sum));
     }
@@ -39,13 +39,13 @@ public sealed class ClientSessionTests
     public async Task A_lost_answer_is_recovered_by_a_retry()
     {
         await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync(default).WaitAsync(TestBed.Timeout);
+        await host.StartAsync(default).DefaultTimeout();
         LossyOperator forgetful = new(host);
-        await using ClientSession session = await ClientSession.OpenAsync([forgetful]).WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await ClientSession.OpenAsync([forgetful]).DefaultTimeout();
         forgetful.Loses = 2;
 
         CommandReply reply = Assert.IsType<CommandReply>(
-            await session.ProposeAsync(SumMachine.Add(5).Payload).WaitAsync(TestBed.Timeout));
+            await session.ProposeAsync(SumMachine.Add(5).Payload).DefaultTimeout());
 
         Assert.Equal(5, SumMachine.SumOf(reply));
         Assert.Equal(reply.Index, Assert.IsType<CommandReply>(forgetful.Lost[0]).Index);
@@ -60,19 +60,19 @@ public sealed class ClientSessionTests
         List<IOperator> servers = [first];
         Task<ClientSession> opening = ClientSession.OpenAsync(servers, new() { KeepsAlive = false });
         first.Answer(new SessionReply(new(3)));
-        ClientSession session = await opening.WaitAsync(TestBed.Timeout);
+        ClientSession session = await opening.DefaultTimeout();
         servers.Add(second);
 
         Task<ServerReply> reply = session.ProposeAsync(default);
         first.Answer(new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
-        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).WaitAsync(TestBed.Timeout);
+        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).DefaultTimeout();
         second.Answer(new CommandReply(new(4), default));
-        await reply.WaitAsync(TestBed.Timeout);
+        await reply.DefaultTimeout();
 
         servers.Remove(second);
         reply = session.ProposeAsync(default);
         first.Answer(new CommandReply(new(5), default));
-        Assert.IsType<CommandReply>(await reply.WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await reply.DefaultTimeout());
     }
 
     // A command that the caller's token does not allow is not repeated. But one server may not know the token yet.
@@ -85,14 +85,14 @@ public sealed class ClientSessionTests
         ScriptedOperator second = new();
         Task<ClientSession> opening = ClientSession.OpenAsync([first, second], new() { KeepsAlive = false });
         first.Answer(new SessionReply(new(3)));
-        ClientSession session = await opening.WaitAsync(TestBed.Timeout);
+        ClientSession session = await opening.DefaultTimeout();
         Task<ServerReply> reply = session.ProposeAsync(default);
         ErrorReply denied = new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
         first.Answer(denied);
-        await second.AskedAsync(1).WaitAsync(TestBed.Timeout);
+        await second.AskedAsync(1).DefaultTimeout();
         ServerReply last = isNewToken ? new CommandReply(new(4), default) : denied;
         second.Answer(last);
-        Assert.Equal(last, await reply.WaitAsync(TestBed.Timeout));
+        Assert.Equal(last, await reply.DefaultTimeout());
         Assert.Equal(0, first.Waiting);
     }
 
@@ -134,7 +134,7 @@ public sealed class ClientSessionTests
         Assert.Equal(Limits.SessionWindow, server.Waiting);
 
         server.Answer(new CommandReply(new(1), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
 
         Assert.Equal(Limits.SessionWindow, server.Waiting);
         ProposeRequest last = Assert.IsType<ProposeRequest>(server.LastRequest);
@@ -154,13 +154,13 @@ public sealed class ClientSessionTests
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(
             new ErrorReply(ServerErrorKind.Busy, "256 commands of the session have had no reply for 1s"),
-            await waits.WaitAsync(TestBed.Timeout));
+            await waits.DefaultTimeout());
 
         server.Answer(new CommandReply(new(1), default));
         server.Answer(new CommandReply(new(2), default));
         Assert.IsType<CommandReply>(await first[1]);
         Task<ServerReply> next = session.ProposeAsync(default);
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
         Assert.False(next.IsCompleted);
     }
 
@@ -195,7 +195,7 @@ public sealed class ClientSessionTests
 
         server.Answer(new CommandReply(new(1), default));
         server.Answer(new CommandReply(new(2), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
 
         Assert.Equal(Limits.SessionWindow + 1UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
         Assert.False(last.IsCompleted);
@@ -220,7 +220,7 @@ public sealed class ClientSessionTests
         Assert.Equal(0, server.Waiting);
 
         time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(4).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(4).DefaultTimeout();
 
         Assert.Equal(new KeepSessionRequest(session.Id, OldestOpen: 3), server.LastRequest);
         time.Advance(TimeSpan.FromSeconds(60));
@@ -234,10 +234,10 @@ public sealed class ClientSessionTests
         ScriptedOperator server = new();
         ClientSession session = await OpenAsync(server, new() { Lifetime = Duration.Seconds(3), Time = time });
         time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(2).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(2).DefaultTimeout();
         server.Answer(new ErrorReply(ServerErrorKind.SessionGone, "gone"));
         ValueTask disposed = session.DisposeAsync();
-        await server.AskedAsync(3).WaitAsync(TestBed.Timeout);
+        await server.AskedAsync(3).DefaultTimeout();
         Assert.Equal(new CloseSessionRequest(session.Id), server.LastRequest);
         server.Answer(new DoneReply());
         await disposed;
@@ -251,11 +251,11 @@ public sealed class ClientSessionTests
         ImmediateOperator first = new(_ => isDead ? new ErrorReply(ServerErrorKind.Refused, "not running") : new DoneReply());
         ImmediateOperator second = new(_ => new DoneReply());
         ClientSession session = await ClientSession.OpenAsync(
-            [first, second], new() { Lifetime = Duration.Seconds(3), Time = time }).WaitAsync(TestBed.Timeout);
+            [first, second], new() { Lifetime = Duration.Seconds(3), Time = time }).DefaultTimeout();
         isDead = true;
 
-        await session.DisposeAsync().AsTask().WaitAsync(TestBed.Timeout);
-        await session.DisposeAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await session.DisposeAsync().AsTask().DefaultTimeout();
+        await session.DisposeAsync().AsTask().DefaultTimeout();
 
         Assert.Equal([new CloseSessionRequest(session.Id)], second.Requests);
     }

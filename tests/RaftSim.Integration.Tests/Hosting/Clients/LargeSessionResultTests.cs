@@ -33,9 +33,9 @@ public sealed class LargeSessionResultTests
 
     private static async Task<List<string>> ProposeAsync(LocalCluster cluster, params ulong[] numbers)
     {
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await TestBed.HealthAsync(
-            cluster, leader, state => state.Servers.Any() && state.Servers.All(server => server.Server.Version.Length > 0));
+            leader, state => state.Servers.Any() && state.Servers.All(server => server.Server.Version.Length > 0));
         await using ClientSession session = await ClientSession.OpenAsync([leader]);
         List<string> outcomes = [];
         foreach (ulong number in numbers)

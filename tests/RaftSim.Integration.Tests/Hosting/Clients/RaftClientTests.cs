@@ -26,18 +26,18 @@ public sealed class RaftClientTests
             TestBed.Configure(options);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         RaftClient raft = host.Services.GetRequiredService<RaftClient>();
 
-        Assert.Equal(20, SumOf(await raft.ApplyAsync(SumMachine.Add(20).Payload).WaitAsync(TestBed.Timeout)));
-        Assert.Equal(20, SumOf(await raft.QueryAsync(_question).WaitAsync(TestBed.Timeout)));
-        await using (ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout))
+        Assert.Equal(20, SumOf(await raft.ApplyAsync(SumMachine.Add(20).Payload).DefaultTimeout()));
+        Assert.Equal(20, SumOf(await raft.QueryAsync(_question).DefaultTimeout()));
+        await using (ClientSession session = await raft.OpenSessionAsync().DefaultTimeout())
         {
-            Assert.Equal(23, SumOf(await session.ApplyAsync(SumMachine.Add(3).Payload).WaitAsync(TestBed.Timeout)));
+            Assert.Equal(23, SumOf(await session.ApplyAsync(SumMachine.Add(3).Payload).DefaultTimeout()));
         }
 
-        Assert.Equal(23, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(TestBed.Timeout)));
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        Assert.Equal(23, SumOf(await raft.QueryStaleAsync(_question).DefaultTimeout()));
+        await host.StopAsync().DefaultTimeout();
         Assert.Equal(RaftRequestError.Unavailable, (await FailureOfAsync(raft.ApplyAsync(_question))).Error);
     }
 
@@ -46,12 +46,12 @@ public sealed class RaftClientTests
     public async Task The_client_works_over_gRPC()
     {
         await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         GrpcPort port = await GrpcPort.StartAsync(host);
         await using (port)
         {
             RaftClient raft = new(port.Remote);
-            Assert.Equal(5, SumOf(await raft.ApplyAsync(SumMachine.Add(5).Payload).WaitAsync(TestBed.Timeout)));
+            Assert.Equal(5, SumOf(await raft.ApplyAsync(SumMachine.Add(5).Payload).DefaultTimeout()));
             RaftRequestException refused = await FailureOfAsync(raft.QueryAsync(default));
             Assert.Equal(RaftRequestError.Refused, refused.Error);
             Assert.Equal("the state machine failed the query: the query is empty", refused.Message);
@@ -66,18 +66,18 @@ public sealed class RaftClientTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.RpcHoldTimeout = Duration.Milliseconds(100));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         RaftClient raft = new(leader);
-        await raft.ApplyAsync(SumMachine.Add(7).Payload).WaitAsync(TestBed.Timeout);
+        await raft.ApplyAsync(SumMachine.Add(7).Payload).DefaultTimeout();
         await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()));
-        await TestBed.UntilAsync(cluster, () => Task.FromResult(leader.Status.Leader.IsNone ? leader : null));
+        await Wait.ForAsync(() => Task.FromResult(leader.Status.Leader.IsNone ? leader : null));
 
         RaftRequestException failure = await FailureOfAsync(raft.ApplyAsync(SumMachine.Add(1).Payload));
 
         Assert.Equal((RaftRequestError.NoLeader, true), (failure.Error, failure.IsTransient));
         failure = await FailureOfAsync(raft.OpenSessionAsync(new() { RepeatFor = default }));
         Assert.Equal(RaftRequestError.NoLeader, failure.Error);
-        Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).DefaultTimeout()));
     }
 
     // An answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
@@ -88,8 +88,8 @@ public sealed class RaftClientTests
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => OversizedResults(),
             configure: QueryRoutingTests.AmongOlderServers(new() { EncodesMessages = true }));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        ReadOnlyMemory<byte> reply = await new RaftClient(leader).QueryAsync(_question).WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        ReadOnlyMemory<byte> reply = await new RaftClient(leader).QueryAsync(_question).DefaultTimeout();
         Assert.Equal(Limits.MessageBytesMax, reply.Length);
 
         LocalServer follower = cluster.Servers.First(server => server != leader);
@@ -102,9 +102,9 @@ public sealed class RaftClientTests
     public async Task A_command_that_is_too_large_is_not_sent()
     {
         await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         RaftClient raft = new(host);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await raft.OpenSessionAsync().DefaultTimeout();
         byte[] large = new byte[Limits.CommandBytesMax + 1];
 
         RaftRequestException[] failures =
@@ -137,7 +137,7 @@ public sealed class RaftClientTests
     }
 
     private static Task<RaftRequestException> FailureOfAsync(Task request) =>
-        Assert.ThrowsAsync<RaftRequestException>(() => request.WaitAsync(TestBed.Timeout));
+        Assert.ThrowsAsync<RaftRequestException>(() => request.DefaultTimeout());
 
     private static long SumOf(ReadOnlyMemory<byte> result) => BitConverter.ToInt64(result.Span);
 

@@ -17,7 +17,7 @@ public sealed class WatchTests
         {
             Task<string[]> next = ReadAsync(raft, place, 1);
             CommandReply written = await session.ApplyWithIndexAsync(EventMachine.PublishCommand(events: 2));
-            await raft.WaitForIndexAsync(written.Index).WaitAsync(TestBed.Timeout);
+            await raft.WaitForIndexAsync(written.Index).DefaultTimeout();
             QueryReply state = await raft.QueryWithIndexAsync(default, stale: true);
             Assert.Equal((long)written.Index.Value, AlarmMachine.Read(state.Result).Index);
             Assert.Equal([$"{written.Index}: 0 1"], await next);
@@ -39,10 +39,10 @@ public sealed class WatchTests
         LogIndex seen = await WriteAsync(cluster);
         LogIndex unseen = await WriteAsync(cluster);
         Task<string[]> waiting = ReadAsync(raft, unseen, 1);
-        await cluster.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
+        await cluster.Servers[0].StopAsync().DefaultTimeout();
         Assert.Equal(RaftRequestError.Unavailable, await ErrorOfAsync(waiting));
 
-        await cluster.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.Servers[0].StartAsync().DefaultTimeout();
         Task<string[]> continued = ReadAsync(raft, seen, 2);
         Assert.Equal([$"{unseen}: 0", $"{await WriteAsync(cluster)}: 0"], await continued);
     }
@@ -68,7 +68,7 @@ public sealed class WatchTests
         QueryReply state = await raft.QueryWithIndexAsync(default);
         Assert.True(state.Index.Value > 1_000);
         CommandReply written = await raft.ApplyWithIndexAsync(EventMachine.PublishCommand());
-        await raft.WaitForIndexAsync(written.Index).WaitAsync(TestBed.Timeout);
+        await raft.WaitForIndexAsync(written.Index).DefaultTimeout();
         Assert.Equal([$"{written.Index}: 0"], await ReadAsync(raft, state.Index, 1));
     }
 
@@ -77,7 +77,7 @@ public sealed class WatchTests
     {
         await using ServerHost host =
             TestBed.Single(new EventMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         foreach (bool isWatch in new[] { false, true })
         {
             using CancellationTokenSource stop = new();
@@ -85,7 +85,7 @@ public sealed class WatchTests
             Task waiting = isWatch
                 ? raft.WatchAsync(new(1_000), stop.Token).ToArrayAsync().AsTask()
                 : raft.WaitForIndexAsync(new(1_000), stop.Token);
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(TestBed.Timeout));
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.DefaultTimeout());
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class WatchTests
     public async Task Waiting_readers_do_not_starve_writes()
     {
         await using ServerHost host = TestBed.Single(new EventMachine(), TestBed.NoRequestTimeout);
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         RaftClient raft = new(host);
         LogIndex far = new(20);
         Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
@@ -104,7 +104,7 @@ public sealed class WatchTests
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
-        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
+        raft.WatchAsync(after).Take(count).Select(EventMachine.Text).ToArrayAsync().AsTask().DefaultTimeout();
 
     private static async Task<RaftRequestError> ErrorOfAsync(Task watch) =>
         (await Assert.ThrowsAsync<RaftRequestException>(() => watch)).Error;

@@ -15,7 +15,7 @@ public sealed class AccessClusterTests
     public async Task Tokens_are_valid_on_every_server(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         await using ApiServer first = await ServeAsync(leader);
         await using ApiServer second = await ServeAsync(follower);
@@ -23,7 +23,7 @@ public sealed class AccessClusterTests
 
         // The secret comes from a file that ends with a line break.
         string secret = Guid.NewGuid().ToString();
-        await TestBed.UntilAsync(cluster, async () => await second.SendAsync(
+        await Wait.ForAsync(async () => await second.SendAsync(
             "POST", "/v1/acl/bootstrap", $$"""{"BootstrapSecret":"{{secret}}\r\n"}""") is { Status: 200 } reply ? reply : null);
         (string Name, string Value) manager = ("X-Nomad-Token", secret);
         Reply again = await first.SendAsync("POST", "/v1/acl/bootstrap");
@@ -81,7 +81,7 @@ public sealed class AccessClusterTests
 
     // A follower learns of a change a little later.
     private static Task<Reply> UntilAsync(LocalCluster cluster, ApiServer api, (string Name, string Value) token, int status) =>
-        TestBed.UntilAsync(cluster, async () =>
+        Wait.ForAsync(async () =>
             await api.SendAsync("GET", Configuration, null, token) is { } reply && reply.Status == status ? reply : null);
 
     private static string TextOf(Reply reply, string name)

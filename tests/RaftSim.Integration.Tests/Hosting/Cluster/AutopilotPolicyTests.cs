@@ -18,16 +18,16 @@ public sealed class AutopilotPolicyTests
         await TestBed.AddAsync(first, times: 3);
 
         // Autopilot waives the time until it has run for that long itself.
-        await TestBed.HealthAsync(cluster, first, static _ => true);
+        await TestBed.HealthAsync(first, static _ => true);
         long start = RunningTime.Clock.GetTimestamp();
-        await TestBed.UntilAsync(cluster, () => RunningTime.Clock.GetElapsedTime(start) > stable.ToTimeSpan());
+        await Wait.UntilAsync(() => RunningTime.Clock.GetElapsedTime(start) > stable.ToTimeSpan());
 
         // Autopilot measures by the wall clock, which also runs in a pause.
         start = TimeProvider.System.GetTimestamp();
         LocalServer second = await cluster.AddServerAsync();
 
         Assert.Equal(3, await SumAsync(cluster, second));
-        await TestBed.HealthAsync(cluster, first, static state => state.Voters.Count == 2);
+        await TestBed.HealthAsync(first, static state => state.Voters.Count == 2);
         Assert.InRange(TimeProvider.System.GetElapsedTime(start), stable.ToTimeSpan(), TimeSpan.MaxValue);
     }
 
@@ -46,11 +46,11 @@ public sealed class AutopilotPolicyTests
         await TestBed.AddAsync(first, times: 70);
 
         LocalServer replica = await cluster.AddServerAsync();
-        await TestBed.HealthAsync(cluster, first, static state => state is { Healthy: true, ReadReplicas.Count: 1 });
+        await TestBed.HealthAsync(first, static state => state is { Healthy: true, ReadReplicas.Count: 1 });
         await cluster.AddServerAsync();
 
         // The third server has come later, so the replica has been stable for longer.
-        AutopilotState state = await TestBed.HealthAsync(cluster, first, static state => state.Voters.Count >= 2);
+        AutopilotState state = await TestBed.HealthAsync(first, static state => state.Voters.Count >= 2);
         Assert.Equal(["s1", "s3"], VotersOf(cluster, state));
         Assert.Equal(70, await SumAsync(cluster, replica));
         Assert.NotEqual(default, replica.Status.Snapshot);
@@ -62,9 +62,9 @@ public sealed class AutopilotPolicyTests
     {
         await using LocalCluster cluster = await StartAsync(engine, 4, static options =>
             options.RedundancyZone = options.Name is "s1" or "s4" ? "a" : options.Name);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         await ConfigureAsync(cluster, static config => config with { EnableRedundancyZones = true });
-        AutopilotState zoned = await TestBed.HealthAsync(cluster, cluster.Servers[1], static state => state.Voters.Count == 3);
+        AutopilotState zoned = await TestBed.HealthAsync(cluster.Servers[1], static state => state.Voters.Count == 3);
         LocalServer[] zone = [.. cluster.Servers.Where(static server => server.Name is "s1" or "s4")];
         LocalServer voter = Assert.Single(zone, server => zoned.Voters.Contains(server.Status.Id));
         LocalServer spare = zone.Single(server => server != voter);
@@ -74,7 +74,7 @@ public sealed class AutopilotPolicyTests
         await voter.KillAsync();
 
         await TestBed.HealthAsync(
-            cluster, spare, static state => state is { Healthy: true, FailureTolerance: 1, Servers.Count: 3 });
+            spare, static state => state is { Healthy: true, FailureTolerance: 1, Servers.Count: 3 });
         await TestBed.LeadAsync(cluster, spare);
         Assert.Equal(5, await SumAsync(cluster, spare));
     }
@@ -86,17 +86,17 @@ public sealed class AutopilotPolicyTests
     {
         await using LocalCluster cluster = await StartAsync(engine, 3, static options =>
             options.Version = options.Name is "s1" or "s2" or "s3" ? "1.0.0" : "2.0.0");
-        LocalServer first = (await TestBed.SettledAsync(cluster)).Leader;
+        LocalServer first = (await cluster.StabilizeAsync()).Leader;
         await TestBed.AddAsync(first, times: 5);
         await cluster.AddServerAsync();
         await cluster.AddServerAsync();
         AutopilotState waiting = await TestBed.HealthAsync(
-            cluster, first, static state => state is { Healthy: true, Servers.Count: 5 });
+            first, static state => state is { Healthy: true, Servers.Count: 5 });
         Assert.Equal(["s1", "s2", "s3"], VotersOf(cluster, waiting));
 
         LocalServer last = await cluster.AddServerAsync();
 
-        await TestBed.HealthAsync(cluster, last, state => VotersOf(cluster, state) is ["s4", "s5", "s6"] && state.Healthy);
+        await TestBed.HealthAsync(last, state => VotersOf(cluster, state) is ["s4", "s5", "s6"] && state.Healthy);
         await Task.WhenAll(cluster.Servers.Take(3).Select(static server => server.KillAsync()));
         Assert.Equal(5, await SumAsync(cluster, last));
     }
@@ -108,19 +108,19 @@ public sealed class AutopilotPolicyTests
     {
         await using LocalCluster cluster = await StartAsync(engine, 5, static options =>
             options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 4 });
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
 
         await Task.WhenAll(others[0].KillAsync(), others[1].KillAsync());
 
-        await TestBed.HealthAsync(cluster, leader, static state => state.Servers.Count == 4);
-        await TestBed.UntilAsync(cluster, async () =>
+        await TestBed.HealthAsync(leader, static state => state.Servers.Count == 4);
+        await Wait.ForAsync(async () =>
             await leader.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply
             && reply.Explanation.Events.Any(static one => one.Text.Contains("MinQuorum", StringComparison.Ordinal))
                 ? reply
                 : null);
-        Assert.Equal(4, (await TestBed.HealthAsync(cluster, leader, static _ => true)).Voters.Count);
+        Assert.Equal(4, (await TestBed.HealthAsync(leader, static _ => true)).Voters.Count);
         await ConfigureAsync(cluster, static config => config with { MinQuorum = 3 });
-        await TestBed.HealthAsync(cluster, leader, static state => state is { Healthy: true, Servers.Count: 3 });
+        await TestBed.HealthAsync(leader, static state => state is { Healthy: true, Servers.Count: 3 });
     }
 
     [Theory]
@@ -131,15 +131,15 @@ public sealed class AutopilotPolicyTests
     public async Task Servers_leave_until_one_is_left(string engine, bool leaderLeaves)
     {
         await using LocalCluster cluster = await StartAsync(engine, 3, TestBed.KeepDeadServers);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         List<LocalServer> left = [.. cluster.Servers];
         while (left.Count > 1)
         {
-            LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
             LocalServer leaving = leaderLeaves ? leader : left.First(server => server != leader);
-            Assert.IsType<DoneReply>(await TestBed.RetryAsync(
+            Assert.IsType<DoneReply>(await Wait.UntilAsync(
                 () => leaving.RequestAsync(new LeaveRequest()),
-                static reply => reply is ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown }));
+                static reply => reply is not ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown }));
             await leaving.KillAsync();
             left.Remove(leaving);
             await TestBed.AddAsync(left[0], times: 1);
@@ -155,10 +155,10 @@ public sealed class AutopilotPolicyTests
         [.. cluster.Servers.Where(server => state.Voters.Contains(server.Status.Id)).Select(static server => server.Name)];
 
     private static async Task<long> SumAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(
-        await TestBed.UntilAsync(cluster, async () => await through.RequestAsync(new QueryRequest(new byte[1])) as QueryReply));
+        await Wait.ForAsync(async () => await through.RequestAsync(new QueryRequest(new byte[1])) as QueryReply));
 
     private static Task<SetAutopilotConfigReply> ConfigureAsync(
-        LocalCluster cluster, Func<AutopilotConfig, AutopilotConfig> change) => TestBed.UntilAsync(cluster, async () =>
+        LocalCluster cluster, Func<AutopilotConfig, AutopilotConfig> change) => Wait.ForAsync(async () =>
             cluster.Leader is { } leader
             && await leader.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) is AutopilotConfigReply now
                 ? await leader.RequestAsync(new SetAutopilotConfigRequest(change(now.Config), null)) as SetAutopilotConfigReply

@@ -15,19 +15,19 @@ public sealed class ConstrainedFollowerTests
         await using (ServerHost source = TestBed.Single(new BoundedMachine(100)))
         {
             await source.StartAsync();
-            await new RaftClient(source).ApplyAsync(new byte[100]).WaitAsync(TestBed.Timeout);
-            await new RaftClient(source).SaveAsync(archive).WaitAsync(TestBed.Timeout);
+            await new RaftClient(source).ApplyAsync(new byte[100]).DefaultTimeout();
+            await new RaftClient(source).SaveAsync(archive).DefaultTimeout();
         }
 
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: static name => new BoundedMachine(name is "s3" ? 10 : 100), engine: engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         foreach (LocalServer through in cluster.Servers)
         {
             await TestBed.LeadAsync(cluster, cluster.Servers[0]);
             archive.Position = 0;
             RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(
-                () => new RaftClient(through).RestoreAsync(archive).WaitAsync(TestBed.Timeout));
+                () => new RaftClient(through).RestoreAsync(archive).DefaultTimeout());
             Assert.Contains("s3 cannot restore the state: no room for 100 bytes", refusal.Message, StringComparison.Ordinal);
         }
 
@@ -55,9 +55,9 @@ public sealed class ConstrainedFollowerTests
     private static async Task RequireWriteAsync(LocalCluster cluster, int bytes)
     {
         await using ClientSession session = await new RaftClient(cluster.Servers[0]).OpenSessionAsync();
-        LogIndex index = (await session.ApplyWithIndexAsync(new byte[bytes]).WaitAsync(TestBed.Timeout)).Index;
+        LogIndex index = (await session.ApplyWithIndexAsync(new byte[bytes]).DefaultTimeout()).Index;
         await Task.WhenAll(cluster.Servers.Select(server => new RaftClient(server).WaitForIndexAsync(index)))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
     }
 
     private sealed class BoundedMachine(int bytesMax) : SimpleStateMachine

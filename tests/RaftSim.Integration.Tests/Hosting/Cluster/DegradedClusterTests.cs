@@ -31,8 +31,8 @@ public sealed class DegradedClusterTests : IDisposable
         ];
         foreach ((string path, string body) in writes)
         {
-            string text = await TestBed.RetryAsync(
-                async () => (await api.SendAsync("PUT", $"/v1/var/{path}", body)).Text, Cli.ChildServer.LacksLeader);
+            string text = await Wait.UntilAsync(
+                async () => (await api.SendAsync("PUT", $"/v1/var/{path}", body)).Text, Cli.ChildServer.HasLeader);
             Assert.Contains("ModifyIndex", text, StringComparison.Ordinal);
         }
     }
@@ -52,8 +52,8 @@ public sealed class DegradedClusterTests : IDisposable
         await TestBed.LeadAsync(cluster, cluster.Servers[0]);
         await TestBed.LeadAsync(cluster, cluster.Servers[1]);
 
-        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, cluster.Servers[0], static state => state.Voters.Count == 4);
+        await cluster.AddServerAsync().DefaultTimeout();
+        await TestBed.HealthAsync(cluster.Servers[0], static state => state.Voters.Count == 4);
         await AskAsync<DoneReply>(cluster, new RemoveServerRequest(null, cluster.Servers[2].Address.Value));
     }
 
@@ -63,8 +63,8 @@ public sealed class DegradedClusterTests : IDisposable
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new VersionedMachine(2), compacts: true);
         await using ClientSession session = await OpenSessionAsync(cluster);
-        await session.ApplyAsync(VersionedMachine.Add).WaitAsync(TestBed.Timeout);
-        Assert.Equal(2, BitConverter.ToInt64((await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(TestBed.Timeout)).Span));
+        await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
+        Assert.Equal(2, BitConverter.ToInt64((await session.ApplyAsync(VersionedMachine.Twice).DefaultTimeout()).Span));
     }
 
     [Theory]
@@ -84,7 +84,7 @@ public sealed class DegradedClusterTests : IDisposable
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new AlarmMachine());
         await using ClientSession session = await OpenSessionAsync(cluster);
-        Assert.NotEqual(0, AlarmMachine.Read(await session.ApplyAsync(AlarmMachine.Set(1)).WaitAsync(TestBed.Timeout)).Time);
+        Assert.NotEqual(0, AlarmMachine.Read(await session.ApplyAsync(AlarmMachine.Set(1)).DefaultTimeout()).Time);
     }
 
     [Theory]
@@ -94,24 +94,24 @@ public sealed class DegradedClusterTests : IDisposable
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new BlobMachine([1]));
         RaftClient client = new(cluster.Servers[0]);
         await using MemoryStream archive = new();
-        await client.SaveAsync(archive).WaitAsync(TestBed.Timeout);
+        await client.SaveAsync(archive).DefaultTimeout();
         QueryReply saved = await AskAsync<QueryReply>(cluster, new QueryRequest(default));
         await AskAsync<CommandReply>(cluster, new ProposeRequest(new byte[2]));
 
         archive.Position = 0;
-        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        await client.RestoreAsync(archive).DefaultTimeout();
         Assert.Equal(saved.Result.ToArray(), (await AskAsync<QueryReply>(cluster, new QueryRequest(default))).Result.ToArray());
     }
 
     private static Task<ClientSession> OpenSessionAsync(LocalCluster cluster) =>
-        ClientSession.OpenAsync([cluster.Servers[0]], new() { Time = RunningTime.Clock }).WaitAsync(TestBed.Timeout);
+        ClientSession.OpenAsync([cluster.Servers[0]], new() { Time = RunningTime.Clock }).DefaultTimeout();
 
     // DotNext may hold an election at any time. A refusal is never retried.
     private static async Task<T> AskAsync<T>(LocalCluster cluster, ServerRequest request)
     {
-        ServerReply reply = await TestBed.RetryAsync(
+        ServerReply reply = await Wait.UntilAsync(
             () => cluster.Servers[0].RequestAsync(request),
-            static reply => reply is ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown });
+            static reply => reply is not ErrorReply { Kind: ServerErrorKind.NoLeader or ServerErrorKind.OutcomeUnknown });
         Assert.True(reply is T, reply.ToString());
         return Assert.IsType<T>(reply);
     }
@@ -119,15 +119,15 @@ public sealed class DegradedClusterTests : IDisposable
     private async Task<LocalCluster> DegradeAsync(string engine, Func<string, IStateMachine> machine, bool compacts = false)
     {
         LocalCluster cluster = await TestBed.StartAsync(3, _directory.Path, new LoopbackHub(), machine, Configure, engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         if (compacts)
         {
             await CompactAsync(cluster);
         }
 
-        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         return cluster;
 
         void Configure(RaftServerOptions options)
@@ -151,7 +151,7 @@ public sealed class DegradedClusterTests : IDisposable
                 done[server] = true;
             }
         });
-        await TestBed.UntilAsync(cluster, async () =>
+        await Wait.ForAsync(async () =>
         {
             await AskAsync<SessionReply>(cluster, new OpenSessionRequest(OpenSessionRequest.LifetimeDefault));
             return done.Count == cluster.Servers.Count ? cluster : null;

@@ -19,7 +19,7 @@ public sealed class EveryServerTests
             4, directory.Path, configure: TestBed.KeepDeadServers, engine: engine);
         await RequireCorrectReportsAsync(cluster);
 
-        LocalServer dead = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer dead = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await dead.KillAsync();
         await RequireCorrectReportsAsync(cluster);
 
@@ -41,7 +41,7 @@ public sealed class EveryServerTests
         string wrong = "";
         try
         {
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
             {
                 foreach ((LocalServer server, ApiServer api) in asked)
                 {

@@ -11,16 +11,16 @@ public sealed class LeaderStopTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.ElectionTimeout = Duration.Seconds(10));
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
-        await old.StopAsync().WaitAsync(TestBed.Timeout);
+        await old.StopAsync().DefaultTimeout();
 
         Assert.NotNull(cluster.Leader);
         Assert.NotSame(old, cluster.Leader);
-        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(TestBed.Timeout);
+        ServerReply[] replies = await Task.WhenAll(writes).DefaultTimeout();
         Assert.Equal(Enumerable.Range(3, 40).Select(i => (long)i), replies.Select(SumMachine.SumOf).Order());
     }
 
@@ -38,17 +38,17 @@ public sealed class LeaderStopTests
                 options.RpcHoldTimeout = Duration.Seconds(60);
             },
             engine: engine);
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
-        await old.KillAsync().WaitAsync(TestBed.Timeout);
-        ServerReply[] replies = await Task.WhenAll(writes).WaitAsync(TestBed.Timeout);
+        await old.KillAsync().DefaultTimeout();
+        ServerReply[] replies = await Task.WhenAll(writes).DefaultTimeout();
 
         int done = replies.Count(reply => reply is CommandReply);
         int unknown = replies.Count(reply => reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown });
-        long sum = SumMachine.SumOf(await others[0].RequestAsync(SumMachine.Add(0)).WaitAsync(TestBed.Timeout));
+        long sum = SumMachine.SumOf(await others[0].RequestAsync(SumMachine.Add(0)).DefaultTimeout());
         Assert.Equal(replies.Length, done + unknown);
         Assert.InRange(sum, 2 + done, 2 + done + unknown);
     }
@@ -59,12 +59,12 @@ public sealed class LeaderStopTests
     {
         await using LocalCluster cluster =
             await TestBed.StartAsync(configure: options => options.ElectionTimeout = Duration.Seconds(600));
-        LocalServer old = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await Task.WhenAll(cluster.Servers.Select(server => server.RequestAsync(new GetAutopilotConfigRequest(Stale: false))))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
 
-        await old.KillAsync().WaitAsync(TestBed.Timeout);
+        await old.KillAsync().DefaultTimeout();
 
-        Assert.NotSame(old, await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        Assert.NotSame(old, await cluster.WaitForLeaderAsync().DefaultTimeout());
     }
 }

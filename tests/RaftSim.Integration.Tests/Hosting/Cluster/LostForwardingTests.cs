@@ -30,9 +30,9 @@ public sealed class LostForwardingTests
             }, engine: engine);
 
         // Any server may lead with DotNext, so this takes the first attempt during which the leader has stayed.
-        ServerReply[] replies = await TestBed.UntilAsync(cluster, async () =>
+        ServerReply[] replies = await Wait.ForAsync(async () =>
         {
-            (LocalServer leader, LocalServer[] followers) = await TestBed.SettledAsync(cluster);
+            (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
             Term term = leader.Status.Term;
             ServerReply before = await leader.RequestAsync(SumMachine.Add(0));
             ServerReply[] forwarded = await Task.WhenAll(

@@ -39,10 +39,10 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         string advice = $"start s2 with Engine (--engine) set to {engine}";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {advice}",
-            await first.Refusal.WaitAsync(TestBed.Timeout));
+            await first.Refusal.DefaultTimeout());
         Assert.Equal(
             $"{(joins ? "cannot join: " : "")}s1 at s1:1 runs the engine {engine}, and s2 runs the engine {other}: {advice}",
-            await second.Refusal.WaitAsync(TestBed.Timeout));
+            await second.Refusal.DefaultTimeout());
         Assert.Single(first.Host.Status.Configuration.Servers.ToArray());
 
         await second.Host.StopAsync();
@@ -60,8 +60,8 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         const string Advice = "all servers of a cluster need the same Engine (--engine)";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {Advice}",
-            await first.Refusal.WaitAsync(TestBed.Timeout));
-        Assert.EndsWith(Advice, await second.Refusal.WaitAsync(TestBed.Timeout), StringComparison.Ordinal);
+            await first.Refusal.DefaultTimeout());
+        Assert.EndsWith(Advice, await second.Refusal.DefaultTimeout(), StringComparison.Ordinal);
         Assert.Empty(first.Host.Status.Configuration.Servers.ToArray());
 
         await second.Host.StopAsync();
@@ -125,7 +125,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     private static async Task RequireVotersAsync(Running server, int count)
     {
         using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (await server.Host.RequestAsync(new GetAutopilotHealthRequest(), timeout.Token)
             is not AutopilotHealthReply { State: { Healthy: true } state } || state.Voters.Count != count)
         {
@@ -156,7 +156,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
                 refusal.TrySetResult(raised.Text);
             }
         });
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         return new(host, refusal.Task);
     }
 

@@ -16,14 +16,14 @@ public sealed class NameTakeoverTests
             options.PruneDelay = Duration.Seconds(600);
             options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 };
         }, engine: engine);
-        await TestBed.SettledAsync(cluster);
-        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await cluster.StabilizeAsync();
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Take(2).Select(static server => server.StartAsync())).DefaultTimeout();
 
-        LocalServer successor = await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        LocalServer successor = await cluster.AddServerAsync().DefaultTimeout();
 
         AutopilotState state =
-            await TestBed.HealthAsync(cluster, cluster.Servers[0], current => current.Voters.Contains(successor.Status.Id));
+            await TestBed.HealthAsync(cluster.Servers[0], current => current.Voters.Contains(successor.Status.Id));
         Assert.Equal(
             ["s1.global", "s2.global", "s3.global"],
             state.Servers.Select(static server => server.Server.Name).Order(StringComparer.Ordinal));

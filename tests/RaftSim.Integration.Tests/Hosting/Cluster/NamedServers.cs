@@ -38,8 +38,8 @@ internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncD
     {
         foreach (ServerHost? server in _servers)
         {
-            Assert.IsType<QueryReply>(await TestBed.RetryAsync(
-                () => server!.RequestAsync(new QueryRequest(new byte[1])), static reply => reply is ErrorReply));
+            Assert.IsType<QueryReply>(await Wait.UntilAsync(
+                () => server!.RequestAsync(new QueryRequest(new byte[1])), static reply => reply is not ErrorReply));
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed class NamedServers(string engine, IPAddress[] records) : IAsyncD
         TestBed.KeepDeadServers(options);
         Enumerable.Range(0, 3).ToList().ForEach(i => options.Peers.Add(new($"s{i}", new($"s{i}.example:{_port}"))));
         ServerHost server = _servers[number] = new(options, new SumMachine(), loggers: new LoggerFactory([this]));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
     }
 
     private async Task StopAsync(int number)

@@ -102,7 +102,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
-        await servers[2].StopAsync().WaitAsync(TestBed.Timeout);
+        await servers[2].StopAsync().DefaultTimeout();
         servers[2] = Start("c", "c:2", ["a:1", "b:1", "c:2"]);
         await UntilAsync(async () => (await VotersAsync(servers[0])).Order().SequenceEqual(["a:1", "b:1", "c:2"]));
         await UntilAsync(async () =>
@@ -119,7 +119,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
         string[] old = ["a:1", "b:1", "c:1"];
         ServerHost[] servers = StartAll(old);
         await WriteAsync(servers, 1);
-        await servers[2].StopAsync().WaitAsync(TestBed.Timeout);
+        await servers[2].StopAsync().DefaultTimeout();
         _directory.Copy("c", "copy");
         servers[2] = Start("c", "c:1", old);
 
@@ -186,7 +186,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     private async Task StopAllAsync()
     {
-        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(_hosts.Select(host => host.StopAsync())).DefaultTimeout();
         _hosts.Clear();
     }
 
@@ -198,10 +198,10 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
             await UntilAsync(async () => await server.RequestAsync(SumMachine.Add(0)) is CommandReply);
         }
 
-        long before = SumMachine.SumOf(await servers[0].RequestAsync(SumMachine.Add(0)).WaitAsync(TestBed.Timeout));
+        long before = SumMachine.SumOf(await servers[0].RequestAsync(SumMachine.Add(0)).DefaultTimeout());
         Assert.Equal(times - 1, before);
         CommandReply written =
-            Assert.IsType<CommandReply>(await servers[^1].RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+            Assert.IsType<CommandReply>(await servers[^1].RequestAsync(SumMachine.Add(1)).DefaultTimeout());
         Assert.Equal(times, SumMachine.SumOf(written));
 
         // A follower forwards writes even while its log is empty. If it moved then, it would be removed and added again.
@@ -231,7 +231,7 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
 
     private async Task UntilAsync(Func<Task<bool>> look)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         await using Timer states = new(_ => _events.Writer.TryWrite(true), null, TestBed.StateInterval, TestBed.StateInterval);
         while (!await look())
         {

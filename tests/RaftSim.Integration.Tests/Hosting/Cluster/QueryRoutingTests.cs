@@ -13,13 +13,13 @@ public sealed class QueryRoutingTests
     public async Task The_server_that_was_asked_answers(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: name => NameMachine(name), engine: engine);
-        await using ClientSession session = await ClientSession.OpenAsync([.. cluster.Servers]).WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await ClientSession.OpenAsync([.. cluster.Servers]).DefaultTimeout();
         int count = 0;
         foreach (LocalServer server in cluster.Servers)
         {
             for (int i = 0; i < 3; i++)
             {
-                await session.ApplyAsync(default).WaitAsync(TestBed.Timeout);
+                await session.ApplyAsync(default).DefaultTimeout();
                 Assert.Equal($"{server.Name} {++count}", await AskAsync(server));
             }
         }
@@ -31,7 +31,7 @@ public sealed class QueryRoutingTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: name => NameMachine(name), configure: AmongOlderServers(new()));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         Assert.Equal($"{leader.Name} 0", await AskAsync(cluster.Servers.First(server => server != leader)));
     }
 
@@ -40,7 +40,7 @@ public sealed class QueryRoutingTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: name => NameMachine(name), configure: Changing(new() { EncodesMessages = true }, AnnouncedAsOlder));
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
     }
@@ -62,7 +62,7 @@ public sealed class QueryRoutingTests
         message.Body is Announcement announcement ? ServerMessage.Of(announcement with { CommandLevel = 2 }) : message;
 
     private static async Task<string> AskAsync(LocalServer server) =>
-        Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).WaitAsync(TestBed.Timeout)).Span);
+        Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).DefaultTimeout()).Span);
 
     // Responds with the name of its server and the number of commands.
     private static StubStateMachine NameMachine(string name)

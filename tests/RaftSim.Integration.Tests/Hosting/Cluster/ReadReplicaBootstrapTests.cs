@@ -25,10 +25,10 @@ public sealed class ReadReplicaBootstrapTests : IDisposable
 
         await replica.Out.WaitForAsync("--non-voting-server makes r1 a read replica, and read replicas alone cannot form");
 
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         await leader.RequestAsync(new JoinRequest([new(address)]));
         AutopilotState state = await TestBed.HealthAsync(
-            cluster, leader, static state => state is { Healthy: true, ReadReplicas.Count: 1 });
+            leader, static state => state is { Healthy: true, ReadReplicas.Count: 1 });
         Assert.Equal([leader.Status.Id], state.Voters);
     }
 

@@ -21,19 +21,19 @@ public sealed class StalledFollowerTests
             Servers, directory.Path, stateMachine: _ => new SumMachine(), configure: Configure, engine: engine);
 
         // After an election, the follower is unhealthy because of its last log term. The next leader is then tested.
-        (ServerId follower, ServerExplanation? why) = await TestBed.RetryAsync(() => StallAsync(cluster), one => one.Why is null);
+        (ServerId follower, ServerExplanation? why) = await Wait.UntilAsync(() => StallAsync(cluster), one => one.Why is not null);
 
         Assert.NotNull(why);
         Assert.Equal(follower, why.Id);
         Assert.False(why.Health.Healthy);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
     }
 
     // Keeps entries from a follower until a server is reported as stalled, or the term changes.
     private async Task<(ServerId Follower, ServerExplanation? Why)> StallAsync(LocalCluster cluster)
     {
         Term term = cluster.Servers.Max(server => server.Status.Term);
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         for (int from = 0; from < Servers; from++)
         {
             _network[from, NumberOf(others[0].Address)].RefuseStreams();
@@ -41,7 +41,7 @@ public sealed class StalledFollowerTests
 
         await TestBed.AddAsync(leader, 1);
         ServerExplanation? why = null;
-        await TestBed.UntilAsync(cluster, async () =>
+        await Wait.ForAsync(async () =>
         {
             ServerReply reply = await leader.RequestAsync(new GetAutopilotExplanationRequest());
             why = (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(

@@ -23,7 +23,7 @@ public sealed class SteadyWritesTests
                 reports.Enqueue((server.Status.Term, raised.Text));
             }
         });
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
 
         await TestBed.AddAsync(leader, times: 1_000);
 

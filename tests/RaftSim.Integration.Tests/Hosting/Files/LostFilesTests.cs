@@ -51,15 +51,15 @@ public sealed class LostFilesTests : IDisposable
     public async Task The_others_go_on_and_the_server_returns_with_an_empty_directory(string engine, bool isLeader)
     {
         await using LocalCluster cluster = await StartAsync(3, _directory.Path, engine);
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         LocalServer victim = isLeader ? leader : others[0];
 
         Directory.Delete(Path.Combine(_directory.Path, victim.Name), recursive: true);
 
         Assert.StartsWith($"{victim.Name} {Lost}", await FailureAsync(victim), StringComparison.Ordinal);
         LogIndex written = await TestBed.AddAsync(others[1], 1);
-        await victim.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.UntilAsync(() => victim.Status.Applied >= written);
+        await victim.StartAsync().DefaultTimeout();
+        await Wait.UntilAsync(() => victim.Status.Applied >= written);
     }
 
     // A link to itself fails with ELOOP, which stands for any error that does not prove the file to be gone.
@@ -87,5 +87,5 @@ public sealed class LostFilesTests : IDisposable
         configure: static options => options.SegmentBytes = 1 << 20, engine: engine);
 
     private static async Task<string> FailureAsync(LocalServer server) =>
-        (await Assert.ThrowsAsync<ServerFailedException>(() => server.Host!.Completion.WaitAsync(TestBed.Timeout))).Message;
+        (await Assert.ThrowsAsync<ServerFailedException>(() => server.Host!.Completion.DefaultTimeout())).Message;
 }

@@ -50,7 +50,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal(
             new SetAutopilotConfigReply(true),
             await _servers[1].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, modified))
-                .WaitAsync(TestBed.Timeout));
+                .DefaultTimeout());
         Assert.Equal(ids.Split(' '), _servers.Select(static server => server.Status.Id.Value[..8]).Order(StringComparer.Ordinal));
     }
 
@@ -261,10 +261,10 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     {
         LoopbackHub hub = new();
         _servers = [.. Enumerable.Range(0, servers).Select(i => Open(i, engine, hub))];
-        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).DefaultTimeout();
 
         // Each request waits for a leader for some seconds.
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         ServerReply reply;
         do
         {

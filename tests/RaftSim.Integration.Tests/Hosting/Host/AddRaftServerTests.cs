@@ -30,17 +30,17 @@ public sealed class AddRaftServerTests
         await using WebApplication app = builder.Build();
         app.MapOperatorApi();
         app.MapGet("/sum", async (IOperator server) => $"{SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(20)))}");
-        await app.StartAsync().WaitAsync(TestBed.Timeout);
+        await app.StartAsync().DefaultTimeout();
         using HttpClient client = app.GetTestClient();
 
-        string sum = await client.GetStringAsync("/sum").WaitAsync(TestBed.Timeout);
-        string configuration = await client.GetStringAsync("/v1/operator/raft/configuration").WaitAsync(TestBed.Timeout);
+        string sum = await client.GetStringAsync("/sum").DefaultTimeout();
+        string configuration = await client.GetStringAsync("/v1/operator/raft/configuration").DefaultTimeout();
 
         Assert.Equal("20", sum);
         Assert.Contains("\"Node\":\"s1.global\"", configuration, StringComparison.Ordinal);
-        Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync("/elsewhere").WaitAsync(TestBed.Timeout)).StatusCode);
-        await app.StopAsync().WaitAsync(TestBed.Timeout);
-        await app.Services.GetRequiredService<ServerHost>().Completion.WaitAsync(TestBed.Timeout);
+        Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync("/elsewhere").DefaultTimeout()).StatusCode);
+        await app.StopAsync().DefaultTimeout();
+        await app.Services.GetRequiredService<ServerHost>().Completion.DefaultTimeout();
     }
 
     [Fact]
@@ -50,8 +50,8 @@ public sealed class AddRaftServerTests
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<IDiskStateMachine>(machine).AddRaftServer(options => options.Name = "s1");
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
+        await host.StopAsync().DefaultTimeout();
         Assert.True(machine.IsDisposed);
     }
 
@@ -91,10 +91,10 @@ public sealed class AddRaftServerTests
         using IHost host = builder.Build();
         TaskCompletionSource stopping = new();
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stopping.SetResult);
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
-        await host.Services.GetRequiredService<IOperator>().RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        await host.Services.GetRequiredService<IOperator>().RequestAsync(SumMachine.Add(1)).DefaultTimeout();
 
-        await stopping.Task.WaitAsync(TestBed.Timeout);
+        await stopping.Task.DefaultTimeout();
     }
 }

@@ -54,7 +54,7 @@ public sealed class ApplicationClockTests
         LocalServer survivor = cluster.Servers[0];
 
         // A silent server that is not in the survivor's configuration has left, not failed.
-        await TestBed.UntilAsync(() =>
+        await Wait.UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromMilliseconds(100));
             return survivor.Status is { Leader.IsNone: false, Configuration.VoterCount: 3 };
@@ -105,13 +105,13 @@ public sealed class ApplicationClockTests
             options.RpcHoldTimeout = options.RequestTimeout;
         });
         IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         return host;
     }
 
     private async Task StopAsync(IHost host)
     {
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().DefaultTimeout();
         await _log.LineWithAsync("s1 has stopped");
     }
 

@@ -16,14 +16,14 @@ public sealed class ApplyStageTests
         ApplyStage stage = new("s1", machine, inbox, _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Capture));
         stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
-        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasBegun.Task.DefaultTimeout();
 
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
-        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasRead.Task.DefaultTimeout();
 
         machine.MayEnd.Set();
         stage.Stop();
-        await stage.Ended.WaitAsync(TestBed.Timeout);
+        await stage.Ended.DefaultTimeout();
     }
 
     [Fact]
@@ -32,18 +32,18 @@ public sealed class ApplyStageTests
         using BusyMachine machine = new() { ReadsSlowly = true };
         ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
-        await machine.HasCaptured.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasCaptured.Task.DefaultTimeout();
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
-        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasRead.Task.DefaultTimeout();
 
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Capture));
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Release));
         stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
-        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasBegun.Task.DefaultTimeout();
 
         machine.MayEnd.Set();
         stage.Stop();
-        await stage.Ended.WaitAsync(TestBed.Timeout);
+        await stage.Ended.DefaultTimeout();
     }
 
     // A typed state is checked in its first read, which takes seconds, and the client of a backup may give up meanwhile.
@@ -53,19 +53,19 @@ public sealed class ApplyStageTests
         using BusyMachine machine = new() { ReadsSlowly = true };
         ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
-        await machine.HasCaptured.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasCaptured.Task.DefaultTimeout();
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
-        await machine.HasRead.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasRead.Task.DefaultTimeout();
 
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Release));
         stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
-        await machine.HasBegun.Task.WaitAsync(TestBed.Timeout);
+        await machine.HasBegun.Task.DefaultTimeout();
 
         Assert.False(machine.ReleasingThread.Task.IsCompleted);
         machine.MayEnd.Set();
-        Assert.Equal("apply s1", await machine.ReleasingThread.Task.WaitAsync(TestBed.Timeout));
+        Assert.Equal("apply s1", await machine.ReleasingThread.Task.DefaultTimeout());
         stage.Stop();
-        await stage.Ended.WaitAsync(TestBed.Timeout);
+        await stage.Ended.DefaultTimeout();
     }
 
     private sealed class BusyMachine : IStateMachine, ISnapshotSource

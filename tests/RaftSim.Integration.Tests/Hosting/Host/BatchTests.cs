@@ -36,9 +36,9 @@ public sealed class BatchTests
     public async Task A_request_is_held_no_longer_than_the_limit()
     {
         Task<string> taken = TakeAsync();
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await _time.Timers.Reader.ReadAsync().AsTask().DefaultTimeout();
         _inbox.TryAddToBatch(1, SumMachine.Add(1), _hour);
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await _time.Timers.Reader.ReadAsync().AsTask().DefaultTimeout();
         _time.Advance(_hour.ToTimeSpan() / 2);
         _inbox.TryAddToBatch(2, SumMachine.Add(2), _hour);
         Assert.Equal(2, _inbox.BatchedCount);
@@ -62,11 +62,11 @@ public sealed class BatchTests
     public async Task Commands_enter_the_log_in_the_order_of_their_calls()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
 
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(1, 1_000).Select(call =>
             server.RequestAsync(call % 100 == 0 ? new GetRaftConfigurationRequest(false) : SumMachine.Add(1))))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
 
         LogIndex[] indexes = [.. replies.OfType<CommandReply>().Select(reply => reply.Index)];
         Assert.Equal(990, indexes.Length);
@@ -86,10 +86,10 @@ public sealed class BatchTests
         StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
         await using ServerHost server = TestBed.Single(machine, options => options.RequestTimeout = _hour);
         server.BatchDelayMax = cause == "time" ? Duration.Milliseconds(2) : _hour;
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         _ = server.RequestAsync(SumMachine.Add(1), caller.Token);
         await apply.WhenReachedAsync();
-        await server.RequestAsync(new GetRaftConfigurationRequest(true)).WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new GetRaftConfigurationRequest(true)).DefaultTimeout();
         LogIndex before = server.Status.LastIndex;
         Task<ServerReply>[] held = [.. Enumerable.Range(0, 63).Select(_ => server.RequestAsync(SumMachine.Add(1)))];
         Assert.True(cause == "time" || server.BatchedCount == held.Length);
@@ -103,9 +103,9 @@ public sealed class BatchTests
             _ => Task.CompletedTask,
         });
 
-        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).WaitAsync(TestBed.Timeout);
+        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).DefaultTimeout();
         apply.Open();
-        AssertEach(await Task.WhenAll(held).WaitAsync(TestBed.Timeout), reply => Assert.IsType<CommandReply>(reply));
+        AssertEach(await Task.WhenAll(held).DefaultTimeout(), reply => Assert.IsType<CommandReply>(reply));
     }
 
     [Theory]
@@ -115,9 +115,9 @@ public sealed class BatchTests
     public async Task Deferred_inputs_wait_for_the_next_iteration(string cause, string expected)
     {
         Task<string> taken = TakeAsync();
-        await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await _time.Timers.Reader.ReadAsync().AsTask().DefaultTimeout();
         _inbox.TryDefer(ServerInput.Requested(1, new QueryRequest(default)), _hour);
-        Assert.Equal(_hour.ToTimeSpan(), await _time.Timers.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout));
+        Assert.Equal(_hour.ToTimeSpan(), await _time.Timers.Reader.ReadAsync().AsTask().DefaultTimeout());
         _time.Advance(_hour.ToTimeSpan() / 2);
         _inbox.TryDefer(ServerInput.Requested(2, new QueryRequest(default)), _hour);
         Assert.Equal(2, _inbox.Depth);
@@ -150,18 +150,18 @@ public sealed class BatchTests
             OnQuery = (query, _) => mayAnswer.Wait(query.IsEmpty ? 0 : Timeout.Infinite),
         };
         await using ServerHost server = TestBed.Single(machine, options => options.RequestTimeout = _hour);
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         _ = server.RequestAsync(SumMachine.Add(1));
         await apply.WhenReachedAsync();
         Task<ServerReply> quick = server.RequestAsync(new QueryRequest(default));
         Task<ServerReply> slow = server.RequestAsync(new QueryRequest(new byte[1]));
-        await server.RequestAsync(new GetRaftConfigurationRequest(false)).WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new GetRaftConfigurationRequest(false)).DefaultTimeout();
 
         apply.Open();
 
-        Assert.IsType<QueryReply>(await quick.WaitAsync(TestBed.Timeout));
+        Assert.IsType<QueryReply>(await quick.DefaultTimeout());
         mayAnswer.Set();
-        Assert.IsType<QueryReply>(await slow.WaitAsync(TestBed.Timeout));
+        Assert.IsType<QueryReply>(await slow.DefaultTimeout());
     }
 
     private Task<string> TakeAsync() => TestBed.OnThreadAsync(() =>

@@ -30,15 +30,15 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
                 options.Engine = Engines.Of(engine);
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
         cluster.Servers.ToList().ForEach(server => server.Host!.Subscribe(_ => Break()));
-        (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
 
-        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        await leader.KillAsync().DefaultTimeout();
         await TestBed.AddAsync(others[0], times: 1);
 
         _healed.SetResult();
-        await others[0].StopAsync().WaitAsync(TestBed.Timeout);
+        await others[0].StopAsync().DefaultTimeout();
         await _log.LineWithAsync(hangs ? $"{leader.Name} has stopped" : "log entries were dropped");
     }
 
@@ -52,14 +52,14 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         courier.Post(() =>
         {
             hanging.SetResult();
-            _healed.Task.Wait(TestBed.Timeout);
+            _healed.Task.Wait(Wait.Timeout);
         });
-        await hanging.Task.WaitAsync(TestBed.Timeout);
+        await hanging.Task.DefaultTimeout();
 
         Enumerable.Range(0, BackgroundDispatcher.QueuedMax + 7).ToList().ForEach(number => courier.Post(() => made.Add(number)));
         _healed.SetResult();
 
-        Assert.Equal(7, await lost.Task.WaitAsync(TestBed.Timeout));
+        Assert.Equal(7, await lost.Task.DefaultTimeout());
         Assert.Equal(Enumerable.Range(0, BackgroundDispatcher.QueuedMax), made);
     }
 
@@ -73,7 +73,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         await using ServerHost server = new(
             new() { Name = "s1", Ephemeral = isEphemeral, SystemTime = RunningTime.Clock }, loggers: loggers);
 
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
         await _log.LineWithAsync("leads in term");
         Assert.Equal(warnings, _log.Lines.Count(static line => line is ['W', ..] && line.Contains("set DataFolder")));

@@ -26,15 +26,15 @@ public sealed class CompletedTaskTests
             stateMachine: _ => failsToRestore ? new SumMachine { HasNoSnapshots = true } : new SumMachine(),
             configure: static options => options.SnapshotEntries = 8,
             engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await TestBed.AddAsync(server, 20);
-        await TestBed.UntilAsync(cluster, () => server.Status.Snapshot != default);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await Wait.UntilAsync(() => server.Status.Snapshot != default);
+        await server.StopAsync().DefaultTimeout();
 
         failsToRestore = true;
         for (int i = 0; i < Repetitions; i++)
         {
-            await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync()).WaitAsync(TestBed.Timeout);
+            await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync()).DefaultTimeout();
             Assert.Equal(LocalServerState.Stopped, server.State);
             Assert.True(server.Host!.Completion.IsFaulted);
         }
@@ -50,7 +50,7 @@ public sealed class CompletedTaskTests
             ConcurrentQueue<ServerEventKind> events = [];
             using IDisposable subscription = host.Subscribe(raised => events.Enqueue(raised.Kind));
 
-            await host.StartAsync().WaitAsync(TestBed.Timeout);
+            await host.StartAsync().DefaultTimeout();
 
             Assert.True(host.Status.IsStarted);
             Assert.Contains(ServerEventKind.Started, events);
@@ -66,13 +66,13 @@ public sealed class CompletedTaskTests
             await using ServerHost host = TestBed.Single(configure: options => options.Engine = Engines.Of(engine));
             TaskCompletionSource<(Tenure, CancellationToken)> began = new(TaskCreationOptions.RunContinuationsAsynchronously);
             Task job = host.RunLeaderJobAsync((session, token) => Task.FromResult(began.TrySetResult((session, token))));
-            await host.StartAsync().WaitAsync(TestBed.Timeout);
-            (Tenure session, CancellationToken token) = await began.Task.WaitAsync(TestBed.Timeout);
+            await host.StartAsync().DefaultTimeout();
+            (Tenure session, CancellationToken token) = await began.Task.DefaultTimeout();
 
-            await host.KillAsync().WaitAsync(TestBed.Timeout);
+            await host.KillAsync().DefaultTimeout();
 
             Assert.Equal((true, false), (token.IsCancellationRequested, session.IsCurrent));
-            await job.WaitAsync(TestBed.Timeout);
+            await job.DefaultTimeout();
         }
     }
 
@@ -82,17 +82,17 @@ public sealed class CompletedTaskTests
         using Gate applying = new();
         await using ServerHost host = TestBed.Single(new StubStateMachine { OnApply = (_, _) => applying.Pass() });
         Task job = host.RunLeaderJobAsync(static (_, _) => Task.CompletedTask);
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         Task<ServerReply> command = host.RequestAsync(new ProposeRequest(new byte[1]));
         await applying.WhenReachedAsync();
 
         // The shutdown fails the command, and then waits for the state machine.
         Task killed = host.KillAsync();
-        await command.WaitAsync(TestBed.Timeout);
+        await command.DefaultTimeout();
         Assert.False(job.IsCompleted);
         applying.Open();
 
-        await job.WaitAsync(TestBed.Timeout);
+        await job.DefaultTimeout();
         Assert.True(host.Completion.IsCompleted);
         await killed;
     }
@@ -102,9 +102,9 @@ public sealed class CompletedTaskTests
     public async Task A_server_stops_although_its_request_timeout_exceeds_the_range_of_timers()
     {
         ServerHost host = TestBed.Single(configure: static options => options.RequestTimeout = Duration.Seconds(86_400 * 100));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().DefaultTimeout();
 
         Assert.True(host.Completion.IsCompletedSuccessfully);
     }
@@ -118,10 +118,10 @@ public sealed class CompletedTaskTests
         {
             await using LocalCluster cluster =
                 await TestBed.StartAsync(servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison));
-            LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).WaitAsync(TestBed.Timeout));
+            LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+            Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).DefaultTimeout());
 
-            await (isDisposed ? cluster.DisposeAsync().AsTask() : server.StopAsync()).WaitAsync(TestBed.Timeout);
+            await (isDisposed ? cluster.DisposeAsync().AsTask() : server.StopAsync()).DefaultTimeout();
 
             Assert.True(cluster.Completion.IsFaulted);
         }
@@ -131,22 +131,22 @@ public sealed class CompletedTaskTests
     public async Task A_wait_for_a_leader_ends_when_the_leader_is_back_or_the_cluster_is_disposed()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new());
-        (LocalServer server, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer server, _) = await cluster.StabilizeAsync();
 
         server.CutOff();
         Task<LocalServer> wait = cluster.WaitForLeaderAsync();
         server.Reconnect();
-        Assert.Same(server, await wait.WaitAsync(TestBed.Timeout));
+        Assert.Same(server, await wait.DefaultTimeout());
 
-        await server.PauseAsync().WaitAsync(TestBed.Timeout);
+        await server.PauseAsync().DefaultTimeout();
         wait = cluster.WaitForLeaderAsync();
         server.Resume();
-        Assert.Same(server, await wait.WaitAsync(TestBed.Timeout));
+        Assert.Same(server, await wait.DefaultTimeout());
 
-        await server.KillAsync().WaitAsync(TestBed.Timeout);
+        await server.KillAsync().DefaultTimeout();
         wait = cluster.WaitForLeaderAsync();
         await cluster.DisposeAsync();
-        await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.DefaultTimeout());
     }
 
     // Another server may act on a message at once, and complete a transfer before the sender's event loop iteration ends.
@@ -164,7 +164,7 @@ public sealed class CompletedTaskTests
             options.Transport = received => network.Wrap(options.Address, hub.Connect(options.Address, received));
             options.Engine = Engines.Of(engine);
         });
-        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (_, LocalServer[] others) = await cluster.StabilizeAsync();
         LocalServer target = others[0];
         network.Sent = (from, envelope) =>
         {
@@ -175,7 +175,7 @@ public sealed class CompletedTaskTests
         };
 
         await TestBed.LeadAsync(cluster, target);
-        await TestBed.UntilAsync(cluster, () => !roleAtFirstMessage.IsEmpty);
+        await Wait.UntilAsync(() => !roleAtFirstMessage.IsEmpty);
 
         Assert.Equal([RaftRole.Leader], roleAtFirstMessage.Values.Distinct());
 
@@ -191,11 +191,11 @@ public sealed class CompletedTaskTests
         await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers);
         for (int i = 0; i < Repetitions; i++)
         {
-            (LocalServer leader, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+            (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
             ServerId target = others[0].Status.Id;
 
             Assert.IsType<TransferLeadershipReply>(
-                await others[1].RequestAsync(new TransferLeadershipRequest(target.Value, null)).WaitAsync(TestBed.Timeout));
+                await others[1].RequestAsync(new TransferLeadershipRequest(target.Value, null)).DefaultTimeout());
 
             Assert.Same(others[0], cluster.Leader);
             Assert.Equal((target, target), (leader.Status.Leader, others[1].Status.Leader));
@@ -208,14 +208,14 @@ public sealed class CompletedTaskTests
     public async Task A_restore_through_a_follower_is_visible_on_it(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: static _ => new SumMachine(), engine: engine);
-        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (_, LocalServer[] others) = await cluster.StabilizeAsync();
         RaftClient client = new(others[0]);
         await using MemoryStream archive = new();
         await TestBed.AddAsync(others[0], 1);
-        await client.SaveAsync(archive).WaitAsync(TestBed.Timeout);
-        await client.WaitForIndexAsync(await TestBed.AddAsync(others[0], 1)).WaitAsync(TestBed.Timeout);
+        await client.SaveAsync(archive).DefaultTimeout();
+        await client.WaitForIndexAsync(await TestBed.AddAsync(others[0], 1)).DefaultTimeout();
 
-        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        await client.RestoreAsync(archive).DefaultTimeout();
 
         Assert.Equal(1, SumMachine.SumOf(await others[0].RequestAsync(new QueryRequest(new byte[1], Stale: true))));
     }
@@ -224,15 +224,15 @@ public sealed class CompletedTaskTests
     public async Task A_second_disposal_of_a_session_waits_for_the_first()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, hub: new());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        ClientSession session = await ClientSession.OpenAsync([server]).WaitAsync(TestBed.Timeout);
-        await server.PauseAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        ClientSession session = await ClientSession.OpenAsync([server]).DefaultTimeout();
+        await server.PauseAsync().DefaultTimeout();
 
         Task[] disposals = [session.DisposeAsync().AsTask(), session.DisposeAsync().AsTask()];
 
         Assert.DoesNotContain(disposals, static disposal => disposal.IsCompleted);
         server.Resume();
-        await Task.WhenAll(disposals).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(disposals).DefaultTimeout();
     }
 
     [Fact]
@@ -248,6 +248,6 @@ public sealed class CompletedTaskTests
 
         Assert.DoesNotContain(disposals, static disposal => disposal.IsCompleted);
         delivery.Open();
-        await Task.WhenAll(disposals).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(disposals).DefaultTimeout();
     }
 }

@@ -17,8 +17,8 @@ public sealed class HostStopTests
         LoopbackHub hub = new();
         IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
         ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
-        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(TestBed.Timeout);
-        using CancellationTokenSource timeout = new(TestBed.Timeout), over = new();
+        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).DefaultTimeout();
+        using CancellationTokenSource timeout = new(Wait.Timeout), over = new();
         Task[] leads = [.. servers.Select(server => server.WhenStatusAsync(
             static now => now is { Role: RaftRole.Leader, Configuration.VoterCount: 3 } && now.Commit >= now.ConfigurationIndex,
             timeout.Token))];
@@ -27,12 +27,12 @@ public sealed class HostStopTests
 
         Task stop = hosts[leader].StopAsync(over.Token);
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch.DefaultTimeout());
         await servers[leader].WhenStatusAsync(static now => now.Role != RaftRole.Leader, timeout.Token);
         Assert.False(servers[leader].Completion.IsCompleted);
         await over.CancelAsync();
-        await stop.WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(TestBed.Timeout);
+        await stop.DefaultTimeout();
+        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).DefaultTimeout();
         Array.ForEach(hosts, static host => host.Dispose());
     }
 
@@ -43,16 +43,16 @@ public sealed class HostStopTests
         LoopbackHub hub = new();
         IHost[] hosts = [.. Enumerable.Range(1, 3).Select(number => Create(hub, $"s{number}", engine))];
         ServerHost[] servers = [.. hosts.Select(static host => host.Services.GetRequiredService<ServerHost>())];
-        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(hosts.Select(static host => host.StartAsync())).DefaultTimeout();
         StopCheckRequests requests = new(request => servers[0].RequestAsync(request), "global");
-        await TestBed.RetryAsync(CheckAsync, static verdict => verdict is not { IsSafe: true });
+        await Wait.UntilAsync(CheckAsync, static verdict => verdict is { IsSafe: true });
 
         hosts[1].Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
-        StopVerdict? verdict = await TestBed.RetryAsync(CheckAsync, static verdict =>
-            verdict is null || (!verdict.IsSafe && !verdict.Reason.Contains("s2.global is stopping", StringComparison.Ordinal)));
+        StopVerdict? verdict = await Wait.UntilAsync(CheckAsync, static verdict =>
+            verdict is not null && (verdict.IsSafe || verdict.Reason.Contains("s2.global is stopping", StringComparison.Ordinal)));
         Assert.False(verdict!.IsSafe);
-        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(servers.Select(static server => server.StopImmediatelyAsync())).DefaultTimeout();
         Array.ForEach(hosts, static host => host.Dispose());
 
         async Task<StopVerdict?> CheckAsync() => (await requests.SendAsync(["s1"], reserves: false) as AgentReply)?.StopVerdict;

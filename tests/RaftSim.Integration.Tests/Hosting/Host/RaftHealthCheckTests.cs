@@ -14,11 +14,11 @@ public sealed class RaftHealthCheckTests
     [ClassData(typeof(Engines))]
     public async Task A_server_that_serves_requests_is_healthy(string engine)
     {
-        using IHost host = Program(options => options.Engine = Engines.Of(engine), timeout: TestBed.Timeout);
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        using IHost host = Program(options => options.Engine = Engines.Of(engine), timeout: Wait.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
         HealthReportEntry running = await CheckAsync(host);
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().DefaultTimeout();
         HealthReportEntry stopped = await CheckAsync(host);
 
         Assert.Equal((HealthStatus.Healthy, null), (running.Status, running.Description));
@@ -31,12 +31,12 @@ public sealed class RaftHealthCheckTests
     {
         using IHost host = Program(
             options => options.Peers.Add(new("s2", new("127.0.0.1:1"))), timeout: TimeSpan.FromMilliseconds(100));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
         HealthReportEntry alone = await CheckAsync(host);
 
         Assert.Equal((HealthStatus.Unhealthy, "s1 received no response from a leader"), (alone.Status, alone.Description));
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().DefaultTimeout();
     }
 
     [Fact]
@@ -44,21 +44,21 @@ public sealed class RaftHealthCheckTests
     {
         using Gate apply = new();
         await using ServerHost server = TestBed.Single(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         Task<ServerReply> command = server.RequestAsync(new ProposeRequest(default));
         await apply.WhenReachedAsync();
 
         // The short limit may also expire before the check has reached the step that cannot finish.
-        HealthCheckResult behind = await TestBed.RetryAsync(
+        HealthCheckResult behind = await Wait.UntilAsync(
             () => CheckAsync(server, TimeSpan.FromMilliseconds(100)),
-            static result => result.Description is "s1 received no response from a leader");
-        Task<HealthCheckResult> waiting = CheckAsync(server, TestBed.Timeout);
+            static result => result.Description is not "s1 received no response from a leader");
+        Task<HealthCheckResult> waiting = CheckAsync(server, Wait.Timeout);
         apply.Open();
 
         Assert.Equal(HealthStatus.Degraded, behind.Status);
         Assert.Matches("^s1 has applied the log up to [0-9]+, but [0-9]+ is committed$", behind.Description);
-        Assert.Equal(HealthStatus.Healthy, (await waiting.WaitAsync(TestBed.Timeout)).Status);
-        Assert.IsType<CommandReply>(await command.WaitAsync(TestBed.Timeout));
+        Assert.Equal(HealthStatus.Healthy, (await waiting.DefaultTimeout()).Status);
+        Assert.IsType<CommandReply>(await command.DefaultTimeout());
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class RaftHealthCheckTests
         await using ServerHost server = TestBed.Single(
             new StubStateMachine { OnApply = (_, _) => apply.Pass() },
             static options => options.ElectionTimeout = Duration.Seconds(3_600));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         _ = server.RequestAsync(new ProposeRequest(default));
         await apply.WhenReachedAsync();
 
@@ -77,7 +77,7 @@ public sealed class RaftHealthCheckTests
         apply.Open();
 
         Assert.Equal(HealthStatus.Degraded, limited.Status);
-        Assert.Equal(HealthStatus.Healthy, (await byDefault.WaitAsync(TestBed.Timeout)).Status);
+        Assert.Equal(HealthStatus.Healthy, (await byDefault.DefaultTimeout()).Status);
     }
 
     [Fact]
@@ -89,14 +89,14 @@ public sealed class RaftHealthCheckTests
                 options.Meta[ServerTraits.NonVoterTag] = options.Name is "s3" ? "1" : "";
                 options.AutopilotReconcileInterval = Duration.Seconds(3_600);
             });
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         LocalServer voter = await cluster.AddServerAsync(), replica = await cluster.AddServerAsync();
 
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Servers.Count: 3 });
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Servers.Count: 3 });
 
-        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(replica.Host!, TestBed.Timeout)).Status);
+        Assert.Equal(HealthStatus.Healthy, (await CheckAsync(replica.Host!, Wait.Timeout)).Status);
         Assert.StartsWith(
-            "s2 has no vote yet: will", (await CheckAsync(voter.Host!, TestBed.Timeout)).Description, StringComparison.Ordinal);
+            "s2 has no vote yet: will", (await CheckAsync(voter.Host!, Wait.Timeout)).Description, StringComparison.Ordinal);
     }
 
     private static IHost Program(Action<RaftServerOptions> configure, TimeSpan timeout)
@@ -119,7 +119,7 @@ public sealed class RaftHealthCheckTests
     private static async Task<HealthReportEntry> CheckAsync(IHost host)
     {
         HealthCheckService checks = host.Services.GetRequiredService<HealthCheckService>();
-        return (await checks.CheckHealthAsync().WaitAsync(TestBed.Timeout)).Entries["raft"];
+        return (await checks.CheckHealthAsync().DefaultTimeout()).Entries["raft"];
     }
 
     private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan? timeout)

@@ -48,10 +48,10 @@ public sealed class ServerEndpointsTests
     {
         await using ServerHost host = new(Options("s1=localhost:4647", "0.0.0.0:0", ""));
 
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
         Assert.Equal(new("localhost:4647"), host.Address);
-        Assert.IsType<CommandReply>(await host.RequestAsync(new ProposeRequest(default)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await host.RequestAsync(new ProposeRequest(default)).DefaultTimeout());
     }
 
     private static RaftServerOptions Options(string peer, string bind, string address)

@@ -15,10 +15,10 @@ public sealed class ServerHostTests
     public async Task A_server_alone_elects_itself_and_applies_commands_in_order()
     {
         await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        ServerReply first = await server.RequestAsync(SumMachine.Add(3)).WaitAsync(TestBed.Timeout);
-        ServerReply second = await server.RequestAsync(SumMachine.Add(4)).WaitAsync(TestBed.Timeout);
+        ServerReply first = await server.RequestAsync(SumMachine.Add(3)).DefaultTimeout();
+        ServerReply second = await server.RequestAsync(SumMachine.Add(4)).DefaultTimeout();
 
         Assert.Equal(3, SumMachine.SumOf(first));
         Assert.Equal(7, SumMachine.SumOf(second));
@@ -29,9 +29,9 @@ public sealed class ServerHostTests
     public async Task Without_a_state_machine_commands_have_an_empty_result()
     {
         await using ServerHost server = TestBed.Single();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        ServerReply reply = await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(TestBed.Timeout);
+        ServerReply reply = await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).DefaultTimeout();
 
         Assert.True(Assert.IsType<CommandReply>(reply).Result.IsEmpty);
     }
@@ -40,10 +40,10 @@ public sealed class ServerHostTests
     public async Task Every_one_of_many_callers_gets_its_own_answer()
     {
         await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 500)
-            .Select(_ => server.RequestAsync(SumMachine.Add(1)))).WaitAsync(TestBed.Timeout);
+            .Select(_ => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
 
         Assert.Equal(Enumerable.Range(1, 500).Select(n => (long)n), replies.Select(SumMachine.SumOf).Order());
     }
@@ -54,15 +54,15 @@ public sealed class ServerHostTests
     public async Task Stopping_answers_all_waiting_callers_with_the_known_outcome()
     {
         await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         Task<ServerReply> read = server.RequestAsync(new GetAutopilotHealthRequest());
         Task<ServerReply> write = server.RequestAsync(new ProposeRequest(new byte[] { 1 }));
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
-        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.WaitAsync(TestBed.Timeout)).Kind);
-        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.WaitAsync(TestBed.Timeout)).Kind);
-        await server.Completion.WaitAsync(TestBed.Timeout);
+        Assert.Equal(ServerErrorKind.Refused, Assert.IsType<ErrorReply>(await read.DefaultTimeout()).Kind);
+        Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.DefaultTimeout()).Kind);
+        await server.Completion.DefaultTimeout();
     }
 
     [Fact]
@@ -70,8 +70,8 @@ public sealed class ServerHostTests
     {
         await using ServerHost server = TestBed.Single();
         ServerReply before = await server.RequestAsync(new GetAutopilotHealthRequest());
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await server.StopAsync().DefaultTimeout();
         ServerReply after = await server.RequestAsync(new GetAutopilotHealthRequest());
 
         Assert.Equal("s1 is not running", Assert.IsType<ErrorReply>(before).Text);
@@ -82,14 +82,14 @@ public sealed class ServerHostTests
     public async Task A_cancelled_call_leaks_nothing()
     {
         await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         using CancellationTokenSource caller = new();
         Task<ServerReply> waiting = server.RequestAsync(new ProposeRequest(new byte[] { 1 }), caller.Token);
         Assert.Equal(1, Measure("raftsim.requests.waiting"));
 
         await caller.CancelAsync();
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.DefaultTimeout());
         Assert.Equal(0, Measure("raftsim.requests.waiting"));
 
         static long Measure(string name)
@@ -115,25 +115,25 @@ public sealed class ServerHostTests
     public async Task A_call_ends_with_its_answer_or_its_cancellation()
     {
         await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         for (int round = 0; round < 50; round++)
         {
             using CancellationTokenSource caller = new();
             Task<ServerReply>[] calls =
                 [.. Enumerable.Range(0, 200).Select(_ => server.RequestAsync(SumMachine.Add(1), caller.Token))];
-            Assert.IsType<CommandReply>(await calls[0].WaitAsync(TestBed.Timeout));
+            Assert.IsType<CommandReply>(await calls[0].DefaultTimeout());
             await caller.CancelAsync();
 
             foreach (Task<ServerReply> call in NonEmpty(calls))
             {
-                Exception? thrown = await Record.ExceptionAsync(() => call.WaitAsync(TestBed.Timeout));
+                Exception? thrown = await Record.ExceptionAsync(() => call.DefaultTimeout());
                 Assert.True(thrown is null || (thrown as OperationCanceledException)?.CancellationToken == caller.Token);
             }
 
             Assert.True(server.RequestAsync(SumMachine.Add(1), caller.Token).IsCanceled);
         }
 
-        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
     }
 
     // A token that lives as long as the program does not keep the requests that were made with it.
@@ -142,13 +142,13 @@ public sealed class ServerHostTests
     {
         using CancellationTokenSource program = new();
         await using ServerHost server = TestBed.Single();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         List<WeakReference> asked = [];
         for (int i = 0; i < 100; i++)
         {
             ServerRequest request = new GetRaftConfigurationRequest(true);
             asked.Add(new(request));
-            await server.RequestAsync(request, program.Token).WaitAsync(TestBed.Timeout);
+            await server.RequestAsync(request, program.Token).DefaultTimeout();
         }
 
         GC.Collect();
@@ -162,13 +162,13 @@ public sealed class ServerHostTests
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
         await using ServerHost server = TestBed.Single(new SumMachine(failsAt: 13));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).WaitAsync(TestBed.Timeout);
+        ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).DefaultTimeout();
 
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(reply).Kind);
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
-            () => server.Completion.WaitAsync(TestBed.Timeout));
+            () => server.Completion.DefaultTimeout());
         Assert.Matches(
             "^the state machine failed at index [0-9]+: cannot add 13; if this stops every server, skip the command by starting "
                 + "all of them with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
@@ -185,10 +185,10 @@ public sealed class ServerHostTests
             options.RpcHoldTimeout = Duration.Milliseconds(100);
             options.RequestTimeout = Duration.Milliseconds(200);
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        Assert.IsType<ErrorReply>(await server.RequestAsync(new ProposeRequest(default)).WaitAsync(TestBed.Timeout));
+        await server.StartAsync().DefaultTimeout();
+        Assert.IsType<ErrorReply>(await server.RequestAsync(new ProposeRequest(default)).DefaultTimeout());
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
         Assert.Equal(0, apply.Passed);
     }
@@ -203,9 +203,9 @@ public sealed class ServerHostTests
         {
             OnApply = (_, _) => reply = self!.RequestAsync(new ProposeRequest(new byte[] { 2 })).GetAwaiter().GetResult(),
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).DefaultTimeout();
 
         ErrorReply error = Assert.IsType<ErrorReply>(reply);
         Assert.Equal((ServerErrorKind.Refused, ReasonCode.CalledFromStateMachine), (error.Kind, error.Reason));
@@ -226,11 +226,11 @@ public sealed class ServerHostTests
                 events.Add(raised);
             }
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).WaitAsync(TestBed.Timeout);
-        await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).WaitAsync(TestBed.Timeout);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).DefaultTimeout();
+        await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).DefaultTimeout();
+        await server.StopAsync().DefaultTimeout();
 
         Assert.Equal(ReasonCode.EverySettingZero, events[^1].Code.Reason);
         AssertEach(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
@@ -240,10 +240,10 @@ public sealed class ServerHostTests
     public async Task A_server_is_found_by_every_spelling_of_its_address()
     {
         await using ServerHost server = TestBed.Single(configure: options => options.Address = new ServerAddress("VM:4647"));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
         ServerReply reply = await server
-            .RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).WaitAsync(TestBed.Timeout);
+            .RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).DefaultTimeout();
 
         TransferLeadershipReply transfer = Assert.IsType<TransferLeadershipReply>(reply);
         Assert.Equal(transfer.From, transfer.To);
@@ -262,9 +262,9 @@ public sealed class ServerHostTests
             }
         });
 
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        ServerStatus status = await leads.Task.WaitAsync(TestBed.Timeout);
+        ServerStatus status = await leads.Task.DefaultTimeout();
         Assert.Equal(RaftRole.Leader, status.Role);
         Assert.Equal(status.Id, status.Leader);
     }
@@ -274,9 +274,9 @@ public sealed class ServerHostTests
     {
         await using ServerHost server = TestBed.Single(new SumMachine());
         using IDisposable subscription = server.Subscribe(_ => throw new InvalidOperationException("no"));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
 
-        Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).DefaultTimeout()));
     }
 
     [Theory]
@@ -289,7 +289,7 @@ public sealed class ServerHostTests
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync());
 
         Assert.Equal(line, failure.Message);
-        await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(TestBed.Timeout));
+        await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.DefaultTimeout());
     }
 
     // A host can only be started once, because it represents a single run of a server.
@@ -297,8 +297,8 @@ public sealed class ServerHostTests
     public async Task A_host_starts_once()
     {
         await using ServerHost server = TestBed.Single();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await server.StopAsync().DefaultTimeout();
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => server.StartAsync());
     }

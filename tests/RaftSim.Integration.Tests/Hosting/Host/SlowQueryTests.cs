@@ -23,16 +23,16 @@ public sealed class SlowQueryTests
             stateMachine: _ => new Counter(gate.Pass),
             configure: options => options.RequestTimeout = Duration.Seconds(90),
             engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await using ClientSession session = await ClientSession.OpenAsync([leader]).WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await using ClientSession session = await ClientSession.OpenAsync([leader]).DefaultTimeout();
         await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
-        await session.ApplyAsync(default).WaitAsync(TestBed.Timeout);
+        await session.ApplyAsync(default).DefaultTimeout();
         Task<long>[] slow =
             [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
         await gate.WhenReachedAsync(slow.Length);
 
-        await session.ApplyAsync(default).WaitAsync(TestBed.Timeout);
+        await session.ApplyAsync(default).DefaultTimeout();
         await RequireEverywhereAsync(2);
         await using MemoryStream state = new();
         archive.Position = 0;
@@ -59,12 +59,12 @@ public sealed class SlowQueryTests
         using Gate gate = new();
         await using ServerHost host =
             TestBed.Single(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
-        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
+        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).DefaultTimeout();
         Task<ServerReply> first = host.RequestAsync(new QueryRequest(_slow));
         await gate.WhenReachedAsync(1);
 
-        ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).WaitAsync(TestBed.Timeout);
+        ServerReply[] late = await Task.WhenAll(first, host.RequestAsync(new QueryRequest(_slow))).DefaultTimeout();
         gate.Open();
 
         AssertEach(late, static reply => Assert.Equal(
@@ -80,16 +80,16 @@ public sealed class SlowQueryTests
         using Gate gate = new();
         await using ServerHost host =
             TestBed.Single(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         await AskAsync(host, _inline);
         Task<ServerReply>[] queries = [.. Enumerable.Range(0, 260).Select(_ => host.RequestAsync(new QueryRequest(_slow)))];
         await AskAsync(host, _inline);
         await gate.WhenReachedAsync(256);
 
         Task<int> passedAtStop = StopAsync();
-        AssertEach(await Task.WhenAll(queries).WaitAsync(TestBed.Timeout), reply => Assert.IsType<ErrorReply>(reply));
+        AssertEach(await Task.WhenAll(queries).DefaultTimeout(), reply => Assert.IsType<ErrorReply>(reply));
         gate.Open();
-        Assert.Equal(260, await passedAtStop.WaitAsync(TestBed.Timeout));
+        Assert.Equal(260, await passedAtStop.DefaultTimeout());
 
         async Task<int> StopAsync()
         {
@@ -104,7 +104,7 @@ public sealed class SlowQueryTests
         ServerHost? own = null;
         await using ServerHost host = own = TestBed.Single(new Counter(
             () => new RaftClient(own!).QueryAsync(_inline).GetAwaiter().GetResult()));
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => AskAsync(host, _slow));
         Assert.Contains("must not call its own server", failure.Message, StringComparison.Ordinal);
@@ -114,7 +114,7 @@ public sealed class SlowQueryTests
     }
 
     private static async Task<long> AskAsync(IOperator server, byte[] query) =>
-        BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).WaitAsync(TestBed.Timeout)).Span);
+        BitConverter.ToInt64((await new RaftClient(server).QueryAsync(query).DefaultTimeout()).Span);
 
     // Responds to each query with the number of queries so far.
     private static StubStateMachine InlineQueries(Action pass)

@@ -26,7 +26,7 @@ public sealed class WorkQueueTests
             TaskCompletionSource item = new(TaskCreationOptions.RunContinuationsAsynchronously);
             queue.TryAdd(item, wakes: false);
             queue.WakeWithin(milliseconds: i % 2);
-            await item.Task.WaitAsync(TestBed.Timeout);
+            await item.Task.DefaultTimeout();
         }
 
         queue.Complete();

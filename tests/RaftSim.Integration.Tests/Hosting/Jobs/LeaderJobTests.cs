@@ -27,8 +27,8 @@ public sealed class LeaderJobTests
 
         async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> heal)
         {
-            sum = SumMachine.SumOf(await TestBed.UntilAsync(
-                cluster, async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
+            sum = SumMachine.SumOf(await Wait.ForAsync(
+                async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
 
             // On a busy machine, the job may have moved without a fault.
             while (!run.Tenure.IsCurrent)
@@ -37,8 +37,8 @@ public sealed class LeaderJobTests
             }
 
             Run lost = run;
-            await fault(ServerOf(lost)).WaitAsync(TestBed.Timeout);
-            await lost.Cancelled.WaitAsync(TestBed.Timeout);
+            await fault(ServerOf(lost)).DefaultTimeout();
+            await lost.Cancelled.DefaultTimeout();
             run = await NextAsync();
             Assert.False(lost.Tenure.IsCurrent);
             Assert.True(run.Tenure.FencingNumber > lost.Tenure.FencingNumber);
@@ -59,8 +59,8 @@ public sealed class LeaderJobTests
         {
             Run first = await NextAsync();
             await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => first.Tenure.Raft.ApplyAsync(SumMachine.Add(1).Payload)));
-            await old.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
-            await old.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
+            await old.Servers[0].StopAsync().DefaultTimeout();
+            await old.Servers[0].StartAsync().DefaultTimeout();
             last = await NextAsync(static run => run.Sum == 50);
             Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
         }
@@ -94,13 +94,13 @@ public sealed class LeaderJobTests
             options.ElectionTimeout = Duration.Seconds(60);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         Run[] runs = [await NextAsync(), await NextAsync()];
         ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task;
         AssertEach(runs, static run => Assert.True(run.Tenure.IsCurrent));
         Assert.True(runs.Max(static run => run.Tenure.FencingNumber) > failed);
 
-        await host.StopAsync().WaitAsync(TestBed.Timeout);
+        await host.StopAsync().DefaultTimeout();
         steps.Writer.Complete();
         string[] all = await steps.Reader.ReadAllAsync().ToArrayAsync();
         Assert.Equal(["disposed", "disposed", "server answered"], all.Order(StringComparer.Ordinal));
@@ -118,9 +118,9 @@ public sealed class LeaderJobTests
         Task jobs = Task.WhenAll(
             server.RunLeaderJobAsync((tenure, _) => stubborn.Writer.TryWrite(tenure) ? released.Task : Task.CompletedTask),
             server.RunLeaderJobAsync((tenure, token) => brief.Writer.WriteAsync(tenure, token).AsTask()));
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await stubborn.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
-        Tenure done = await brief.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await stubborn.Reader.ReadAsync().AsTask().DefaultTimeout();
+        Tenure done = await brief.Reader.ReadAsync().AsTask().DefaultTimeout();
         await server.RequestAsync(SumMachine.Add(1));
         Assert.True(done.IsCurrent && !brief.Reader.TryPeek(out _));
 
@@ -128,13 +128,13 @@ public sealed class LeaderJobTests
         await using MemoryStream archive = new();
         Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
         await RestoreAsync(server, archive);
-        Tenure again = await brief.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout);
+        Tenure again = await brief.Reader.ReadAsync().AsTask().DefaultTimeout();
         await server.RequestAsync(SumMachine.Add(1));
         Assert.False(stubborn.Reader.TryPeek(out _));
         released.SetResult();
-        Assert.True((await stubborn.Reader.ReadAsync().AsTask().WaitAsync(TestBed.Timeout)).FencingNumber > again.FencingNumber);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
-        await jobs.WaitAsync(TestBed.Timeout);
+        Assert.True((await stubborn.Reader.ReadAsync().AsTask().DefaultTimeout()).FencingNumber > again.FencingNumber);
+        await server.StopAsync().DefaultTimeout();
+        await jobs.DefaultTimeout();
     }
 
     [Fact]
@@ -170,7 +170,7 @@ public sealed class LeaderJobTests
     private Task RecordAsync(Tenure tenure, CancellationToken token) => RecordAsync(_runs.Writer, tenure, token);
 
     private Task<Run> NextAsync(Func<Run, bool>? condition = null) =>
-        _runs.Reader.ReadAllAsync().FirstAsync(condition ?? (_ => true)).AsTask().WaitAsync(TestBed.Timeout);
+        _runs.Reader.ReadAllAsync().FirstAsync(condition ?? (_ => true)).AsTask().DefaultTimeout();
 
     private async Task<LocalCluster> StartAsync(string engine, int servers)
     {
@@ -187,7 +187,7 @@ public sealed class LeaderJobTests
                 TestBed.KeepDeadServers(options);
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
         return cluster;
     }
 

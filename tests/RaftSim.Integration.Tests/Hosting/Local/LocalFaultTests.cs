@@ -14,12 +14,12 @@ public sealed class LocalFaultTests
     public async Task An_unreachable_leader_is_replaced_and_follows_when_it_returns(string engine, bool isPaused)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
 
         if (isPaused)
         {
-            await first.PauseAsync().WaitAsync(TestBed.Timeout);
+            await first.PauseAsync().DefaultTimeout();
         }
         else
         {
@@ -27,9 +27,9 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(isPaused ? LocalServerState.Paused : LocalServerState.CutOff, first.State);
-        LocalServer second = await TestBed.UntilAsync(cluster, () => Task.FromResult(cluster.Leader));
+        LocalServer second = await Wait.ForAsync(() => Task.FromResult(cluster.Leader));
         Assert.NotSame(first, second);
-        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
 
         if (isPaused)
         {
@@ -41,25 +41,25 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(LocalServerState.Running, first.State);
-        await TestBed.HealthAsync(cluster, second, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+        await TestBed.HealthAsync(second, state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
     }
 
     [Fact]
     public async Task A_paused_server_answers_when_it_is_resumed()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await server.PauseAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await server.PauseAsync().DefaultTimeout();
 
         Task<ServerReply> asked = server.RequestAsync(SumMachine.Add(5));
         Assert.False(asked.IsCompleted);
         Assert.Null(cluster.Leader);
         server.Resume();
-        Assert.Equal(5, SumMachine.SumOf(await asked.WaitAsync(TestBed.Timeout)));
+        Assert.Equal(5, SumMachine.SumOf(await asked.DefaultTimeout()));
 
-        await server.PauseAsync().WaitAsync(TestBed.Timeout);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.PauseAsync().DefaultTimeout();
+        await server.StopAsync().DefaultTimeout();
         Assert.Equal(LocalServerState.Stopped, server.State);
     }
 
@@ -74,11 +74,11 @@ public sealed class LocalFaultTests
         Assert.Equal(
             "s1 is cut off: it must be running",
             (await Assert.ThrowsAsync<InvalidOperationException>(server.PauseAsync)).Message);
-        await server.KillAsync().WaitAsync(TestBed.Timeout);
+        await server.KillAsync().DefaultTimeout();
         Assert.Equal("s1 is stopped: it must be running", Assert.Throws<InvalidOperationException>(server.CutOff).Message);
 
         // After a restart, the server is connected again.
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         Assert.Equal(LocalServerState.Running, server.State);
     }
 
@@ -91,10 +91,10 @@ public sealed class LocalFaultTests
         await TestBed.LeadAsync(cluster, added);
 
         LocalServer founder = cluster.Servers[0];
-        await founder.KillAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Servers.Count: 3 });
-        await founder.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
+        await founder.KillAsync().DefaultTimeout();
+        await TestBed.HealthAsync(added, state => state is { Healthy: true, Servers.Count: 3 });
+        await founder.StartAsync().DefaultTimeout();
+        await TestBed.HealthAsync(added, state => state is { Healthy: true, Voters.Count: 4 });
     }
 
     [Theory]
@@ -110,7 +110,7 @@ public sealed class LocalFaultTests
 
         await using LocalCluster again =
             await TestBed.StartAsync(servers: 4, directory: directory.Path, hub: hub, engine: engine);
-        await TestBed.HealthAsync(again, again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
+        await TestBed.HealthAsync(again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
     }
 
     [Fact]
@@ -120,23 +120,23 @@ public sealed class LocalFaultTests
         await using LocalCluster cluster = await TestBed.StartAsync(
             servers: 1,
             configure: options => options.Region = (options.Name == "s2" ? wrong : null) ?? options.Region);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
 
         ServerFailedException refused = await Assert.ThrowsAsync<ServerFailedException>(() => cluster.AddServerAsync());
         Assert.Contains("Region", refused.Message, StringComparison.Ordinal);
         Assert.Single(cluster.Servers);
 
         wrong = null;
-        Assert.Equal("s2", (await cluster.AddServerAsync().WaitAsync(TestBed.Timeout)).Name);
+        Assert.Equal("s2", (await cluster.AddServerAsync().DefaultTimeout()).Name);
     }
 
     private static async Task<LocalServer> AddAsync(LocalCluster cluster)
     {
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        LocalServer added = await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        LocalServer added = await cluster.AddServerAsync().DefaultTimeout();
         Assert.Equal("s4", added.Name);
         Assert.Same(added, cluster.Servers[3]);
-        await TestBed.HealthAsync(cluster, added, state => state is { Healthy: true, Voters.Count: 4 });
+        await TestBed.HealthAsync(added, state => state is { Healthy: true, Voters.Count: 4 });
         return added;
     }
 }

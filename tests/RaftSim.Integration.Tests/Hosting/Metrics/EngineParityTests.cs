@@ -67,19 +67,19 @@ public sealed partial class EngineParityTests : IDisposable
                 options.ClockDriftPpmMax = 1_000;
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        await cluster.StartAsync().DefaultTimeout();
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         int syncs = gauge.Of("raftsim.disk.sync.duration").Count;
         await TestBed.AddAsync(leader, Writes);
-        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(static one => one.Status.LogStart.Index > LogIndex.Zero));
+        await Wait.UntilAsync(() => cluster.Servers.All(static one => one.Status.LogStart.Index > LogIndex.Zero));
         syncs = gauge.Of("raftsim.disk.sync.duration").Count - syncs;
-        await TestBed.UntilAsync(
-            cluster, () => gauge.Collect().Any(static one => one is { Name: "raftsim.autopilot.healthy", Value: 1 }));
+        await Wait.UntilAsync(
+            () => gauge.Collect().Any(static one => one is { Name: "raftsim.autopilot.healthy", Value: 1 }));
 
         SetAutopilotConfigRequest conflict =
             new(leader.Options.InitialAutopilot with { LastContactThreshold = Duration.Milliseconds(10) }, null);
-        await TestBed.UntilAsync(
-            cluster, async () => await leader.RequestAsync(conflict) is var reply and not ErrorReply ? reply : null);
+        await Wait.ForAsync(
+            async () => await leader.RequestAsync(conflict) is var reply and not ErrorReply ? reply : null);
         await logger.LineWithAsync("LastContactThreshold 10ms is not above HeartbeatInterval 50ms");
 
         MetricSample[] all = [.. gauge.Instruments.Select(static one => one.Name).Distinct().SelectMany(gauge.Of)];

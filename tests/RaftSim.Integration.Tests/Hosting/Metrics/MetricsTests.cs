@@ -13,7 +13,7 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("stands-");
         await using LocalCluster cluster = await StartAsync("stands-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         CommandReply reply = await AddAsync(leader);
 
         IReadOnlyList<MetricSample> shown = gauge.Collect();
@@ -41,7 +41,7 @@ public sealed class MetricsTests
     public async Task A_new_listener_gets_the_time_of_the_very_next_commit()
     {
         await using LocalCluster cluster = await StartAsync("next-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         for (int listener = 0; listener < 20; listener++)
         {
             await AddAsync(leader);
@@ -76,29 +76,29 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("far-");
         await using LocalCluster cluster = await StartAsync("far-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer victim = cluster.Servers.First(server => server != leader);
         LocalServer other = cluster.Servers.First(server => server != leader && server != victim);
         CommandReply added = await AddAsync(leader);
 
         // The gauges are read one by one, so they agree only once the match index cannot advance.
-        IReadOnlyList<MetricSample> level = await TestBed.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+        IReadOnlyList<MetricSample> level = await Wait.ForAsync(() => Task.FromResult(Followers() is var shown
             && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
             && Has(shown, "match_index", other, value => value == leader.Status.LastIndex.Value)
             && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
 
         AssertEach(level, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.True(Has(level, "state", other, value => value == 1));
-        Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < TestBed.Timeout.TotalSeconds));
+        Assert.True(Has(level, "last_contact", other, value => value >= 0 && value < Wait.Timeout.TotalSeconds));
         double match = level.First(
             measured => measured.Name == "raftsim.follower.match_index" && Is(measured, other)).Value;
         Assert.True(Has(level, "next_index", other, value => value == match + 1));
         Assert.Equal(new[] { victim.Name, other.Name }.Order(),
             level.Select(measured => (string)measured.Tags["follower.name"]!).Distinct().Order());
 
-        await victim.KillAsync().WaitAsync(TestBed.Timeout);
+        await victim.KillAsync().DefaultTimeout();
         await AddAsync(leader);
-        await TestBed.UntilAsync(cluster, () => Task.FromResult(Followers() is var shown
+        await Wait.ForAsync(() => Task.FromResult(Followers() is var shown
             && Has(shown, "lag", victim, value => value > 0)
             && Has(shown, "lag", other, value => value == 0) ? shown : null));
 
@@ -121,20 +121,20 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("commits");
         await using ServerHost server = TestBed.Single(new SumMachine(), options => options.Name = "commits");
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 10; i++)
         {
             CommandReply reply = Assert.IsType<CommandReply>(
-                await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+                await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
             Assert.InRange((ulong)gauge.Of("raftsim.commit.duration").Count,
                 reply.Index.Value - 1, server.Status.Commit.Value - 1);
         }
 
         AssertEach(gauge.Of("raftsim.commit.duration"),
-            measured => Assert.InRange(measured.Value, double.Epsilon, TestBed.Timeout.TotalSeconds));
+            measured => Assert.InRange(measured.Value, double.Epsilon, Wait.Timeout.TotalSeconds));
         Assert.InRange(gauge.Of("raftsim.apply.duration").Count, 1, 10);
         AssertEach(gauge.Of("raftsim.apply.duration"),
-            measured => Assert.InRange(measured.Value, 0, TestBed.Timeout.TotalSeconds));
+            measured => Assert.InRange(measured.Value, 0, Wait.Timeout.TotalSeconds));
     }
 
     [Fact]
@@ -142,7 +142,7 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("replicates-");
         await using LocalCluster cluster = await StartAsync("replicates-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await AddAsync(cluster.Servers.First(server => server != leader));
 
         // The follower may deliver the reply before the leader has finished the step that sent it.
@@ -163,7 +163,7 @@ public sealed class MetricsTests
             directory: directory.Path,
             stateMachine: _ => new SumMachine(),
             configure: options => options.Name = "real-" + options.Name);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await AddAsync(leader);
 
         IReadOnlyList<MetricSample> shown = gauge.Collect();
@@ -194,10 +194,10 @@ public sealed class MetricsTests
         RaftServerOptions options = new() { Name = "stops" };
         TestBed.Configure(options);
         await using ServerHost server = new(options, meters: services.GetRequiredService<IMeterFactory>());
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         Assert.NotEmpty(gauge.Collect());
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
         Assert.Empty(gauge.Collect());
     }
@@ -227,5 +227,5 @@ public sealed class MetricsTests
         configure: options => options.Name = prefix + options.Name);
 
     private static async Task<CommandReply> AddAsync(LocalServer through) =>
-        Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await through.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
 }

@@ -62,7 +62,7 @@ public sealed class StarvationReportTests
     {
         LocalCluster cluster = new(new() { Loggers = loggers, Configure = configure });
         await cluster.StartAsync();
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         return cluster;
     }
 

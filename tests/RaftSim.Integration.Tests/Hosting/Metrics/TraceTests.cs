@@ -44,12 +44,12 @@ public sealed class TraceTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
         using LeaderHistory elections = new(cluster);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
 
         // Whichever server leads, the others forward their commands.
         foreach (LocalServer server in cluster.Servers)
         {
-            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout);
+            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).DefaultTimeout();
         }
 
         (Activity asked, Activity forwarded, Activity commit) = await ForwardedAsync();
@@ -72,9 +72,9 @@ public sealed class TraceTests : IDisposable
             options.RpcHoldTimeout = Duration.Seconds(3_600);
             TestBed.NoRequestTimeout(options);
         });
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
 
-        CommandReply reply = Assert.IsType<CommandReply>(await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout));
+        CommandReply reply = Assert.IsType<CommandReply>(await host.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
 
         Dictionary<string, Activity> all = await EndedAsync("raft Propose");
         Activity commit = Assert.Contains("raft commit", all);
@@ -86,11 +86,11 @@ public sealed class TraceTests : IDisposable
     public async Task A_failed_query_over_gRPC_shows_its_reason()
     {
         await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
         await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(port.Remote).QueryAsync(default).WaitAsync(TestBed.Timeout));
+            () => new RaftClient(port.Remote).QueryAsync(default).DefaultTimeout());
 
         Activity asked = (await EndedAsync("raft Query"))["raft Query"];
         Assert.Equal(_caller.SpanId, asked.ParentSpanId);
@@ -103,12 +103,12 @@ public sealed class TraceTests : IDisposable
     public async Task Status_is_read_without_a_trace_unless_a_caller_has_one()
     {
         await using ServerHost host = TestBed.Single(new SumMachine(), options => options.Name = OwnName);
-        await host.StartAsync().WaitAsync(TestBed.Timeout);
+        await host.StartAsync().DefaultTimeout();
         Activity.Current = null;
-        await host.RequestAsync(new GetAgentRequest()).WaitAsync(TestBed.Timeout);
-        await host.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+        await host.RequestAsync(new GetAgentRequest()).DefaultTimeout();
+        await host.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
         Activity.Current = _caller;
-        await host.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(TestBed.Timeout);
+        await host.RequestAsync(new GetAutopilotHealthRequest()).DefaultTimeout();
 
         Dictionary<string, Activity> all = await EndedAsync("raft GetAutopilotHealth");
         Assert.Equal(["raft GetAutopilotHealth", "raft Propose", "raft commit"], all.Keys.Order(StringComparer.Ordinal));
@@ -118,7 +118,7 @@ public sealed class TraceTests : IDisposable
     // leader's answer arrives, so they end in any order.
     private async Task<(Activity Asked, Activity Forwarded, Activity Commit)> ForwardedAsync()
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         List<Activity> ended = [];
         IEnumerable<(Activity, Activity, Activity)> chains =
             from asked in ended
@@ -137,7 +137,7 @@ public sealed class TraceTests : IDisposable
 
     private async Task<Dictionary<string, Activity>> EndedAsync(params string[] names)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         Dictionary<string, Activity> ended = new(StringComparer.Ordinal);
         while (!names.All(ended.ContainsKey))
         {

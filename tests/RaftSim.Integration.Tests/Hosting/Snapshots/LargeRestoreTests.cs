@@ -20,7 +20,7 @@ public sealed class LargeRestoreTests
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new BlobMachine(_state), configure: KeepLeader, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer asked = cluster.Servers.First(server => server != leader);
         RaftClient client = new(asked);
         await using WebApplication api = OperatorWebHost.Create(asked, "127.0.0.1:0");
@@ -30,19 +30,19 @@ public sealed class LargeRestoreTests
         Assert.Matches(@"^Saving: 8(\.\d)? MiB, .*/s\n", saved.Error);
         await using (FileStream copy = File.Create(Path.Combine(directory.Path, "b.snap")))
         {
-            await client.SaveAsync(copy).WaitAsync(TestBed.Timeout);
+            await client.SaveAsync(copy).DefaultTimeout();
         }
 
-        await client.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
+        await client.ApplyAsync(new byte[1]).DefaultTimeout();
         var restored =
             await InProcess.EndAsync(0, directory.Path, null, ["operator", "snapshot", "restore", "b.snap", .. address]);
         Assert.Contains("Restoring: 8.6 MiB of 8.6 MiB (100%), ", restored.Error, StringComparison.Ordinal);
-        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(TestBed.Timeout)).ToArray());
+        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).DefaultTimeout()).ToArray());
 
-        await client.ApplyAsync(new byte[1]).WaitAsync(TestBed.Timeout);
+        await client.ApplyAsync(new byte[1]).DefaultTimeout();
         await using FileStream archive = File.OpenRead(Path.Combine(directory.Path, "a.snap"));
-        await client.RestoreAsync(archive).WaitAsync(TestBed.Timeout);
-        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).WaitAsync(TestBed.Timeout)).ToArray());
+        await client.RestoreAsync(archive).DefaultTimeout();
+        Assert.Equal(SHA256.HashData(_state), (await client.QueryAsync(default).DefaultTimeout()).ToArray());
     }
 
     [Fact]
@@ -53,13 +53,13 @@ public sealed class LargeRestoreTests
             directory.Path,
             static body => body is StatsReply { FreeBytes: > 0 } stats
                 ? ServerMessage.Of(stats with { FreeBytes = 2_999 }) : null);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        ErrorReply refused = await TestBed.UntilAsync(cluster, async () => await BeginAsync(leader, 1_000) as ErrorReply);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        ErrorReply refused = await Wait.ForAsync(async () => await BeginAsync(leader, 1_000) as ErrorReply);
         Assert.Matches(@"^s\d has 2.9 KiB of free disk space, but needs 2.9 KiB to restore a state of 1000 B$", refused.Text);
         Assert.IsType<CommandReply>(await BeginAsync(leader, 999));
 
         await using LocalCluster alone = await TestBed.StartAsync(servers: 1, directory: Path.Combine(directory.Path, "alone"));
-        leader = await alone.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        leader = await alone.WaitForLeaderAsync().DefaultTimeout();
         refused = Assert.IsType<ErrorReply>(await BeginAsync(leader, 1L << 50));
         Assert.Matches("^s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB$", refused.Text);
     }
@@ -69,7 +69,7 @@ public sealed class LargeRestoreTests
     {
         await using LocalCluster cluster = await StartAsync(null, static body => body is Announcement announcement
             ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.Level }) : null);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         foreach (LocalServer server in cluster.Servers)
         {
             Assert.Matches(
@@ -88,7 +88,7 @@ public sealed class LargeRestoreTests
 
     private static Task<ServerReply> BeginAsync(LocalServer asked, long bytes) => asked
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
-        .WaitAsync(TestBed.Timeout);
+        .DefaultTimeout();
 
     private static Task<LocalCluster> StartAsync(string? directory, Func<object?, ServerMessage?> change)
     {

@@ -16,15 +16,15 @@ public sealed class ReplacedDiskTests
         using TempDirectory directory = new();
         await using LocalCluster cluster =
             await TestBed.StartAsync(3, directory.Path, new LoopbackHub(), static _ => new FileSum(), Configure, engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         LogIndex last = await TestBed.AddAsync(leader, Commands);
-        await TestBed.UntilAsync(cluster, () => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
+        await Wait.UntilAsync(() => follower.Status.Applied >= last && leader.Status.Snapshot.Index > LogIndex.Zero);
         await follower.KillAsync();
         Directory.Delete(Path.Combine(directory.Path, follower.Name), recursive: true);
-        await follower.StartAsync().WaitAsync(TestBed.Timeout);
+        await follower.StartAsync().DefaultTimeout();
 
-        await TestBed.UntilAsync(cluster, () => follower.Status.Applied >= last);
+        await Wait.UntilAsync(() => follower.Status.Applied >= last);
         Assert.Equal(Commands, SumMachine.SumOf(await follower.RequestAsync(new QueryRequest(new byte[1], Stale: true))));
 
         static void Configure(RaftServerOptions options)

@@ -18,7 +18,7 @@ public sealed class RestoreTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(engine, directory.Path);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer asked = cluster.Servers.First(server => server != leader);
         await using WebApplication api = await ServeAsync(asked);
         await AddAsync(asked, 5);
@@ -29,18 +29,18 @@ public sealed class RestoreTests
         string members = await MembersAsync(asked);
 
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
         Assert.Equal(members, await MembersAsync(asked));
         await AddAsync(asked, 1);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
         foreach (LocalServer server in cluster.Servers)
         {
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
                 await server.RequestAsync(_staleQuestion) is QueryReply reply && SumMachine.SumOf(reply) == 6 ? reply : null);
         }
 
-        AutopilotConfigReply settings = await TestBed.UntilAsync(cluster, async () =>
+        AutopilotConfigReply settings = await Wait.ForAsync(async () =>
             await asked.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         Assert.Equal(2UL, settings.Config.MinQuorum);
     }
@@ -52,7 +52,7 @@ public sealed class RestoreTests
     {
         SumMachine machine = new();
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => machine, engine: engine);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await AddAsync(server, 1);
         SavedPartReply saved = Assert.IsType<SavedPartReply>(await server.RequestAsync(new SaveSnapshotRequest(Stale: false)));
         await AddAsync(server, 1);
@@ -70,17 +70,17 @@ public sealed class RestoreTests
         byte[] archive;
         await using (LocalCluster old = await StartAsync(from))
         {
-            LocalServer leader = await old.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+            LocalServer leader = await old.WaitForLeaderAsync().DefaultTimeout();
             await using WebApplication oldApi = await ServeAsync(leader);
             await AddAsync(leader, 7);
             archive = await SaveAsync(oldApi);
         }
 
         await using LocalCluster cluster = await StartAsync(to);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using WebApplication api = await ServeAsync(server);
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).DefaultTimeout()));
     }
 
     [Theory]
@@ -88,27 +88,27 @@ public sealed class RestoreTests
     public async Task A_leader_that_dies_in_the_middle_leaves_the_old_state(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer asked = cluster.Servers.First(server => server != leader);
         await AddAsync(asked, 5);
         SavedPartReply saved = Assert.IsType<SavedPartReply>(
-            await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).WaitAsync(TestBed.Timeout));
+            await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).DefaultTimeout());
         Assert.True(saved.IsLast);
         await using MemoryStream archive = new();
-        await new RaftClient(asked).SaveAsync(archive).WaitAsync(TestBed.Timeout);
+        await new RaftClient(asked).SaveAsync(archive).DefaultTimeout();
         await AddAsync(asked, 100);
 
         (LogIndex restore, leader) = await UntilVerifiedAsync(cluster, saved);
-        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        await leader.KillAsync().DefaultTimeout();
         asked = cluster.Servers.First(server => server != leader);
-        ErrorReply refused = await TestBed.UntilAsync(cluster, async () =>
+        ErrorReply refused = await Wait.ForAsync(async () =>
             await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)) is ErrorReply { Kind: not ServerErrorKind.NoLeader } error
                 ? error : null);
 
         Assert.StartsWith("the restore was aborted", refused.Text, StringComparison.Ordinal);
-        Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
-        await new RaftClient(asked).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
+        await new RaftClient(asked).RestoreAsync(archive).DefaultTimeout();
+        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
     }
 
     [Theory]
@@ -119,16 +119,16 @@ public sealed class RestoreTests
     public async Task A_restore_outlasts_a_change_of_the_leader(string engine, string step)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        (_, LocalServer[] others) = await TestBed.SettledAsync(cluster);
+        (_, LocalServer[] others) = await cluster.StabilizeAsync();
         await using MemoryStream archive = new();
-        await new RaftClient(others[0]).SaveAsync(archive).WaitAsync(TestBed.Timeout);
+        await new RaftClient(others[0]).SaveAsync(archive).DefaultTimeout();
         await AddAsync(others[0], 100);
 
         DeposingOperator server = new(cluster, others[0], Enum.Parse<RestoreVerb>(step));
-        await new RaftClient(server).RestoreAsync(archive).WaitAsync(TestBed.Timeout);
+        await new RaftClient(server).RestoreAsync(archive).DefaultTimeout();
 
         Assert.True(server.HasDeposed);
-        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).DefaultTimeout()));
     }
 
     // A restore is refused until all servers are upgraded, because an older server would stop at the new commands
@@ -144,7 +144,7 @@ public sealed class RestoreTests
             options.Transport = received => options.Name == "s1"
                 ? hub.Connect(address, received) : new OlderVersion(hub.Connect(address, received));
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         ErrorReply refused = Assert.IsType<ErrorReply>(
             await StepAsync(leader, new(RestoreVerb.Begin), nameof(SumMachine)));
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
@@ -155,11 +155,11 @@ public sealed class RestoreTests
     public async Task A_state_of_another_program_is_refused()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new SumMachine());
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await AddAsync(server, 5);
         ErrorReply refused = Assert.IsType<ErrorReply>(await StepAsync(server, new(RestoreVerb.Begin), "Ledger"));
         Assert.Equal("the state belongs to Ledger, but this cluster runs SumMachine", refused.Text);
-        Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).WaitAsync(TestBed.Timeout)));
+        Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).DefaultTimeout()));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class RestoreTests
         await AddAsync(last, 5);
         foreach (LocalServer server in cluster.Servers.Skip(1))
         {
-            await server.KillAsync().WaitAsync(TestBed.Timeout);
+            await server.KillAsync().DefaultTimeout();
         }
 
         Assert.NotEmpty(await SaveAsync(api, "?stale"));
@@ -182,7 +182,7 @@ public sealed class RestoreTests
         LocalCluster cluster, SavedPartReply saved)
     {
         LocalServer leader = null!;
-        CommandReply begun = await TestBed.UntilAsync(cluster, async () =>
+        CommandReply begun = await Wait.ForAsync(async () =>
             await StepAsync(leader = await cluster.WaitForLeaderAsync(), new(RestoreVerb.Begin), saved.StateMachine)
                 is CommandReply reply
             && await leader.RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Write, reply.Index), saved.Content))
@@ -193,7 +193,7 @@ public sealed class RestoreTests
     }
 
     private static Task<ServerReply> StepAsync(LocalServer asked, RestoreStep step, string payload = "") => asked.RequestAsync(
-        new RestoreSnapshotRequest(step, System.Text.Encoding.UTF8.GetBytes(payload))).WaitAsync(TestBed.Timeout);
+        new RestoreSnapshotRequest(step, System.Text.Encoding.UTF8.GetBytes(payload))).DefaultTimeout();
 
     private static Task<LocalCluster> StartAsync(string engine, string? directory = null) => TestBed.StartAsync(
         directory: directory,
@@ -212,28 +212,28 @@ public sealed class RestoreTests
     {
         using HttpClient client = new();
         return await client.GetByteArrayAsync(new Uri(api.Urls.Single() + "/v1/operator/snapshot" + query))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
     }
 
     private static async Task<string> RestoreAsync(WebApplication api, byte[] archive)
     {
         using HttpClient client = new();
         using HttpResponseMessage reply = await client.PutAsync(
-            new Uri(api.Urls.Single() + "/v1/operator/snapshot"), new ByteArrayContent(archive)).WaitAsync(TestBed.Timeout);
+            new Uri(api.Urls.Single() + "/v1/operator/snapshot"), new ByteArrayContent(archive)).DefaultTimeout();
         return $"{(int)reply.StatusCode} {await reply.Content.ReadAsStringAsync()}";
     }
 
     private static async Task AddAsync(LocalServer server, long number) =>
-        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(number)).WaitAsync(TestBed.Timeout));
+        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(number)).DefaultTimeout());
 
     private static async Task SetAsync(LocalServer server, ulong minQuorum) => Assert.IsType<SetAutopilotConfigReply>(
         await server.RequestAsync(new SetAutopilotConfigRequest(
             AutopilotConfig.Default with { MinQuorum = minQuorum, CleanupDeadServers = false }, null))
-            .WaitAsync(TestBed.Timeout));
+            .DefaultTimeout());
 
     private static async Task<string> MembersAsync(LocalServer server) => string.Join(' ', Assert
         .IsType<RaftConfigurationReply>(await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false))
-            .WaitAsync(TestBed.Timeout)).Servers.Select(member => member.Id));
+            .DefaultTimeout()).Servers.Select(member => member.Id));
 
     // Moves the leadership before it passes on the first step of a kind.
     private sealed class DeposingOperator(LocalCluster cluster, LocalServer server, RestoreVerb verb) : IOperator

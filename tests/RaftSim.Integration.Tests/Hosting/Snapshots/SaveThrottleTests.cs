@@ -23,7 +23,7 @@ public sealed class SaveThrottleTests
         time.Advance(TimeSpan.FromMilliseconds(pauseMilliseconds - 1));
         Assert.False(pause.IsCompleted);
         time.Advance(TimeSpan.FromMilliseconds(1));
-        await pause.WaitAsync(TestBed.Timeout);
+        await pause.DefaultTimeout();
 
         time.Advance(TimeSpan.FromSeconds(1));
         Assert.True(pace.AfterPartAsync(default).IsCompletedSuccessfully);

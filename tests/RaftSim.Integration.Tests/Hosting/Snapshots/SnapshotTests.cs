@@ -24,25 +24,25 @@ public sealed class SnapshotTests
                 options.TrailingEntries = 5;
                 TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(TestBed.Timeout);
+        await away.StopAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
         await UntilSnapshotIsNeededAsync(cluster, away);
 
         Task fetched = Heard(cluster, away, "fetched from the leader");
-        await away.StartAsync().WaitAsync(TestBed.Timeout);
-        await fetched.WaitAsync(TestBed.Timeout);
+        await away.StartAsync().DefaultTimeout();
+        await fetched.DefaultTimeout();
         await UntilSumAsync(cluster, away, 100);
 
         // Old snapshots are deleted. A stop may interrupt that, so this is checked before it.
-        await TestBed.UntilAsync(cluster, () => cluster.Servers.All(server =>
+        await Wait.UntilAsync(() => cluster.Servers.All(server =>
             Directory.GetFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories) is [_]));
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
         Task[] restored =
             [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(restored).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
+        await Task.WhenAll(restored).DefaultTimeout();
         foreach (LocalServer server in cluster.Servers)
         {
             await UntilSumAsync(cluster, server, 100);
@@ -59,17 +59,17 @@ public sealed class SnapshotTests
                 options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
                 TestBed.KeepDeadServers(options);
             });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(TestBed.Timeout);
+        await away.StopAsync().DefaultTimeout();
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
-            .WaitAsync(TestBed.Timeout);
+            .DefaultTimeout();
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
 
-        await away.StartAsync().WaitAsync(TestBed.Timeout);
+        await away.StartAsync().DefaultTimeout();
         await UntilSumAsync(cluster, away, 100);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
-        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
         await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
     }
 
@@ -83,10 +83,10 @@ public sealed class SnapshotTests
         int told = 0;
         using IDisposable subscription = cluster.Subscribe((_, raised) =>
             told += raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed } ? 1 : 0);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         for (int i = 1; i <= 30; i++)
         {
-            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
         }
 
         Assert.InRange(told, 0, 1);
@@ -105,17 +105,17 @@ public sealed class SnapshotTests
                 options.TrailingEntries = 5;
                 TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer away = cluster.Servers.First(server => server != leader);
-        await away.StopAsync().WaitAsync(TestBed.Timeout);
+        await away.StopAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
         await UntilSnapshotIsNeededAsync(cluster, away);
 
         takesNone = true;
         Task stopped = Heard(
             cluster, away, "the snapshot cannot be restored: the state machine failed: restores nothing");
-        await away.StartAsync().WaitAsync(TestBed.Timeout);
-        await stopped.WaitAsync(TestBed.Timeout);
+        await away.StartAsync().DefaultTimeout();
+        await stopped.DefaultTimeout();
     }
 
     [Fact]
@@ -123,14 +123,14 @@ public sealed class SnapshotTests
     {
         await using ServerHost server = TestBed.Single(
             new SumMachine { FailsToRelease = true }, options => options.SnapshotEntries = 5);
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 10; i++)
         {
-            await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout);
+            await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
         }
 
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
-            () => server.Completion.WaitAsync(TestBed.Timeout));
+            () => server.Completion.DefaultTimeout());
         Assert.Equal("the state machine failed to release a snapshot: still in use", failure.Message);
     }
 
@@ -148,10 +148,10 @@ public sealed class SnapshotTests
     }
 
     // Commands do not wait for snapshots, so the others may still have their whole logs.
-    private static Task UntilSnapshotIsNeededAsync(LocalCluster cluster, LocalServer away) => TestBed.UntilAsync(
-        cluster, () => cluster.Servers.All(server => server == away || server.Status.LogStart.Index > away.Status.LastIndex));
+    private static Task UntilSnapshotIsNeededAsync(LocalCluster cluster, LocalServer away) => Wait.UntilAsync(
+        () => cluster.Servers.All(server => server == away || server.Status.LogStart.Index > away.Status.LastIndex));
 
     private static Task<object> UntilSumAsync(LocalCluster cluster, LocalServer server, long sum) =>
-        TestBed.UntilAsync(cluster, async () =>
+        Wait.ForAsync(async () =>
             await server.RequestAsync(_question) is QueryReply reply && SumMachine.SumOf(reply) == sum ? new object() : null);
 }

@@ -43,7 +43,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await AskAsync(server, once);
         await AddAsync(server, times: 30);
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         Assert.Equal((true, 0), (Machine.IsDisposed, Machine.Captures));
 
         _prepare = static machine => machine.Lags = true;
@@ -52,7 +52,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LogIndex unsaved = await AddAsync(server, times: 1);
         Assert.Equal([unsaved], Machine.Applied);
 
-        await server.KillAsync().WaitAsync(TestBed.Timeout);
+        await server.KillAsync().DefaultTimeout();
         await StartAgainAsync(server);
         Assert.Equal(131, await SumAsync(server));
         Assert.Equal([unsaved], Machine.Applied);
@@ -69,7 +69,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await UntilAsync(() => Machine.Persisted.Any(index => index >= last));
         Assert.Equal(LogIndex.Zero, server.Status.Snapshot.Index);
 
-        await server.KillAsync().WaitAsync(TestBed.Timeout);
+        await server.KillAsync().DefaultTimeout();
         _prepare = static _ => { };
         await StartAgainAsync(server);
         Assert.Equal(50, await SumAsync(server));
@@ -84,15 +84,15 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer away = _cluster.Servers.First(server => server != leader);
-        await away.KillAsync().WaitAsync(TestBed.Timeout);
+        await away.KillAsync().DefaultTimeout();
         _isInMemory = name => isInMemory && name == away.Name;
         LogIndex last = await TestBed.AddAsync(leader, times: 150);
         await UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
         Assert.Equal(0, Captures);
         using LeaderHistory elections = new(_cluster);
 
-        await away.StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.UntilAsync(_cluster, async () =>
+        await away.StartAsync().DefaultTimeout();
+        await Wait.ForAsync(async () =>
             await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
             && SumMachine.SumOf(reply) == 150 ? reply : null);
         Assert.InRange(Captures, 1, elections.Leaders.Length);
@@ -110,7 +110,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     {
         LocalServer leader = await StartAsync(engine, servers: 3);
         LocalServer slow = _cluster.Servers.First(server => server != leader);
-        await slow.KillAsync().WaitAsync(TestBed.Timeout);
+        await slow.KillAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
         await UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
         using LeaderHistory elections = new(_cluster);
@@ -120,10 +120,10 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _prepare = machine => machine.Restoring = () =>
         {
             fetched.TrySetResult();
-            mayLoad.Wait(TestBed.Timeout);
+            mayLoad.Wait(Wait.Timeout);
         };
-        await slow.StartAsync().WaitAsync(TestBed.Timeout);
-        await fetched.Task.WaitAsync(TestBed.Timeout);
+        await slow.StartAsync().DefaultTimeout();
+        await fetched.Task.DefaultTimeout();
         LogIndex last = await TestBed.AddAsync(leader, times: 100);
         await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
         mayLoad.Set();
@@ -174,7 +174,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(fails, await StepAsync(new(RestoreVerb.Commit, restore, 1)) is ErrorReply);
         (LogIndex, RestoreReason)[] told = [(commit, RestoreReason.Operator)];
         Assert.Equal(fails ? [] : told, Machine.Restores);
-        await server.KillAsync().WaitAsync(TestBed.Timeout);
+        await server.KillAsync().DefaultTimeout();
         await StartAgainAsync(server);
         Assert.Equal(2, await SumAsync(server));
         Assert.Equal(fails ? told : [], Machine.Restores);
@@ -191,7 +191,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(engine);
         await AddAsync(server, times: 30);
         await UntilAsync(() => server.Status.Snapshot.Index > LogIndex.Zero);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
         _isInMemory = static _ => false;
         await StartAgainAsync(server);
@@ -200,7 +200,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(RestoreReason.Start, reason);
         AssertEachIfAny(Machine.Applied, applied => Assert.True(applied > index));
         await UntilAsync(() => HasOnlyStub(server));
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
         _isInMemory = static _ => true;
         await RequireRefusalAsync(server, "is on disk, but this server has no IDiskStateMachine");
@@ -214,12 +214,12 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(engine);
         await AddAsync(server, times: 1);
         await PersistAsync(server);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         byte[] old = await File.ReadAllBytesAsync(StateFile);
         await StartAgainAsync(server);
         await AddAsync(server, times: 40);
         await UntilAsync(() => server.Status.Snapshot.Index.Value >= 20);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         byte[] good = await File.ReadAllBytesAsync(StateFile);
 
         File.Delete(StateFile);
@@ -232,7 +232,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await StartAgainAsync(server);
         Assert.Equal(41, await SumAsync(server));
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         Directory.Delete(Path.Combine(_directory.Path, "s1"), recursive: true);
         Directory.CreateDirectory(Path.GetDirectoryName(StateFile)!);
         await File.WriteAllBytesAsync(StateFile, good);
@@ -246,19 +246,19 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         LocalServer server = await StartAsync(Engines.Builtin);
         await AskAsync(server, SumMachine.Add(-3_600_000));
         await PersistAsync(server);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
 
         // This brings the time of waking forward from an hour to the past.
         StoredDirectory.Overwrite(Path.GetDirectoryName(StateFile)!, FileSum.FileName, 0, BitConverter.GetBytes(-1L));
         await StartAgainAsync(server);
-        await TestBed.UntilAsync(_cluster, async () => await SumAsync(server) == 1 ? server : null);
+        await Wait.ForAsync(async () => await SumAsync(server) == 1 ? server : null);
     }
 
     [Fact]
     public async Task A_backup_waits_for_a_slow_copy()
     {
         using ManualResetEventSlim mayCopy = new();
-        _prepare = machine => machine.Capturing = () => mayCopy.Wait(TestBed.Timeout);
+        _prepare = machine => machine.Capturing = () => mayCopy.Wait(Wait.Timeout);
         _configure = static options =>
         {
             options.RequestTimeout = Duration.Seconds(1);
@@ -280,7 +280,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _prepare = machine => machine.Capturing = () =>
         {
             copying.TrySetResult();
-            mayCopy.Wait(TestBed.Timeout);
+            mayCopy.Wait(Wait.Timeout);
         };
         _configure = static options =>
         {
@@ -289,7 +289,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
             options.ElectionTimeout = Duration.Seconds(60);
         };
         await StartAsync(Engines.Builtin, servers: 2);
-        LocalServer leader = await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await _cluster.WaitForLeaderAsync().DefaultTimeout();
         Task<ServerReply> saving;
         do
         {
@@ -328,10 +328,10 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     public async Task The_survivor_of_two_is_recovered(string engine)
     {
         LocalServer survivor = await StartAsync(engine, servers: 2);
-        await TestBed.HealthAsync(_cluster, survivor, static state => state.Voters.Count == 2);
+        await TestBed.HealthAsync(survivor, static state => state.Voters.Count == 2);
         await TestBed.AddAsync(survivor, times: 100);
         await UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
-        await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
 
         string[] directory = ["--data-dir", survivor.Name];
         await InProcess.EndAsync(0, _directory.Path, null, ["storage", "inspect", .. directory]);
@@ -375,14 +375,14 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Contains("note: entries 31 to 63 are only in the state on disk", text, StringComparison.Ordinal);
         LocalServer server = await StartAsync(Engines.DotNext);
         Assert.Equal(130 + last - checkpoint, await SumAsync(server));
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         Assert.Equal((0, false), (files.Read().Notes.Count, files.Read().Contents.IsLogReplaced));
         await StartAgainAsync(server);
         Assert.Equal(130 + last - checkpoint, await SumAsync(server));
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
-        server.RequestAsync(request).WaitAsync(TestBed.Timeout);
+        server.RequestAsync(request).DefaultTimeout();
 
     // Saving a snapshot persists the state first.
     private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
@@ -403,19 +403,19 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     }
 
     private static async Task RequireRefusalAsync(LocalServer server, string pattern) => Assert.Matches(
-        pattern, (await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync().WaitAsync(TestBed.Timeout))).Message);
+        pattern, (await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync().DefaultTimeout())).Message);
 
     private bool HasOnlyStub(LocalServer server) =>
         new DirectoryInfo(Path.Combine(_directory.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
             is [{ Exists: true } file] && file.Length < 512 + FileSum.StateBytes;
 
-    private Task UntilAsync(Func<bool> holds) => TestBed.UntilAsync(_cluster, holds);
+    private Task UntilAsync(Func<bool> holds) => Wait.UntilAsync(holds);
 
     // Returns the leader.
     private async Task<LocalServer> StartAsync(string engine, int servers = 1)
     {
         _cluster = await TestBed.StartAsync(servers, _directory.Path, new LoopbackHub(), MachineOf, Configure, engine);
-        return await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        return await _cluster.WaitForLeaderAsync().DefaultTimeout();
 
         void Configure(RaftServerOptions options)
         {
@@ -429,8 +429,8 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     private async Task StartAgainAsync(LocalServer server)
     {
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await _cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await _cluster.WaitForLeaderAsync().DefaultTimeout();
     }
 
     private IStateMachine MachineOf(string name)

@@ -37,7 +37,7 @@ public sealed partial class TypedSnapshotTests
         await using ServerHost host = TestBed.Single(new Shop());
         await host.StartAsync();
         RaftClient raft = new(host);
-        await using ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await raft.OpenSessionAsync().DefaultTimeout();
         RaftSerializer json = BasketJson.Default;
         await Assert.ThrowsAsync<JsonException>(() => raft.ApplyAsync<int, Basket>(0, json));
         await Assert.ThrowsAsync<JsonException>(() => raft.ApplyWithIndexAsync<int, Basket>(0, json));
@@ -67,23 +67,23 @@ public sealed partial class TypedSnapshotTests
                 options.TrailingEntries = 5;
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
-        LocalServer server = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         RaftClient raft = new(server);
-        await using (ClientSession session = await raft.OpenSessionAsync().WaitAsync(TestBed.Timeout))
+        await using (ClientSession session = await raft.OpenSessionAsync().DefaultTimeout())
         {
             for (int i = 0; i < Writes; i++)
             {
-                await session.ApplyAsync<int, Totals>(tally, BasketJson.Default).WaitAsync(TestBed.Timeout);
+                await session.ApplyAsync<int, Totals>(tally, BasketJson.Default).DefaultTimeout();
             }
         }
 
         await log.LineWithAsync(outcome);
         await AssertHealthAsync(server, tally == 0 ? HealthStatus.Healthy : HealthStatus.Degraded);
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        Totals totals = await raft.QueryAsync<int, Totals>(0, BasketJson.Default).WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
+        await server.StartAsync().DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        Totals totals = await raft.QueryAsync<int, Totals>(0, BasketJson.Default).DefaultTimeout();
         Assert.Equal(new(Writes, Writes * tally), totals);
         return log;
     }
@@ -91,7 +91,7 @@ public sealed partial class TypedSnapshotTests
     // After the first check's request, the iteration that has logged the outcome has also published its status.
     private static async Task AssertHealthAsync(LocalServer server, HealthStatus expected)
     {
-        RaftHealthCheck check = new(server.Host!, TestBed.Timeout);
+        RaftHealthCheck check = new(server.Host!, Wait.Timeout);
         HealthCheckContext context = new() { Registration = new("raft", check, failureStatus: null, tags: null) };
         await check.CheckHealthAsync(context);
         Assert.Equal(expected, (await check.CheckHealthAsync(context)).Status);

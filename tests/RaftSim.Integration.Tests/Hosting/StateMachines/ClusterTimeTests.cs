@@ -15,7 +15,7 @@ public sealed class ClusterTimeTests
         Channel<Alarm> rings = Channel.CreateUnbounded<Alarm>();
         await using LocalCluster cluster = await StartAsync(engine, 3, null, ring => rings.Writer.TryWrite(ring));
         Alarm set = await SetAsync(cluster, 200);
-        Alarm[] rung = await rings.Reader.ReadAllAsync().Take(3).ToArrayAsync().AsTask().WaitAsync(TestBed.Timeout);
+        Alarm[] rung = await rings.Reader.ReadAllAsync().Take(3).ToArrayAsync().AsTask().DefaultTimeout();
         Alarm ring = Assert.Single(rung.Distinct());
         Assert.True(ring.Time >= set.Due && ring.Index > set.Index, $"{set}, then {ring}");
     }
@@ -47,14 +47,14 @@ public sealed class ClusterTimeTests
             Alarm next = await SetAsync(cluster, 3_600_000);
             Assert.True(next.Index > last.Index && next.Time >= last.Time, $"{last}, then {next}");
             last = next;
-            await cluster.Servers[0].StopAsync().WaitAsync(TestBed.Timeout);
-            await cluster.Servers[0].StartAsync().WaitAsync(TestBed.Timeout);
+            await cluster.Servers[0].StopAsync().DefaultTimeout();
+            await cluster.Servers[0].StartAsync().DefaultTimeout();
         }
     }
 
     private static async Task<Alarm> SetAsync(LocalCluster cluster, long milliseconds)
     {
-        CommandReply reply = await TestBed.UntilAsync(cluster, async () =>
+        CommandReply reply = await Wait.ForAsync(async () =>
             await cluster.Servers[^1].RequestAsync(new ProposeRequest(AlarmMachine.Set(milliseconds))) as CommandReply);
         Alarm alarm = AlarmMachine.Read(reply.Result);
         Assert.Equal((long)reply.Index.Value, alarm.Index);
@@ -70,8 +70,8 @@ public sealed class ClusterTimeTests
             StateMachine = _ => new AlarmMachine(rang),
             Configure = TestBed.Defaults(engine),
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         return cluster;
     }
 }

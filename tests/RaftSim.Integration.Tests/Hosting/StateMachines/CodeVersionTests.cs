@@ -29,31 +29,31 @@ public sealed class CodeVersionTests
                 fatal.TrySetResult(raised.Text);
             }
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
         LocalServer last = cluster.Servers[2];
         ProposeRequest twice = new(VersionedMachine.Twice);
-        ErrorReply refusal = await TestBed.UntilAsync(cluster, async () =>
+        ErrorReply refusal = await Wait.ForAsync(async () =>
             await cluster.Servers[0].RequestAsync(twice) is ErrorReply { Reason: ReasonCode.CommandRefused } error
                 ? error
                 : null);
         Assert.EndsWith($"but {last.Name} has version 1: upgrade it first", refusal.Text, StringComparison.Ordinal);
 
         await RestartAsync(2);
-        await TestBed.UntilAsync(cluster, async () => await last.RequestAsync(twice) as CommandReply);
+        await Wait.ForAsync(async () => await last.RequestAsync(twice) as CommandReply);
 
         await RestartAsync(1);
         Assert.Equal(
             $"{last.Name} has version 1 of the state machine, but the cluster has used version 2: upgrade this server",
-            await fatal.Task.WaitAsync(TestBed.Timeout));
-        await TestBed.UntilAsync(cluster, async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
+            await fatal.Task.DefaultTimeout());
+        await Wait.ForAsync(async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
 
         async Task RestartAsync(int version)
         {
-            await last.StopAsync().WaitAsync(TestBed.Timeout);
+            await last.StopAsync().DefaultTimeout();
             lastVersion = version;
 
             // An old server may learn of the new version even before its start has completed.
-            Exception? failure = await Record.ExceptionAsync(() => last.StartAsync().WaitAsync(TestBed.Timeout));
+            Exception? failure = await Record.ExceptionAsync(() => last.StartAsync().DefaultTimeout());
             Assert.True(failure is null || (version == 1 && failure is ServerFailedException), failure?.ToString());
         }
     }
@@ -65,8 +65,8 @@ public sealed class CodeVersionTests
         await using (ServerHost source = TestBed.Single(new VersionedMachine(2)))
         {
             await source.StartAsync();
-            await using ClientSession session = await new RaftClient(source).OpenSessionAsync().WaitAsync(TestBed.Timeout);
-            await session.ApplyAsync(VersionedMachine.Twice).WaitAsync(TestBed.Timeout);
+            await using ClientSession session = await new RaftClient(source).OpenSessionAsync().DefaultTimeout();
+            await session.ApplyAsync(VersionedMachine.Twice).DefaultTimeout();
             Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
         }
 
@@ -77,12 +77,12 @@ public sealed class CodeVersionTests
         {
             await using ServerHost target = TestBed.Single(new VersionedMachine(version));
             await target.StartAsync();
-            await using ClientSession session = await new RaftClient(target).OpenSessionAsync().WaitAsync(TestBed.Timeout);
+            await using ClientSession session = await new RaftClient(target).OpenSessionAsync().DefaultTimeout();
             await using MemoryStream state = new();
             archive.Position = 0;
             ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
             ErrorReply? error = await OperatorSnapshot.RestoreAsync(target, meta, state, default);
-            await session.ApplyAsync(VersionedMachine.Add).WaitAsync(TestBed.Timeout);
+            await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
             return error;
         }
     }

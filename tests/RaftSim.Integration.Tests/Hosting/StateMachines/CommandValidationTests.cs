@@ -19,25 +19,25 @@ public sealed class CommandValidationTests
             StateMachine = _ => new Numbers(),
             Configure = TestBed.Defaults(engine),
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using GrpcPort port = await GrpcPort.StartAsync(cluster.Servers[0]);
         byte[] malformed = Encoding.UTF8.GetBytes(new string('x', 100_000));
         foreach (IOperator server in (IOperator[])[.. cluster.Servers, port.Remote])
         {
-            await using ClientSession session = await ClientSession.OpenAsync([server]).WaitAsync(TestBed.Timeout);
-            ErrorReply plain = await TestBed.UntilAsync(cluster, async () =>
+            await using ClientSession session = await ClientSession.OpenAsync([server]).DefaultTimeout();
+            ErrorReply plain = await Wait.ForAsync(async () =>
                 await server.RequestAsync(new ProposeRequest(malformed)) is ErrorReply { Kind: ServerErrorKind.Refused } error
                     ? error
                     : null);
-            ErrorReply inSession = Assert.IsType<ErrorReply>(await session.ProposeAsync(malformed).WaitAsync(TestBed.Timeout));
+            ErrorReply inSession = Assert.IsType<ErrorReply>(await session.ProposeAsync(malformed).DefaultTimeout());
             Assert.Equal(ReasonCode.CommandRefused, plain.Reason);
             AssertEach([plain, inSession], error =>
             {
                 Assert.Contains("refuses the command: not a digit: xxx", error.Text, StringComparison.Ordinal);
                 Assert.InRange(error.Text.Length, 0, 1_200);
             });
-            Assert.Equal([7], (await session.ApplyAsync("7"u8.ToArray()).WaitAsync(TestBed.Timeout)).ToArray());
+            Assert.Equal([7], (await session.ApplyAsync("7"u8.ToArray()).DefaultTimeout()).ToArray());
         }
 
         AssertEach(cluster.Servers, server => Assert.True(server.IsRunning));

@@ -24,10 +24,10 @@ public sealed class DivergenceTests
                 options.AutopilotStateInterval = Duration.Milliseconds(100);
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
         LocalServer right = cluster.Servers[0];
         LocalServer wrong = cluster.Servers[2];
-        await TestBed.UntilAsync(cluster, async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
+        await Wait.ForAsync(async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
 
         machines[wrong.Name].Drift();
         Assert.StartsWith(wrong.Name, (await UntilDifferingAsync(1))[0], StringComparison.Ordinal);
@@ -42,9 +42,9 @@ public sealed class DivergenceTests
         ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
         Assert.Null(await OperatorSnapshot.RestoreAsync(right, meta, state, default));
         await UntilDifferingAsync(0);
-        await TestBed.UntilAsync(cluster, async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
+        await Wait.ForAsync(async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
 
-        Task<string[]> UntilDifferingAsync(int count) => TestBed.UntilAsync(cluster, async () =>
+        Task<string[]> UntilDifferingAsync(int count) => Wait.ForAsync(async () =>
             await right.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply
             && reply.Explanation.Servers.Count == 3
             && reply.Explanation.Servers.Where(server => server.HealthReason.Contains("differs", StringComparison.Ordinal))
@@ -55,7 +55,7 @@ public sealed class DivergenceTests
 
     private static Task<HealthCheckResult> CheckAsync(LocalServer server)
     {
-        RaftHealthCheck check = new(server.Host!, TestBed.Timeout);
+        RaftHealthCheck check = new(server.Host!, Wait.Timeout);
         return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Unhealthy, []) });
     }
 }

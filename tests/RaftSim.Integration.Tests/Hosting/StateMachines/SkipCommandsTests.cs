@@ -22,28 +22,28 @@ public sealed class SkipCommandsTests
         long? fears = 13;
         await using LocalCluster cluster = await TestBed.StartAsync(
             directory: directory.Path, stateMachine: _ => new SumMachine(fears) { HasNoSnapshots = true }, engine: engine);
-        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(TestBed.Timeout);
-        await session.ApplyAsync(SumMachine.Add(1).Payload).WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).DefaultTimeout();
+        await session.ApplyAsync(SumMachine.Add(1).Payload).DefaultTimeout();
 
         Task fatal = session.ApplyAsync(_fatal);
         await FollowErrorsAsync(cluster, () => fatal.IsCompleted);
         RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(() => fatal);
         Assert.Equal(RaftRequestError.Refused, refusal.Error);
         Assert.Contains("an operator had it skipped", refusal.Message, StringComparison.Ordinal);
-        await session.ApplyAsync(SumMachine.Add(2).Payload).WaitAsync(TestBed.Timeout);
+        await session.ApplyAsync(SumMachine.Add(2).Payload).DefaultTimeout();
         await RequireSumAsync(cluster, 3);
 
         fears = null;
-        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
         foreach (LocalServer server in cluster.Servers)
         {
             server.SkipCommands = "";
-            await server.StartAsync().WaitAsync(TestBed.Timeout);
+            await server.StartAsync().DefaultTimeout();
         }
 
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         await RequireSumAsync(cluster, 3);
-        await cluster.AddServerAsync().WaitAsync(TestBed.Timeout);
+        await cluster.AddServerAsync().DefaultTimeout();
         await RequireSumAsync(cluster, 3);
     }
 
@@ -54,7 +54,7 @@ public sealed class SkipCommandsTests
         using TempDirectory directory = new();
         await using LocalCluster cluster =
             await TestBed.StartAsync(servers: 1, directory: directory.Path, stateMachine: _ => new Alarm(), engine: engine);
-        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).WaitAsync(TestBed.Timeout);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).DefaultTimeout();
         Task<ReadOnlyMemory<byte>> wakes = SetAsync();
         await FollowErrorsAsync(cluster, () => wakes.IsCompleted);
         Assert.Equal([1], (await wakes).ToArray());
@@ -80,13 +80,13 @@ public sealed class SkipCommandsTests
                 lines.Writer.TryWrite(raised.Text);
             }
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         for (int i = 1; i <= 6; i++)
         {
-            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).WaitAsync(TestBed.Timeout)));
+            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
         }
 
-        await server.StopAsync().WaitAsync(TestBed.Timeout);
+        await server.StopAsync().DefaultTimeout();
         lines.Writer.Complete();
         Assert.Equal(
             ["SkipCommands=5-00000000 has no effect: s1 has no such entry to apply"],
@@ -102,16 +102,16 @@ public sealed class SkipCommandsTests
             .AddRaftServer(settings.GetSection("Shop:Raft"), TestBed.Configure, exitOnUncaughtFailure: false)
             .BuildServiceProvider();
         ServerHost server = services.GetRequiredService<ServerHost>();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
-        await server.RequestAsync(new ProposeRequest(_fatal)).WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
+        await server.RequestAsync(new ProposeRequest(_fatal)).DefaultTimeout();
         ServerFailedException failure =
-            await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.WaitAsync(TestBed.Timeout));
+            await Assert.ThrowsAsync<ServerFailedException>(() => server.Completion.DefaultTimeout());
         Assert.Matches(" Shop:Raft:SkipCommands=[0-9]+-[0-9a-f]{8}$", failure.Message);
     }
 
     // Starts every server that has stopped with the value from the error.
     private static Task<LocalCluster> FollowErrorsAsync(LocalCluster cluster, Func<bool> isDone) =>
-        TestBed.UntilAsync(cluster, async () =>
+        Wait.ForAsync(async () =>
         {
             if (cluster.Completion.Exception?.InnerException is { } failure)
             {
@@ -129,8 +129,8 @@ public sealed class SkipCommandsTests
     {
         foreach (LocalServer server in cluster.Servers)
         {
-            QueryReply reply = await TestBed.UntilAsync(
-                cluster, async () => await server.RequestAsync(new QueryRequest("?"u8.ToArray())) as QueryReply);
+            QueryReply reply = await Wait.ForAsync(
+                async () => await server.RequestAsync(new QueryRequest("?"u8.ToArray())) as QueryReply);
             Assert.Equal(sum, SumMachine.SumOf(reply));
         }
     }

@@ -31,23 +31,23 @@ public sealed class WallClockTests
                 healthChecked.TrySetResult();
             }
         });
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         await ProposeAsync(server);
         Assert.Equal(1970, last.Year);
-        await healthChecked.Task.WaitAsync(TestBed.Timeout);
+        await healthChecked.Task.DefaultTimeout();
 
         clock.Start = _right;
         await ProposeAsync(server);
         Assert.Equal(2026, last.Year);
         AutopilotHealthReply health = Assert.IsType<AutopilotHealthReply>(
-            await server.RequestAsync(new GetAutopilotHealthRequest()).WaitAsync(TestBed.Timeout));
+            await server.RequestAsync(new GetAutopilotHealthRequest()).DefaultTimeout());
         WallTime since = health.State!.Servers[0].Health.StableSince;
         Assert.InRange(
-            DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + TestBed.Timeout);
+            DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + Wait.Timeout);
     }
 
     private static async Task ProposeAsync(ServerHost server) => Assert.IsType<CommandReply>(
-        await server.RequestAsync(new ProposeRequest(new byte[1])).WaitAsync(TestBed.Timeout));
+        await server.RequestAsync(new ProposeRequest(new byte[1])).DefaultTimeout());
 
     // The monotonic clock of the system, with an adjustable wall clock.
     private sealed class Clock : TimeProvider

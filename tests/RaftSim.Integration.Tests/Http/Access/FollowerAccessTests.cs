@@ -18,7 +18,7 @@ public sealed class FollowerAccessTests
         foreach (LocalServer server in cluster.Servers)
         {
             await using GuardedApi api = await OfAsync(server);
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
                 await api.PutPolicyAsync("big", rules) is { Status: not 500 } reply ? reply : null);
             Assert.Equal(rules, TextOf(await api.GetAsync("policy/big"), "Rules"));
 
@@ -35,7 +35,7 @@ public sealed class FollowerAccessTests
         await using LocalCluster cluster = await StartAsync(engine);
         foreach (LocalServer server in cluster.Servers)
         {
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
                 (await server.RequestAsync(new GetRecordsRequest("", Stale: true)) as RecordsReply)?.Records is [var one, ..]
                     ? one
                     : null);
@@ -55,7 +55,7 @@ public sealed class FollowerAccessTests
     public async Task A_follower_that_lags_asks_its_leader()
     {
         await using LocalCluster cluster = await StartAsync("builtin");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using GuardedApi first = await OfAsync(leader);
         await using GuardedApi lagging = await OfAsync(new WatchedServer(
             cluster.Servers.First(server => server != leader),
@@ -89,7 +89,7 @@ public sealed class FollowerAccessTests
         await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => leader.RequestAsync(new ProposeRequest(new byte[100_000]))));
 
         await first.SendAsync("DELETE", "token/" + accessor);
-        await TestBed.UntilAsync(cluster, () => slow.Status.Commit >= leader.Status.Commit);
+        await Wait.UntilAsync(() => slow.Status.Commit >= leader.Status.Commit);
 
         Reply reply = await behind.GetAsync("/v1/operator/autopilot/configuration", secret);
         apply.Open();
@@ -101,7 +101,7 @@ public sealed class FollowerAccessTests
     public async Task A_server_that_has_not_applied_its_log_knows_no_token()
     {
         await using LocalCluster cluster = await StartAsync("builtin");
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using GuardedApi restarted = await OfAsync(new WatchedServer(leader, (request, reply) => (request, reply) switch
         {
             (GetRecordsRequest { Stale: false }, _) => new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"),
@@ -116,8 +116,8 @@ public sealed class FollowerAccessTests
     private static async Task<LocalCluster> StartAsync(string engine)
     {
         LocalCluster cluster = await TestBed.StartAsync(engine: engine);
-        await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
-        await TestBed.UntilAsync(cluster, async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
+        await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
+        await Wait.ForAsync(async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
         return cluster;
     }
 }

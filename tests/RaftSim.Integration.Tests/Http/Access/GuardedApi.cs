@@ -36,7 +36,7 @@ internal sealed class GuardedApi(ApiServer api, ServerHost? own) : IAsyncDisposa
     /// <summary>Sends a request. A path without a leading slash is below <c>/v1/acl/</c>.</summary>
     public Task<Reply> SendAsync(string method, string path, string secret = Manager, string? body = null) => api
         .SendAsync(method, path.StartsWith('/') ? path : "/v1/acl/" + path, body, ("X-Nomad-Token", secret))
-        .WaitAsync(TestBed.Timeout);
+        .DefaultTimeout();
 
     public Task<Reply> GetAsync(string path, string secret = Manager) => SendAsync("GET", path, secret);
 

@@ -20,7 +20,7 @@ internal sealed class PageClock : FakeTimeProvider
     /// </summary>
     public async Task SlowDownAsync(int often, int seldom)
     {
-        using CancellationTokenSource timeout = new(Hosting.TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (await _waits.Reader.ReadAsync(timeout.Token) is { } wait && wait != TimeSpan.FromSeconds(seldom))
         {
             if (wait == TimeSpan.FromSeconds(often))
@@ -33,7 +33,7 @@ internal sealed class PageClock : FakeTimeProvider
     /// <summary>Waits for a timer with exactly this due time, and fires it.</summary>
     public async Task PassAsync(int seconds)
     {
-        using CancellationTokenSource timeout = new(Hosting.TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         TimeSpan wait = TimeSpan.FromSeconds(seconds);
         while (await _waits.Reader.ReadAsync(timeout.Token) != wait)
         {

@@ -26,7 +26,7 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
     {
         while (true)
         {
-            string? line = await reader.ReadLineAsync().WaitAsync(TestBed.Timeout);
+            string? line = await reader.ReadLineAsync().DefaultTimeout();
             Assert.NotNull(line);
             if (line.StartsWith("data: ", StringComparison.Ordinal)
                 && JsonNode.Parse(line["data: ".Length..])![kind] is { } found)
@@ -37,12 +37,12 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
     }
 
     /// <summary>Reads until the server ends the stream.</summary>
-    public Task EndAsync() => reader.ReadToEndAsync().WaitAsync(TestBed.Timeout);
+    public Task EndAsync() => reader.ReadToEndAsync().DefaultTimeout();
 
     /// <summary>Reads until the current state meets a condition.</summary>
     public async Task UntilAsync(Func<JsonNode, bool> condition)
     {
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (!condition(await NextAsync("Now")))
         {
             timeout.Token.ThrowIfCancellationRequested();

@@ -27,7 +27,7 @@ public sealed class UiStateEndpointTests
     public async Task The_page_receives_the_engine(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, engine: engine);
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
         Assert.Equal(engine, (string?)(await ReadAsync(api))["Now"]!["Engine"]);
     }
 
@@ -111,7 +111,7 @@ public sealed class UiStateEndpointTests
     public async Task A_deleted_token_closes_its_page()
     {
         await using ServerHost server = TestBed.Single();
-        await server.StartAsync().WaitAsync(TestBed.Timeout);
+        await server.StartAsync().DefaultTimeout();
         await using ApiServer api = await ApiServer.StartAsync(
             server, options => options.Access.Enabled = true, RunningTime.Clock);
         JsonNode manager = await SendAsync("POST", "/v1/acl/bootstrap");
@@ -135,8 +135,8 @@ public sealed class UiStateEndpointTests
     public async Task The_other_servers_report_a_killed_leader(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 3 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         LocalServer other = cluster.Servers.First(server => server != leader);
         await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, RunningTime.Clock);
         await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, RunningTime.Clock);
@@ -145,7 +145,7 @@ public sealed class UiStateEndpointTests
         await page.UntilAsync(now =>
             (string?)now["Leader"] == cluster.Leader?.Status.Id.Value && now["Servers"]!.AsArray().Count == 3);
 
-        await leader.KillAsync().WaitAsync(TestBed.Timeout);
+        await leader.KillAsync().DefaultTimeout();
         await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
         await page.UntilAsync(now => now["Servers"]!.AsArray().Count == 2 || now["Servers"]!.AsArray()
             .Any(server => (string?)server!["Id"] == led && (bool?)server["Healthy"] == false));
@@ -158,11 +158,11 @@ public sealed class UiStateEndpointTests
     {
         const int Writes = 20;
         await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
         {
             await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, RunningTime.Clock);
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
             {
                 await Task.WhenAll(Enumerable.Range(0, Writes).Select(
                     _ => asked.RequestAsync(new SetAutopilotConfigRequest(new(), Cas: 0))));
@@ -189,7 +189,7 @@ public sealed class UiStateEndpointTests
         PageClock clock = new();
         SwitchedOperator asked = new() { Asked = cluster.Servers[0] };
         await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, clock);
-        await TestBed.UntilAsync(cluster, LookAsync);
+        await Wait.ForAsync(LookAsync);
         asked.Asked = new FakeOperator { Servers = 3, HasLeader = hasLeader };
         Assert.Null(await LookAsync());
 

@@ -140,14 +140,14 @@ public sealed partial class ClusterCommandTests : IDisposable
             string first = (await AddressesAsync(run))[0];
             await run.Out.WaitForAsync("leads in term");
             using StringContent add = new("{\"Action\":\"add\"}");
-            HttpResponseMessage reply = await _client.PostAsync(first + "/ui/lab", add).WaitAsync(TestBed.Timeout);
+            HttpResponseMessage reply = await _client.PostAsync(first + "/ui/lab", add).DefaultTimeout();
             JsonNode lab = JsonNode.Parse(await reply.Content.ReadAsStringAsync())!;
             addresses = [.. lab["Servers"]!.AsArray().Select(server => $"http://{server!["Http"]}")];
             Assert.Equal(2, addresses.Length);
             Assert.EndsWith($"s2  was added: {addresses[1]}", await run.Out.WaitForAsync("was added"), StringComparison.Ordinal);
 
             // The server joins while its HTTP port opens, so its promotion may be printed before that line.
-            await TestBed.UntilAsync(() => run.Out.Text.Contains("promoted s2.global", StringComparison.Ordinal));
+            await Wait.UntilAsync(() => run.Out.Text.Contains("promoted s2.global", StringComparison.Ordinal));
             Assert.Equal(0, await run.InterruptAsync());
         }
 
@@ -185,7 +185,7 @@ public sealed partial class ClusterCommandTests : IDisposable
     }
 
     private async Task<string> GetAsync(string address, string path) =>
-        await (await _client.GetAsync(address + path).WaitAsync(TestBed.Timeout)).Content.ReadAsStringAsync();
+        await (await _client.GetAsync(address + path).DefaultTimeout()).Content.ReadAsStringAsync();
 
     private Task WaitForHealthAsync(string address) => UntilAsync(async timeout =>
         (await _client.GetAsync(address + "/v1/operator/autopilot/health", timeout)).StatusCode == HttpStatusCode.OK);
@@ -193,7 +193,7 @@ public sealed partial class ClusterCommandTests : IDisposable
     private static async Task UntilAsync(Func<CancellationToken, Task<bool>> isSo)
     {
         using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (!await isSo(timeout.Token))
         {
             await states.WaitForNextTickAsync(timeout.Token);

@@ -30,9 +30,9 @@ public sealed class BackupBetweenEnginesTests : IDisposable
             {
                 // A follower applies a write later than the leader acknowledges it.
                 LogIndex written = old.Servers.Max(static server => server.Status.Commit);
-                await TestBed.UntilAsync(old, () => old.Servers[0].Status.Applied >= written);
-                await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
-                await TestBed.UntilAsync(old, () => old.Servers[0].Status.Leader.IsNone);
+                await Wait.UntilAsync(() => old.Servers[0].Status.Applied >= written);
+                await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).DefaultTimeout();
+                await Wait.UntilAsync(() => old.Servers[0].Status.Leader.IsNone);
             }
 
             await RunAsync(api, $"operator snapshot save {(isLoneSurvivor ? "-stale " : "")}move.snap");
@@ -54,7 +54,7 @@ public sealed class BackupBetweenEnginesTests : IDisposable
     {
         LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: static _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         return cluster;
     }
 

@@ -136,14 +136,14 @@ public sealed class OperatorCommandTests : IDisposable
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using WebApplication api = await ServeAsync(others[0]);
-        await others[1].KillAsync().WaitAsync(TestBed.Timeout);
+        await others[1].KillAsync().DefaultTimeout();
         string kept = $"kept {others[1].Name}.global: removing it would leave 2 voters, fewer than MinQuorum 3";
 
         // Only the leader reports this event, in the round after it has detected the failure.
-        string output = await TestBed.UntilAsync(cluster, async () =>
+        string output = await Wait.ForAsync(async () =>
         {
             (string text, _) = await InProcess.EndAsync(
                 0, _directory.Path, null, [.. Explain, "--json", "--address", api.Urls.Single()]);

@@ -211,7 +211,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Contains("did not end within 1s, and still runs as process ", line, StringComparison.Ordinal);
         using Process command = Process.GetProcessById(int.Parse(line.Split("as process ")[1].Split('.')[0], provider: null));
         command.Kill(entireProcessTree: true);
-        await command.WaitForExitAsync().WaitAsync(TestBed.Timeout);
+        await command.WaitForExitAsync().DefaultTimeout();
     }
 
     [Fact]

@@ -19,10 +19,10 @@ public sealed class SafeToStopCommandTests
             options.Version = options.Name is "s4" or "s5" ? "2.0.0" : "1.0.0";
             options.FailureTimeout = Duration.Seconds(3_600);
         }, engine: engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         await cluster.AddServerAsync();
         LocalServer standby = await cluster.AddServerAsync();
-        await TestBed.HealthAsync(cluster, standby, static state => state is { Healthy: true, Servers.Count: 5 });
+        await TestBed.HealthAsync(standby, static state => state is { Healthy: true, Servers.Count: 5 });
         await using WebApplication api = await ServeAsync(standby);
 
         Assert.Equal(
@@ -80,7 +80,7 @@ public sealed class SafeToStopCommandTests
     public async Task A_futile_wait_ends_early()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1);
-        await using WebApplication single = await ServeAsync((await TestBed.SettledAsync(cluster)).Leader);
+        await using WebApplication single = await ServeAsync((await cluster.StabilizeAsync()).Leader);
         await using WebApplication leaderless = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
 
         string[] errors =
@@ -116,7 +116,7 @@ public sealed class SafeToStopCommandTests
 
     // Every attempt must be refused, but an election gives another reason.
     private static Task<string> RequireRefusalAsync(WebApplication api, string servers, string reason) =>
-        TestBed.RetryAsync(() => RunAsync(api, 1, servers), error => !error.Contains(reason, StringComparison.Ordinal));
+        Wait.UntilAsync(() => RunAsync(api, 1, servers), error => error.Contains(reason, StringComparison.Ordinal));
 
     private static async Task<string> RunAsync(WebApplication api, int exit, string arguments)
     {

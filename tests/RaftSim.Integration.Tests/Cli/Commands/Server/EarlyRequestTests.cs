@@ -14,12 +14,12 @@ public sealed class EarlyRequestTests
     {
         using TempDirectory directory = new();
         int[] ports = Enumerable.Repeat(2, 100).Select(ChildServer.FreePorts).First(static two => two[1] == two[0] + 1);
-        using HttpClient http = new() { Timeout = TestBed.Timeout };
+        using HttpClient http = new() { Timeout = Wait.Timeout };
         await using InProcess program = InProcess.Start(
             directory.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
 
         HttpResponseMessage? first = null;
-        using CancellationTokenSource timeout = new(TestBed.Timeout);
+        using CancellationTokenSource timeout = new(Wait.Timeout);
         while (first is null)
         {
             timeout.Token.ThrowIfCancellationRequested();

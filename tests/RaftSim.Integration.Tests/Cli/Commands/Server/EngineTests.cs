@@ -91,7 +91,7 @@ public sealed class EngineTests : IDisposable
     private async Task<string> MakeAsync(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1, _directory.Path, new LoopbackHub(), engine: engine);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
         return Path.Combine(_directory.Path, cluster.Servers[0].Name);
     }
 }

@@ -91,13 +91,13 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task<string> PutAsync(Running server, string path)
     {
-        (bool isSuccess, string body) = await TestBed.RetryAsync(
+        (bool isSuccess, string body) = await Wait.UntilAsync(
             async () =>
             {
                 using HttpResponseMessage reply = await _client.PutAsync(new Uri($"{server.Http}/v1/agent/{path}"), null);
                 return (reply.IsSuccessStatusCode, Body: await reply.Content.ReadAsStringAsync());
             },
-            static reply => ChildServer.LacksLeader(reply.Body));
+            static reply => ChildServer.HasLeader(reply.Body));
         Assert.True(isSuccess, body);
         return body;
     }

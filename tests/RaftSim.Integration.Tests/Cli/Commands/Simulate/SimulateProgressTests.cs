@@ -38,11 +38,11 @@ public sealed class SimulateProgressTests : IDisposable
         await using OutputLines told = new();
         Terminal terminal =
             Leaping(default, told) with { Time = new JumpingTime(TimeSpan.FromSeconds(10), SeedWorker.HangTimeout) };
-        Task<SimulationResult?> run = Task.Run(() => SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
+        Task<SimulationResult?> run = Task.Run(() => SingleRun.Run(world, _ => Block(world, isTold), "again", terminal));
 
         Assert.Matches("^seed 8: 0s simulated in [0-9]+ s$", await told.WaitForAsync("seed 8: "));
         isTold.Set();
-        Assert.Equal(8UL, (await run.WaitAsync(TestBed.Timeout))!.Seed);
+        Assert.Equal(8UL, (await run.DefaultTimeout())!.Seed);
     }
 
     [Fact]
@@ -66,7 +66,7 @@ public sealed class SimulateProgressTests : IDisposable
         await using OutputLines told = new();
         Terminal terminal = Leaping(TimeSpan.FromMinutes(10), told);
 
-        Assert.Null(SingleRun.Run(world, _ => Wait(world, isTold), "again", terminal));
+        Assert.Null(SingleRun.Run(world, _ => Block(world, isTold), "again", terminal));
         isTold.Set();
         Assert.Contains(
             "FAILED after 0s: hangs: a step has not finished within 60s\nreplay: again\n",
@@ -101,7 +101,7 @@ public sealed class SimulateProgressTests : IDisposable
 
         SimulationResult Fail()
         {
-            hangs.Wait(TestBed.Timeout);
+            hangs.Wait(Wait.Timeout);
             return failure;
         }
 
@@ -110,7 +110,7 @@ public sealed class SimulateProgressTests : IDisposable
         {
             hangs.Set();
             told.WaitForAsync("1 of 2 seeds").GetAwaiter().GetResult();
-            return worker.Run(world, () => Wait(world, isTold));
+            return worker.Run(world, () => Block(world, isTold));
         }
     }
 
@@ -185,9 +185,9 @@ public sealed class SimulateProgressTests : IDisposable
         Assert.Contains(" --twice Runs every world a second time", words, StringComparison.Ordinal);
     }
 
-    private static SimulationResult Wait(SimWorld world, ManualResetEventSlim told)
+    private static SimulationResult Block(SimWorld world, ManualResetEventSlim told)
     {
-        told.Wait(TestBed.Timeout);
+        told.Wait(Wait.Timeout);
         return world.Result;
     }
 

@@ -20,7 +20,7 @@ public sealed class StatusCommandTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
         await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");
         await api.StartAsync();
@@ -41,7 +41,7 @@ public sealed class StatusCommandTests
         await leader.KillAsync();
         await UntilAsync(3, $"No leader: {others[0].Name} reaches 1 of 3 voters, and an election needs 2");
 
-        Task UntilAsync(int exit, params string[] parts) => TestBed.UntilAsync(cluster, async () =>
+        Task UntilAsync(int exit, params string[] parts) => Wait.ForAsync(async () =>
         {
             await using InProcess run = InProcess.Start(".", "status", "-address", api.Urls.Single());
             return await run.Exit == exit && parts.All(part => run.Out.Text.Contains(part, StringComparison.Ordinal)) ? "" : null;

@@ -206,7 +206,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RequireClusterAsync(_addresses[..survivors]);
         for (int i = 0; i < survivors; i++)
         {
-            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).WaitAsync(TestBed.Timeout);
+            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).DefaultTimeout();
         }
 
         await FlushLogsAsync();
@@ -339,9 +339,9 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     private async Task RequireClusterAsync(params string[] addresses)
     {
         _servers = [.. addresses.Select((address, i) => Open($"s{i + 1}", new(address)))];
-        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).WaitAsync(TestBed.Timeout);
-        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
-            () => _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
+        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).DefaultTimeout();
+        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await Wait.UntilAsync(
+            () => _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is not ErrorReply));
         Assert.Equal((ulong)_before["AutopilotIfAllApplied"]!["ModifyIndex"]!, settings.ModifyIndex.Value);
         Assert.Equal(
             addresses.Select(static address => $"{address} Voter"),
@@ -353,14 +353,14 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     private async Task FlushLogsAsync()
     {
         LogIndex last = _servers.Max(static server => server.Status.LastIndex);
-        await TestBed.RetryAsync(
+        await Wait.UntilAsync(
             () => _servers[0].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)),
-            static reply => reply is ErrorReply);
+            static reply => reply is not ErrorReply);
         foreach (ServerHost server in _servers)
         {
-            await TestBed.RetryAsync(
+            await Wait.UntilAsync(
                 () => server.RequestAsync(new GetAgentRequest()),
-                reply => Assert.IsType<AgentReply>(reply).Status.DurableIndex <= last);
+                reply => Assert.IsType<AgentReply>(reply).Status.DurableIndex > last);
         }
     }
 

@@ -28,28 +28,28 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await using LocalCluster cluster = await StartAsync(2, engine);
         LocalServer survivor = cluster.Servers[0];
         LocalServer dead = cluster.Servers[1];
-        await TestBed.HealthAsync(cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
+        await TestBed.HealthAsync(survivor, state => state is { Healthy: true, Voters.Count: 2 });
         await WriteAsync(survivor, 4_711);
         await TestBed.AddAsync(survivor, Writes);
         AutopilotConfigReply before = await ConfigurationAsync(cluster, survivor);
         ServerId old = dead.Status.Id;
 
-        await dead.KillAsync().WaitAsync(TestBed.Timeout);
+        await dead.KillAsync().DefaultTimeout();
         Directory.Delete(DirectoryOf(dead), recursive: true);
         await StuckAsync(cluster, survivor);
-        await survivor.StopAsync().WaitAsync(TestBed.Timeout);
+        await survivor.StopAsync().DefaultTimeout();
         await RecoverAsync(survivor, survivor);
 
-        await survivor.StartAsync().WaitAsync(TestBed.Timeout);
-        Assert.Same(survivor, await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout));
+        await survivor.StartAsync().DefaultTimeout();
+        Assert.Same(survivor, await cluster.WaitForLeaderAsync().DefaultTimeout());
         Assert.Equal(before, await ConfigurationAsync(cluster, survivor));
         AutopilotState alone = await TestBed.HealthAsync(
-            cluster, survivor, state => state is { Healthy: true, Voters.Count: 1 });
+            survivor, state => state is { Healthy: true, Voters.Count: 1 });
         Assert.Equal([survivor.Status.Id], alone.Voters);
 
-        await dead.StartAsync().WaitAsync(TestBed.Timeout);
+        await dead.StartAsync().DefaultTimeout();
         AutopilotState whole = await TestBed.HealthAsync(
-            cluster, survivor, state => state is { Healthy: true, Voters.Count: 2 });
+            survivor, state => state is { Healthy: true, Voters.Count: 2 });
         Assert.DoesNotContain(old, whole.Voters);
         Assert.Equal(before, await ConfigurationAsync(cluster, dead));
         await WriteAsync(dead, 12);
@@ -64,11 +64,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task The_survivors_of_five_continue_and_three_new_servers_join_them(string engine)
     {
         await using LocalCluster cluster = await StartAsync(5, engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 5 });
         await WriteAsync(leader, 4_711);
         await TestBed.AddAsync(leader, Writes);
-        leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer other = cluster.Servers.First(server => server != leader);
         LocalServer[] dead = [.. cluster.Servers.Where(server => server != leader && server != other)];
         await RequireWritesAsync(cluster, [leader]);
@@ -77,11 +77,11 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Array.ForEach(dead, static server => server.CutOff());
         AutopilotConfig late = AutopilotConfig.Default with { MaxTrailingLogs = 99 };
         Assert.IsType<ErrorReply>(
-            await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).WaitAsync(TestBed.Timeout));
-        await Task.WhenAll(dead.Select(server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+            await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).DefaultTimeout());
+        await Task.WhenAll(dead.Select(server => server.KillAsync())).DefaultTimeout();
         Array.ForEach(dead, server => Directory.Delete(DirectoryOf(server), recursive: true));
         await StuckAsync(cluster, other);
-        await Task.WhenAll(leader.StopAsync(), other.StopAsync()).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(leader.StopAsync(), other.StopAsync()).DefaultTimeout();
         LocalServer longest = await EndOfLogAsync(leader) is var mine && mine.CompareTo(await EndOfLogAsync(other)) >= 0
             ? leader : other;
 
@@ -91,17 +91,17 @@ public sealed class StorageRecoverClusterTests : IDisposable
             : (await InspectAsync(longest)).GetProperty("AutopilotIfAllApplied").GetProperty("MaxTrailingLogs").GetUInt64();
         await RecoverAsync(longest, leader, other);
 
-        await Task.WhenAll(leader.StartAsync(), other.StartAsync()).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(leader.StartAsync(), other.StartAsync()).DefaultTimeout();
         AutopilotState both = await TestBed.HealthAsync(
-            cluster, leader, state => state is { Healthy: true, Voters.Count: 2 });
+            leader, state => state is { Healthy: true, Voters.Count: 2 });
         Assert.Equal(
             new[] { leader.Status.Id, other.Status.Id }.Order(), both.Voters.Order());
         AutopilotConfigReply after = await ConfigurationAsync(cluster, other);
         Assert.Equal(trailing, after.Config.MaxTrailingLogs);
 
-        await Task.WhenAll(dead.Select(server => server.StartAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(dead.Select(server => server.StartAsync())).DefaultTimeout();
         AutopilotState whole = await TestBed.HealthAsync(
-            cluster, leader, state => state is { Healthy: true, Voters.Count: 5 });
+            leader, state => state is { Healthy: true, Voters.Count: 5 });
         Assert.Equal(2, whole.FailureTolerance);
         Assert.Equal(after, await ConfigurationAsync(cluster, dead[0]));
         await RequireWritesAsync(cluster, cluster.Servers);
@@ -113,19 +113,19 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task Three_survivors_of_six_continue(string engine)
     {
         await using LocalCluster cluster = await StartAsync(6, engine);
-        await TestBed.SettledAsync(cluster);
+        await cluster.StabilizeAsync();
         await TestBed.AddAsync(cluster.Servers[0], Writes);
-        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
         (ulong, ulong)[] ends = await Task.WhenAll(cluster.Servers.Take(3).Select(EndOfLogAsync));
         LocalServer[] survivors =
             [.. cluster.Servers.Zip(ends).OrderByDescending(static one => one.Second).Select(static one => one.First)];
         await RecoverAsync(survivors[0], survivors);
 
-        await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).WaitAsync(TestBed.Timeout);
-        await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
-        await survivors[2].StartAsync().WaitAsync(TestBed.Timeout);
-        await TestBed.HealthAsync(cluster, survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
-        await survivors[0].KillAsync().WaitAsync(TestBed.Timeout);
+        await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await survivors[2].StartAsync().DefaultTimeout();
+        await TestBed.HealthAsync(survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
+        await survivors[0].KillAsync().DefaultTimeout();
 
         await WriteAsync(survivors[2], 12);
         await RequireWritesAsync(cluster, survivors[1..]);
@@ -135,7 +135,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
     {
         foreach (LocalServer server in servers)
         {
-            await TestBed.UntilAsync(cluster, async () =>
+            await Wait.ForAsync(async () =>
                 await server.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
                 && SumMachine.SumOf(reply) == Writes ? reply : null);
         }
@@ -160,7 +160,7 @@ public sealed class StorageRecoverClusterTests : IDisposable
                 TestBed.KeepDeadServers(options);
             },
         });
-        await cluster.StartAsync().WaitAsync(TestBed.Timeout);
+        await cluster.StartAsync().DefaultTimeout();
         return cluster;
     }
 
@@ -168,23 +168,23 @@ public sealed class StorageRecoverClusterTests : IDisposable
 
     private static async Task WriteAsync(LocalServer through, ulong trailing)
     {
-        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await TestBed.RetryAsync(
-            () => through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is ErrorReply));
+        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await Wait.UntilAsync(
+            () => through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is not ErrorReply));
         AutopilotConfig config = now.Config with { MaxTrailingLogs = trailing };
-        ServerReply written = await TestBed.RetryAsync(
-            () => through.RequestAsync(new SetAutopilotConfigRequest(config, null)), static reply => reply is ErrorReply);
+        ServerReply written = await Wait.UntilAsync(
+            () => through.RequestAsync(new SetAutopilotConfigRequest(config, null)), static reply => reply is not ErrorReply);
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(written).Applied);
     }
 
     private static Task<AutopilotConfigReply> ConfigurationAsync(LocalCluster cluster, LocalServer through) =>
-        TestBed.UntilAsync(cluster, async () =>
+        Wait.ForAsync(async () =>
             await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
 
     private static async Task StuckAsync(LocalCluster cluster, LocalServer survivor)
     {
-        await TestBed.UntilAsync(cluster, () => Task.FromResult(cluster.Leader is null ? cluster : null));
+        await Wait.ForAsync(() => Task.FromResult(cluster.Leader is null ? cluster : null));
         Assert.IsType<ErrorReply>(await survivor
-            .RequestAsync(new GetAutopilotConfigRequest(Stale: false)).WaitAsync(TestBed.Timeout));
+            .RequestAsync(new GetAutopilotConfigRequest(Stale: false)).DefaultTimeout());
     }
 
     // Highest last term first, then the highest last index: as `inspect` shows them.

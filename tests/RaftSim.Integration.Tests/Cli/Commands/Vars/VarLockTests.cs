@@ -40,7 +40,7 @@ public sealed class VarLockTests : IDisposable
             _directory.Path, terminal => terminal with { Time = time },
             "var", "lock", server.Option, "-ttl=50s", "a", ShellLines.Forever);
 
-        await unanswered.Task.WaitAsync(TestBed.Timeout);
+        await unanswered.Task.DefaultTimeout();
         time.Advance(TimeSpan.FromSeconds(29));
 
         Assert.Equal(1, await run.EndAsync());

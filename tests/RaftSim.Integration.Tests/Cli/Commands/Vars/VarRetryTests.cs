@@ -46,7 +46,7 @@ public sealed class VarRetryTests
         await watch.Out.WaitForAsync("\"ModifyIndex\":4");
         Assert.Equal("null", await watch.Out.WaitForAsync(""));
 
-        Assert.Equal(0, await watch.InterruptAsync().WaitAsync(TestBed.Timeout));
+        Assert.Equal(0, await watch.InterruptAsync().DefaultTimeout());
         Assert.Equal(3, watch.Out.Text.Count(static letter => letter == '\n'));
         Assert.Matches("\nWaiting for the cluster: .*s1 is not running.*\nWatching again\n", watch.Error.Text);
     }

@@ -195,7 +195,7 @@ public sealed class ClusterReadingTests
             options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
             options.ReconciliationEnabled = false;
         });
-        (LocalServer leader, _) = await TestBed.SettledAsync(cluster);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
         await api.StartAsync();
 

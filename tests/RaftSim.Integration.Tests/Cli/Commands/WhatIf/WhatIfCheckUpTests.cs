@@ -97,7 +97,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
         await using WebApplication api =
-            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout), "127.0.0.1:0");
+            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().DefaultTimeout(), "127.0.0.1:0");
         await api.StartAsync();
         string text =
             await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt --no-advice");

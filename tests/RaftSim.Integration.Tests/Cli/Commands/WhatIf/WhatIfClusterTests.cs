@@ -59,7 +59,7 @@ public sealed class WhatIfClusterTests : IDisposable
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().WaitAsync(TestBed.Timeout);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
         await api.StartAsync();
         (string text, _) = await InProcess.EndAsync(
