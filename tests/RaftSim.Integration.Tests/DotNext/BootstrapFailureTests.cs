@@ -35,12 +35,12 @@ public sealed class BootstrapFailureTests
         await first.KillAsync().DefaultTimeout();
 
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
+        long sum = await leader.AddAtLeastOnceAsync(7);
 
         network.Heal();
         await first.StartAsync().DefaultTimeout();
-        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(8, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await cluster.StabilizeAsync();
+        Assert.Equal(sum, await first.CommittedSumAsync());
     }
 
     // A cluster that grows from one server survives the loss of that one as soon as it lists three voters, even if the
@@ -65,7 +65,7 @@ public sealed class BootstrapFailureTests
             });
         LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await cluster.AddServerAsync().DefaultTimeout();
-        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 2 });
+        await cluster.StabilizeAsync();
 
         // The event comes before any request can carry the commit index of the list.
         ReplicaLog log = nodes.First().Log;
@@ -80,7 +80,7 @@ public sealed class BootstrapFailureTests
             return ValueTask.CompletedTask;
         };
         await cluster.AddServerAsync().DefaultTimeout();
-        await Wait.ForAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             // After an election, the next leader may need the blocked link.
             if (first.Status is var status && (status.Role, status.Term) != (RaftRole.Leader, term))
@@ -89,14 +89,14 @@ public sealed class BootstrapFailureTests
             }
 
             return await first.RequestAsync(new GetRaftConfigurationRequest(Stale: true)) is RaftConfigurationReply reply
-                && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3 ? reply : null;
+                && reply.Servers.Count(static one => one.Suffrage == Suffrage.Voter) == 3;
         });
 
         network.Isolate(0);
         await first.KillAsync().DefaultTimeout();
 
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
+        await leader.AddAtLeastOnceAsync(7);
     }
 
     [Fact]
@@ -120,14 +120,14 @@ public sealed class BootstrapFailureTests
             },
             engine: Engines.DotNext);
         LocalServer first = cluster.Servers[0];
-        await Wait.ForAsync(() => Task.FromResult(first.Status.Cluster.IsNone ? null : first));
+        await Wait.UntilAsync(() => !first.Status.Cluster.IsNone);
         ClusterId formed = first.Status.Cluster;
         await first.KillAsync().DefaultTimeout();
         gone.SetResult();
 
         await first.StartAsync().DefaultTimeout();
 
-        await TestBed.HealthAsync(first, state => state is { Healthy: true, Voters.Count: 3 });
+        await cluster.StabilizeAsync();
         AssertEach(cluster.Servers, server => Assert.Equal(formed, server.Status.Cluster));
     }
 }

@@ -1,4 +1,3 @@
-using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Faults;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
@@ -23,16 +22,17 @@ public sealed class DotNextClusterTests : IDisposable
             3, _directory.Path, new LoopbackHub(), _ => new SumMachine(), TestBed.KeepDeadServers, engine);
         (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await others[0].KillAsync().DefaultTimeout();
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
+        await TestBed.AddAsync(leader, times: 1);
 
         await Task.WhenAll(leader.KillAsync(), others[1].KillAsync()).DefaultTimeout();
         Directory.Delete(Path.Combine(_directory.Path, others[1].Name), recursive: true);
         await Task.WhenAll(others.Select(server => server.StartAsync())).DefaultTimeout();
-        await Assert.ThrowsAsync<TimeoutException>(() => cluster.WaitForLeaderAsync().WaitAsync(TimeSpan.FromSeconds(4)));
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => cluster.WaitForLeaderAsync().WaitAsync(TimeSpan.FromSeconds(4), RunningTime.Clock));
 
         await leader.StartAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(8, SumMachine.SumOf(await others[1].RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await cluster.StabilizeAsync();
+        Assert.Equal(1, await others[1].CommittedSumAsync());
     }
 
     // One set of servers never forms two clusters: the server that has formed the first one loses its directory, and all start
@@ -43,20 +43,19 @@ public sealed class DotNextClusterTests : IDisposable
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             directory: _directory.Path, hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(7, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
-        ClusterId id = leader.Status.Cluster;
+        LocalServer first = cluster.Servers[0];
+        await TestBed.AddAsync(first, times: 1);
+        await cluster.StabilizeAsync();
+        ClusterId id = first.Status.Cluster;
 
         await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).DefaultTimeout();
-        Directory.Delete(Path.Combine(_directory.Path, leader.Name), recursive: true);
+        Directory.Delete(Path.Combine(_directory.Path, first.Name), recursive: true);
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
 
-        AutopilotState healed = await TestBed.HealthAsync(
-            leader, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3 });
-        Assert.Equal(1, healed.FailureTolerance);
+        await TestBed.HealthAsync(
+            first, state => state is { Healthy: true, Voters.Count: 3, Servers.Count: 3, FailureTolerance: 1 });
         AssertEach(cluster.Servers, server => Assert.Equal(id, server.Status.Cluster));
-        Assert.Equal(8, SumMachine.SumOf(await leader.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        Assert.Equal(1, await first.CommittedSumAsync());
     }
 
     [Theory]
@@ -77,25 +76,17 @@ public sealed class DotNextClusterTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task The_first_leader_may_fail_after_its_first_answer(string engine)
     {
-        const int Servers = 3;
         NumberedNetwork network = new();
-        for (int link = 0; link < Servers * Servers; link++)
-        {
-            network[link / Servers, link % Servers].Latency = TimeSpan.FromMilliseconds(100);
-        }
-
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            Servers,
-            stateMachine: _ => new SumMachine(),
-            configure: network.Attach,
-            engine: engine);
+        network.ForEachLink(static link => link.Latency = TimeSpan.FromMilliseconds(100));
+        await using LocalCluster cluster =
+            await TestBed.StartAsync(stateMachine: _ => new SumMachine(), configure: network.Attach, engine: engine);
         LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(7)).DefaultTimeout()));
+        long sum = await first.AddAtLeastOnceAsync(7);
 
         await first.KillAsync().DefaultTimeout();
 
         LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(8, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        Assert.Equal(sum, await second.CommittedSumAsync());
     }
 
     // What snapshots include is dropped from the log, so that the directory does not grow for ever.
@@ -117,8 +108,7 @@ public sealed class DotNextClusterTests : IDisposable
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         for (int i = 0; i < Writes; i++)
         {
-            await Wait.ForAsync(
-                async () => await leader.RequestAsync(new ProposeRequest(new byte[WriteBytes])) as CommandReply);
+            await leader.CommitAsync(new(new byte[WriteBytes]));
         }
 
         // A leader postpones its next snapshot after a lagging follower has fetched one.

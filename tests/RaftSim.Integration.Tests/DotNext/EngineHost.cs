@@ -1,9 +1,8 @@
 using System.Reflection;
-using System.Threading.Channels;
+using System.Runtime.CompilerServices;
 using DotNext.IO.Log;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -23,7 +22,6 @@ internal sealed class EngineHost : IAsyncDisposable
         typeof(MemberStore).GetField(nameof(MemberStore.ConfigurationChanged), BindingFlags.NonPublic | BindingFlags.Instance)!;
 
     private readonly LoopbackTransport _transport;
-    private readonly Channel<bool> _wakes = Channel.CreateUnbounded<bool>();
     private volatile Exception? _failure;
     private object? _heldHandlers;
 
@@ -50,7 +48,7 @@ internal sealed class EngineHost : IAsyncDisposable
             Folder = "unused",
             Transport = _transport,
             Clock = () => Now,
-            Wake = () => _wakes.Writer.TryWrite(true),
+            Wake = TestReport.Current.Signal,
             Fail = failure => _failure = failure,
             Loggers = NullLoggerFactory.Instance,
         };
@@ -218,19 +216,25 @@ internal sealed class EngineHost : IAsyncDisposable
 
     public Task StartAsync(StartRole role)
     {
+        TestReport.Current.Add(Describe);
         Node.Start(NameOf(Number), role);
-        return WokenUntilAsync(() => Node.IsStarted);
+        return SyncUntilAsync(() => Node.IsStarted);
     }
 
-    /// <summary>Syncs and checks a condition whenever the engine wakes its server, until it holds.</summary>
-    public async Task WokenUntilAsync(Func<bool> holds)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        for (Sync(); !holds(); Sync())
+    /// <summary>Waits for a condition, and syncs before each check.</summary>
+    public Task SyncUntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") => Wait.UntilAsync(
+        () =>
         {
-            await _wakes.Reader.ReadAsync(timeout.Token);
-        }
-    }
+            Sync();
+            return holds();
+        },
+        what);
+
+    /// <summary>Returns the server's line in the <see cref="TestReport"/>.</summary>
+    public string Describe() => Node is null
+        ? $"s{Number}: no node"
+        : $"s{Number}: started: {Node.IsStarted}, term {Log.Term}, last won {Log.ElectedTerm}, last index {Log.LastEntryIndex}, "
+            + $"durable {Log.DurableIndex}, commit {Log.LastCommittedEntryIndex}, members of {Log.Members.Version} {Failure}";
 
     public async ValueTask DisposeAsync()
     {

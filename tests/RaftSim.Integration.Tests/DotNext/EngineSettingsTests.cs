@@ -67,7 +67,7 @@ public sealed class EngineSettingsTests
         });
         await using (cluster)
         {
-            await cluster.StartAsync().DefaultTimeout();
+            await TestReport.Current.Add(cluster).StartAsync().DefaultTimeout();
             await cluster.WaitForLeaderAsync().DefaultTimeout();
         }
 

@@ -1,6 +1,5 @@
 using System.Reflection;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 
 namespace RaftSim.Integration.Tests.DotNext;

@@ -1,6 +1,5 @@
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -119,7 +118,7 @@ public sealed class MemberListCommitTests
         node.Members.SaveProvisional(MembersOf(1), expectedVersion: 9);
         await CampaignUntilAsync(() => node.Log.ElectedTerm > 0);
 
-        Task CampaignUntilAsync(Func<bool> holds) => host.WokenUntilAsync(() =>
+        Task CampaignUntilAsync(Func<bool> holds) => host.SyncUntilAsync(() =>
         {
             new StandbyController(host.Options.ElectionTimeout).Apply(node, null, mayCampaign: true, host.Now);
             return holds();

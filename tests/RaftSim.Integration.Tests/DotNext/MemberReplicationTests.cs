@@ -153,24 +153,18 @@ public sealed class MemberReplicationTests
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
-        HookGate later = new();
-        later.Close();
+        using Gate later = new();
         cluster[2].Node.OnLeaderContact += later.Pass;
-        try
-        {
-            cluster.Leader.Engine.RequestRead(7, cluster.Now);
-            cluster.OpenGates();
-            await cluster.UntilAsync(() => later.IsBlocking);
-            cluster.Step();
+        Task reached = later.WhenReachedAsync();
 
-            Assert.Empty(cluster.Leader.Reads);
-            later.Open();
-            await cluster.UntilAsync(() => cluster.Leader.Reads.Count > 0);
-        }
-        finally
-        {
-            later.Open();
-        }
+        cluster.Leader.Engine.RequestRead(7, cluster.Now);
+        cluster.OpenGates();
+        await cluster.UntilAsync(() => reached.IsCompletedSuccessfully);
+        cluster.Step();
+
+        Assert.Empty(cluster.Leader.Reads);
+        later.Open();
+        await cluster.UntilAsync(() => cluster.Leader.Reads.Count > 0);
     }
 
     [Fact]

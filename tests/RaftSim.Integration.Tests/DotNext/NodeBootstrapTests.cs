@@ -1,5 +1,4 @@
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -228,8 +227,9 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task StartAsync(bool mayCampaign)
     {
+        TestReport.Current.Add(_host.Describe);
         _host.Sync();
         _bootstrap.StartIfReady(Node, default, mayCampaign);
-        await _host.WokenUntilAsync(() => Node.IsStarted);
+        await _host.SyncUntilAsync(() => Node.IsStarted);
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using static RaftSim.Raft.ConfigurationChangeKind;
 

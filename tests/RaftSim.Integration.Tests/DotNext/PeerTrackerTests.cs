@@ -1,5 +1,5 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Raft;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -9,7 +9,10 @@ namespace RaftSim.Integration.Tests.DotNext;
 [Deterministic]
 public sealed class PeerTrackerTests
 {
-    private readonly PeerTracker _peers = new("s1", NullLogger.Instance, Duration.Seconds(1));
+    private readonly ListeningLogger _logger = new();
+    private readonly PeerTracker _peers;
+
+    public PeerTrackerTests() => _peers = new("s1", _logger, Duration.Seconds(1));
 
     [Theory]
     [InlineData(null, false, false)]
@@ -30,6 +33,20 @@ public sealed class PeerTrackerTests
         _peers.OnConfigurationChanged(servers, isLeader: true);
 
         Assert.Equal(expected, _peers.AllSupportNonVoters(servers, DiskOf(1)));
+    }
+
+    // Server 2 ran an earlier release when it was last heard. A later leader has recorded its upgrade.
+    [Fact]
+    public void A_follower_prefers_the_configuration_to_what_it_has_heard_before()
+    {
+        Configuration servers = NamedConfiguration.Decode(ConfigurationOf(voters: 2).Payload).Configuration;
+        NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, supportsNonVoters: true);
+        Receive(2, new() { ProtocolLevel = 0 });
+        Assert.False(_peers.AllSupportNonVoters(recorded, DiskOf(1)));
+
+        _peers.OnConfigurationChanged(recorded, isLeader: false);
+
+        Assert.True(_peers.AllSupportNonVoters(recorded, DiskOf(1)));
     }
 
     [Fact]
@@ -60,6 +77,42 @@ public sealed class PeerTrackerTests
         PeerHeartbeat sent = new() { Configuration = ConfigurationOf(voters: 2), Members = new(MembersOf(1).Bytes, 7, 3) };
 
         Assert.Equal(sent.Members, PeerHeartbeat.From(sent.ToMessage(IdOf(2), IdOf(1))).Members);
+    }
+
+    [Theory]
+    [InlineData(300, "")]
+    [InlineData(900, "Warning: s1 has no leader, and the round-trip time to other servers is 900ms. With the engine dotnext, "
+        + "raise ElectionTimeout (--election-timeout) from 1s to at least 2.8s on every server")]
+    public void A_network_that_is_too_slow_for_an_election_is_reported_once(int milliseconds, string expected)
+    {
+        for (int second = 1; second <= 30; second++)
+        {
+            MonoTime now = new(Duration.Seconds(second).Nanos);
+            _peers.WarnIfTooSlow(hasLeader: false, now);
+            RaftMessage heartbeat = new PeerHeartbeat { SentAt = now }.ToMessage(new("s1"), new("s2"));
+
+            // A single late response says nothing about the network.
+            Duration roundTrip = Duration.Milliseconds(second == 2 ? 950 : milliseconds);
+            _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now + roundTrip);
+        }
+
+        Assert.Equal(expected, string.Concat(_logger.Lines));
+    }
+
+    [Fact]
+    public void A_starved_thread_pool_is_not_reported_as_a_slow_network()
+    {
+        MonoTime sentAt = new(1);
+        MonoTime now = sentAt + Duration.Seconds(15);
+        _peers.WarnIfTooSlow(hasLeader: false, sentAt);
+        RaftMessage heartbeat = new PeerHeartbeat { SentAt = sentAt }.ToMessage(new("s1"), new("s2"));
+
+        _peers.Stalls.BeginIteration(poolWaitsSince: sentAt, now);
+        _peers.Stalls.ExpectIteration(MonoTime.Never);
+        _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now);
+        _peers.WarnIfTooSlow(hasLeader: false, now + Duration.Seconds(10));
+
+        Assert.Empty(_logger.Lines);
     }
 
     private void Receive(int from, PeerHeartbeat heartbeat, long at = 0)

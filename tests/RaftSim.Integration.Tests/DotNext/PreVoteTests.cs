@@ -35,6 +35,7 @@ public sealed class PreVoteTests
         await candidate.SyncAsync(campaign);
         Assert.Equal(PreVoteResult.Accepted, await PreVoteAsync());
 
-        async Task<PreVoteResult> PreVoteAsync() => (await member.PreVoteAsync(1, 0, 0, CancellationToken.None)).Value;
+        async Task<PreVoteResult> PreVoteAsync() =>
+            (await member.PreVoteAsync(1, 0, 0, CancellationToken.None).DefaultTimeout()).Value;
     }
 }

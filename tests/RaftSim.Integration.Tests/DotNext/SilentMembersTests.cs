@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Connections;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;

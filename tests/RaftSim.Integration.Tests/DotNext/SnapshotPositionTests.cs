@@ -1,5 +1,4 @@
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Raft;
 using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
@@ -149,7 +148,6 @@ public sealed class SnapshotPositionTests
 
     private static LogPosition At(ulong index) => new(new(index), new(3));
 
-    private static Task RequestAsync(EngineHost host, LogPosition last, CancellationToken token = default) => host.Node.Trail
-        .AppendAsync(new PlaceholderSnapshot(last), (long)last.Index.Value, token).AsTask()
-        .WaitAsync(Wait.Timeout, CancellationToken.None);
+    private static Task RequestAsync(EngineHost host, LogPosition last, CancellationToken token = default) =>
+        host.Node.Trail.AppendAsync(new PlaceholderSnapshot(last), (long)last.Index.Value, token).AsTask().DefaultTimeout();
 }

@@ -1,7 +1,6 @@
-using System.Threading.Channels;
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -18,14 +17,8 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     // The engine's interval for heartbeats and maintenance.
     private static readonly Duration _step = Duration.Milliseconds(50);
 
-    // DotNext raises no event for a response, or when it uses a member list.
-    private static readonly TimeSpan _idleStep = TimeSpan.FromMilliseconds(10);
-
     private readonly LoopbackHub _hub = new();
     private readonly List<SteppedServer> _servers = [];
-    private readonly Channel<bool> _wakes =
-        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
-
     private long _nanos;
 
     public ListeningLogger Logger { get; } = new();
@@ -157,22 +150,25 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
         }
     }
 
-    public Task UntilAsync(Func<bool> holds) => WithoutStepsUntilAsync(() =>
-    {
-        Step();
-        return holds();
-    });
+    /// <summary>Waits for a condition, and runs a <see cref="Step"/> before each check.</summary>
+    public Task UntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        WithoutStepsUntilAsync(
+            () =>
+            {
+                Step();
+                return holds();
+            },
+            what);
 
-    public async Task WithoutStepsUntilAsync(Func<bool> holds)
-    {
-        await using Timer idle = new(_ => _wakes.Writer.TryWrite(true), null, _idleStep, _idleStep);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (!holds())
-        {
-            await _wakes.Reader.ReadAsync(timeout.Token);
-            _servers.ForEach(server => server.Sync(Now));
-        }
-    }
+    /// <summary>Waits for a condition, and runs only the disks before each check.</summary>
+    public Task WithoutStepsUntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        Wait.UntilAsync(
+            () =>
+            {
+                _servers.ForEach(server => server.Sync(Now));
+                return holds();
+            },
+            what);
 
     public async ValueTask DisposeAsync()
     {
@@ -189,10 +185,8 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     private SteppedServer Create(Func<EngineHost, ConsensusStart> stored, ulong protocolLevel = PeerHeartbeat.LoggedListLevel)
     {
         EngineHost host = new(_servers.Count + 1, configure, _hub);
-        EngineServices services = host.Services with
-        {
-            Clock = () => Now, Wake = () => _wakes.Writer.TryWrite(true), Loggers = new LoggerFactory([Logger.AsProvider()]),
-        };
+        EngineServices services = host.Services with { Clock = () => Now, Loggers = new LoggerFactory([Logger.AsProvider()]) };
+        TestReport.Current.Add(host.Describe);
         _servers.Add(new(host, stored(host) with { Now = Now }, services, protocolLevel));
         return _servers[^1];
     }

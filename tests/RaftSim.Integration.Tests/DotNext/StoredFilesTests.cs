@@ -27,15 +27,12 @@ public sealed class StoredFilesTests : IDisposable
     public async Task A_server_with_another_id_migrates_nothing()
     {
         await Archives.ExtractStoredAsync("release-0.5.0-dotnext.tar.gz", _directory.Path);
-        RaftServerOptions options = new() { DataFolder = Data, Engine = new DotNextEngine(), Id = new(Guid.Empty.ToString()) };
-        options.Transport = received => new LoopbackHub().Connect(options.Address, received);
-        options.Address = new("s1:1");
-        options.Name = "s1";
-        await using ServerHost server = new(options);
+        ServerId id = new(Guid.Empty.ToString());
+        await using ServerHost server = Open(options => options.Id = id);
 
         Exception? refusal = await Record.ExceptionAsync(() => server.StartAsync(CancellationToken.None));
 
-        Assert.Contains(options.Id.Value, refusal?.Message, StringComparison.Ordinal);
+        Assert.Contains(id.Value, refusal?.Message, StringComparison.Ordinal);
         using DataFolder files = DataFolder.OpenToRead(Path.Combine(Data, "server"));
         Assert.Null(files.Read().State.EngineState);
     }
@@ -234,18 +231,11 @@ public sealed class StoredFilesTests : IDisposable
         return refused.Message;
     }
 
-    private ServerHost Open()
+    private ServerHost Open(Action<RaftServerOptions>? configure = null) => TestBed.Single(new VariableStore(), options =>
     {
-        ServerAddress address = new("127.0.0.1:24101");
-        RaftServerOptions options = new()
-        {
-            Name = "s1",
-            Address = address,
-            DataFolder = Data,
-            Engine = new DotNextEngine(),
-            Transport = received => new LoopbackHub().Connect(address, received),
-        };
-        TestBed.Configure(options);
-        return new ServerHost(options, new VariableStore());
-    }
+        options.Address = new("127.0.0.1:24101");
+        options.DataFolder = Data;
+        options.Engine = new DotNextEngine();
+        configure?.Invoke(options);
+    });
 }

@@ -3,7 +3,6 @@ using System.Reflection;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.DotNext;
 

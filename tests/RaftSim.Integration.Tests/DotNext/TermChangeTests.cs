@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Faults;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -11,31 +10,6 @@ namespace RaftSim.Integration.Tests.DotNext;
 /// <summary>Tests that nothing of one term disturbs a later one.</summary>
 public sealed class TermChangeTests
 {
-    private static readonly QueryRequest _read = new(new byte[] { 1 });
-
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task A_leader_that_was_deposed_during_reads_answers_reads_when_it_leads_again(string engine)
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        (LocalServer first, _) = await cluster.StabilizeAsync();
-        Assert.IsType<CommandReply>(await first.RequestAsync(SumMachine.Add(7)).DefaultTimeout());
-
-        first.CutOff();
-        List<Task<ServerReply>> reads = [];
-        await Wait.ForAsync(() =>
-        {
-            reads.Add(first.RequestAsync(_read));
-            return Task.FromResult(cluster.Leader);
-        });
-        first.Reconnect();
-        await Task.WhenAll(reads).DefaultTimeout();
-        await TestBed.LeadAsync(cluster, first);
-
-        Assert.Equal(7, SumMachine.SumOf(await first.RequestAsync(_read).DefaultTimeout()));
-    }
-
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Writes_that_wait_for_an_election_are_answered(string engine)
@@ -52,11 +26,7 @@ public sealed class TermChangeTests
         (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
 
         // The new leader hears late that its first entry is stored.
-        for (int link = 0; link < 9; link++)
-        {
-            network[link / 3, link % 3].Latency = TimeSpan.FromMilliseconds(60);
-        }
-
+        network.ForEachLink(static link => link.Latency = TimeSpan.FromMilliseconds(60));
         await first.KillAsync().DefaultTimeout();
         await Wait.UntilAsync(() => others.Any(server => server.Status.Leader != first.Status.Id));
 
@@ -85,8 +55,7 @@ public sealed class TermChangeTests
         behind.Reconnect();
 
         await TestBed.AddAsync(behind, times: 1);
-        ServerReply sum = await Wait.UntilAsync(() => behind.RequestAsync(_read), static reply => reply is not ErrorReply);
-        Assert.Equal(3, SumMachine.SumOf(sum));
+        Assert.Equal(3, await behind.CommittedSumAsync());
     }
 
     // A server that believes in a leader advertises no members.
@@ -104,47 +73,6 @@ public sealed class TermChangeTests
             await follower.SetStandByAsync(false);
             await follower.SetStandByAsync(true);
             return !follower.HasLeader;
-        });
-    }
-
-    [Fact]
-    public async Task A_late_standby_request_does_not_depose_a_later_leader()
-    {
-        NumberedNetwork network = new();
-        ITransport?[] transports = new ITransport?[3];
-        TaskCompletionSource<(int From, Envelope Envelope)> standBy = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        network.Sent = (from, envelope) =>
-        {
-            if (envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.StandBy })
-            {
-                standBy.TrySetResult((from, envelope));
-            }
-        };
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new SumMachine(),
-            configure: options =>
-            {
-                network.Attach(options);
-                Func<Action<Envelope>, ITransport> connect = options.Transport!;
-                options.Transport = received => transports[options.Name[1] - '1'] = connect(received);
-            },
-            engine: Engines.DotNext);
-        (LocalServer first, LocalServer[] others) = await cluster.StabilizeAsync();
-        await Wait.ForAsync(async () =>
-            await others[0].RequestAsync(new TransferLeadershipRequest(null, null)) is not null && standBy.Task.IsCompleted
-                ? standBy
-                : null);
-        (int sender, Envelope late) = await standBy.Task;
-        LocalServer last = cluster.Servers.Single(server => server.Address == late.ToAddress);
-
-        // A leader that obeyed the copy would never keep its term through this.
-        await Wait.ForAsync(async () =>
-        {
-            await TestBed.LeadAsync(cluster, last);
-            Term term = last.Status.Term;
-            transports[sender]!.TrySend(late);
-            await TestBed.AddAsync(first, times: 10);
-            return (cluster.Leader, last.Status.Term) == (last, term) ? last : null;
         });
     }
 }

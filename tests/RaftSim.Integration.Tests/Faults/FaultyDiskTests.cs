@@ -35,8 +35,8 @@ public sealed class FaultyDiskTests : IDisposable
             disk.Submit(new(5, DiskOpKind.Write, file, Offset: Bytes, Data: Enumerable.Repeat((byte)2, Bytes).ToArray()));
             disk.Submit(new(6, DiskOpKind.Sync, file));
             disk.Submit(new(7, DiskOpKind.Delete, file));
-            await held;
-            await faults.LosePowerAsync(directory, Task.Run(disk.Dispose));
+            await held.DefaultTimeout();
+            await faults.LosePowerAsync(directory, Task.Run(disk.Dispose)).DefaultTimeout();
 
             byte[] survived = await File.ReadAllBytesAsync(Path.Combine(directory, file.Name));
             Assert.Equal(Bytes, survived.AsSpan(0, Bytes).Count((byte)1));

@@ -11,7 +11,7 @@ namespace RaftSim.Integration.Tests.Faults;
 
 /// <summary>
 /// Tests the liveness property of both engines: faults that leave the leader a responsive majority cause no election and no
-/// failed write. The timeouts are the default ones.
+/// failed write. The timeouts are the default ones. On DotNext, each pause of the whole process excuses one change of the leader.
 /// </summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed class LeaderStabilityTests
@@ -77,6 +77,9 @@ public sealed class LeaderStabilityTests
         return RunAsync(engine, 3, [steadyWrites], replies);
     }
 
+    // The difference between two readings is the time for which the process was paused.
+    private static TimeSpan PausedSoFar() => Stopwatch.GetElapsedTime(0) - RunningTime.Clock.GetElapsedTime(0);
+
     // On DotNext, a sync outlasts the timeout of its request.
     private static int SyncLatencyOf(string target) => target is Engines.DotNext ? 3 * SyncMilliseconds : SyncMilliseconds;
 
@@ -101,13 +104,14 @@ public sealed class LeaderStabilityTests
 
     private static Task RunAsync(string target, int servers, FaultStep[] faults, IEnumerable<ServerReply?>? replies = null)
     {
-        (int Leader, Term Term, long Real, long Running) start = default;
+        (int Leader, Term Term, TimeSpan Paused) start = default;
         FaultStep begin = new("Begin()", async run =>
         {
+            TimeSpan paused = PausedSoFar();
             await run.RequireAsync("the servers did not become healthy", async () =>
                 await run.GetHealthAsync() is { Healthy: true } state && state.Voters.Count == servers);
             int leader = run.Resolve(FaultStep.Leader);
-            start = (leader, run.Cluster.StateOf(leader).Term, Stopwatch.GetTimestamp(), RunningTime.Clock.GetTimestamp());
+            start = (leader, run.Cluster.StateOf(leader).Term, paused);
         });
         FaultStep check = new("Check()", async run =>
         {
@@ -116,12 +120,19 @@ public sealed class LeaderStabilityTests
 
             // Read first, so that every pause that can have changed these is measured.
             (int? Leader, Term Term) current = (run.Cluster.Leader, run.Cluster.StateOf(start.Leader).Term);
-            TimeSpan paused = Stopwatch.GetElapsedTime(start.Real) - RunningTime.Clock.GetElapsedTime(start.Running);
-            if (target is not Engines.DotNext || paused <= _pauseMax)
+            if (current == (start.Leader, start.Term))
             {
                 AssertEach([reply, .. replies ?? []], static one => Assert.IsType<CommandReply>(one));
-                Assert.Equal((start.Leader, start.Term), (current.Leader, current.Term));
+                return;
             }
+
+            bool isExcused = target is Engines.DotNext && PausedSoFar() - start.Paused > _pauseMax;
+            Assert.True(isExcused, $"the leader and its term have changed from {(start.Leader, start.Term)} to {current}");
+
+            // The faults so far were chosen to spare the former leader. The remaining ones must not depose the next.
+            await FaultStep.Heal().Run(run);
+            await Task.WhenAll(Enumerable.Range(0, servers).Select(run.StartAsync));
+            await begin.Run(run);
         });
         FaultTest<SumMachine> test = new(static () => new())
         {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using RaftSim.DotNext;
+using RaftSim.Integration.Tests.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -27,11 +28,9 @@ public sealed class LinkFaultTests
             (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
             _network[NumberedNetwork.NumberOf(leader), NumberedNetwork.NumberOf(others[0])].CutAfter(bytes);
 
-            CommandReply reply = await Wait.ForAsync(
-                async () => await leader.RequestAsync(new ProposeRequest(new byte[CommandBytes])) as CommandReply);
+            CommandReply reply = await leader.CommitAsync(new(new byte[CommandBytes]));
 
-            await Wait.UntilAsync(
-                () => cluster.Servers.All(server => server.Status.Applied >= reply.Index || !server.IsRunning));
+            await Wait.UntilAsync(() => cluster.Servers.All(server => server.Status.Applied >= reply.Index || !server.IsRunning));
             Assert.Null(cluster.Completion.Exception);
             Assert.Equal([CommandBytes], lengths.Keys);
         }

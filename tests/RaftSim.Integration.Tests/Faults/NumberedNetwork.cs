@@ -22,6 +22,15 @@ internal sealed class NumberedNetwork
 
     public static int NumberOf(LocalServer server) => NumberOf(server.Name);
 
+    /// <summary>Configures the links between the first three servers.</summary>
+    public void ForEachLink(Action<FaultyLink> configure)
+    {
+        for (int link = 0; link < 9; link++)
+        {
+            configure(this[link / 3, link % 3]);
+        }
+    }
+
     public void Isolate(int server) => _network.Partition(AddressOf(server));
 
     public void Heal() => _network.Heal();

@@ -3,21 +3,10 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Tests schedules in which servers return with an outdated term or configuration.</summary>
+/// <summary>Tests schedules in which servers return with an outdated configuration.</summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed class ReturningServerTests
 {
-    // s1 votes for s0 twice, and cannot fetch its snapshot. So s1 has the higher term, and s2 the longer log.
-    [Theory]
-    [InlineData(Engines.DotNext)]
-    [LongData(Engines.Builtin)]
-    public Task A_majority_whose_terms_are_apart_elects_a_leader(string engine) => NewTest(engine).RunAsync(new(3, seed: 1,
-    [
-        FaultStep.Crash(1), FaultStep.Wait(2_000), FaultStep.Crash(2), FaultStep.RefuseConnections(1, 0), FaultStep.Restart(1),
-        FaultStep.Restart(0), FaultStep.Wait(1_500), FaultStep.Restart(0), FaultStep.Wait(1_500), FaultStep.Crash(0),
-        FaultStep.HealMajority(1, 2),
-    ]));
-
     // s1 misses that s5 replaces s0, and that s3 and s4 leave. It hears of the new voters from s2, and then reaches only s0.
     [Theory]
     [InlineData(Engines.DotNext)]

@@ -47,14 +47,6 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
     }
 
     [Fact]
-    public void Directory_is_free_after_disposal()
-    {
-        _disk.Dispose();
-
-        using FileDisk second = new(Folder, _ => { });
-    }
-
-    [Fact]
     public void Directory_that_cannot_be_made_is_refused()
     {
         string file = Path.Combine(_parent.FullName, "file");

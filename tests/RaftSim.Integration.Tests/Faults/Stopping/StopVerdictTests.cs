@@ -1,5 +1,6 @@
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
+using static RaftSim.Integration.Tests.Faults.StopScenarioRun;
 
 namespace RaftSim.Integration.Tests.Faults;
 
@@ -39,9 +40,6 @@ public sealed class StopVerdictTests
             await AwaitVerdictAsync(run, new(Asked: 2, 2), StopVerdictKind.NotYet);
             await AwaitVerdictAsync(run, new(Asked: 2, 1), StopVerdictKind.Safe);
         });
-
-    private static Task RunAsync(string engine, StopScenario scenario, Func<StopScenarioRun, Task> test) =>
-        StopScenarioRun.RunAsync(engine, scenario, test);
 
     // An election may delay the verdict, but must not make the stop safe.
     private static Task AwaitVerdictAsync(StopScenarioRun run, StopQuestion question, StopVerdictKind expected) =>
