@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace RaftSim.Server;
 
 /// <summary>
-/// A buffer writer that computes a checksum of JSON, instead of keeping it. The checksum ignores the order of an object's members,
-/// which is the hash order of a dictionary. Unlike <see cref="Digest.OfJson"/>, it depends on the order of an array's items.
+/// A buffer writer that computes a checksum of JSON, instead of keeping it. The checksum ignores the order of an object's keys,
+/// which may be a dictionary's hash order. Unlike <see cref="Digest.OfJson"/>, it depends on the order of an array's items.
 /// </summary>
 /// <param name="depthMax">The serializer's limit on nesting.</param>
 internal sealed class JsonDigestWriter(int depthMax) : IBufferWriter<byte>
