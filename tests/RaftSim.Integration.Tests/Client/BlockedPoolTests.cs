@@ -1,6 +1,5 @@
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Cli;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Client;
 

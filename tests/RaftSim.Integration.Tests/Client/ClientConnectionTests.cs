@@ -31,21 +31,28 @@ public sealed class ClientConnectionTests
     [Fact]
     public async Task A_local_cluster_cannot_name_another_host()
     {
-        using StoppedServerHandler server = new();
-        using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Wait.Timeout });
+        // Port 1 responds as a killed server of `raftsim cluster` does, but lists a server on another host.
+        const string Servers = """{"Servers":[{"State":"killed","Http":"a:1"},{"State":"running","Http":"b:2"}]}""";
+        string? asked = null;
+        using ClusterClient client = Connect(target =>
+        {
+            asked = target.Authority;
+            bool isStopped = target is { Port: 1, AbsolutePath: not "/ui/lab" };
+            return (isStopped ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, Servers);
+        });
 
         await client.GetVariableAsync("a");
 
-        Assert.Equal("a:2", server.LastAuthority);
+        Assert.Equal("a:2", asked);
     }
 
     [Fact]
     public async Task A_connection_that_is_reset_as_it_opens_is_retried()
     {
-        using ResettingHandler server = new();
-        using ClusterClient client =
-            new(new ClusterClientOptions { Address = "a:1", Handler = () => server, RetryTime = Wait.Timeout });
+        // SocketsHttpHandler throws this exception after such a reset.
+        int requests = 0;
+        using ClusterClient client = Connect(
+            _ => requests++ == 0 ? throw new SocketException((int)SocketError.NotConnected) : (HttpStatusCode.Conflict, "{}"));
 
         // Nothing was sent, so even a check-and-set has a known outcome.
         ClusterException error = await Assert.ThrowsAsync<ClusterException>(() => client.DeleteVariableAsync("a", 3));
@@ -184,6 +191,9 @@ public sealed class ClientConnectionTests
         Assert.Equal(ClusterErrorKind.Conflict, (await Assert.ThrowsAsync<ClusterException>(() => held.PutAsync(items))).Kind);
     }
 
+    private static ClusterClient Connect(Func<Uri, (HttpStatusCode Status, string Body)> respond) =>
+        new(new ClusterClientOptions { Address = "a:1", Handler = () => new StubHandler(respond), RetryTime = Wait.Timeout });
+
     private sealed class HangingHandler : HttpMessageHandler
     {
         public ConcurrentQueue<string> Hosts { get; } = new();
@@ -204,31 +214,14 @@ public sealed class ClientConnectionTests
         }
     }
 
-    // Responds on port 1 as a killed server of `raftsim cluster` does, but lists a server on another host.
-    private sealed class StoppedServerHandler : HttpMessageHandler
+    private sealed class StubHandler(Func<Uri, (HttpStatusCode Status, string Body)> respond) : HttpMessageHandler
     {
-        private const string Servers = """{"Servers":[{"State":"killed","Http":"a:1"},{"State":"running","Http":"b:2"}]}""";
-
-        public string? LastAuthority { get; private set; }
-
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            LastAuthority = request.RequestUri!.Authority;
-            bool isStopped = request.RequestUri is { Port: 1, AbsolutePath: not "/ui/lab" };
-            return Task.FromResult<HttpResponseMessage>(
-                new(isStopped ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK) { Content = new StringContent(Servers) });
+            (HttpStatusCode status, string body) = await Task.Run(() => respond(request.RequestUri!), cancellationToken);
+            return new(status) { Content = new StringContent(body) };
         }
-    }
-
-    // Fails the first request as SocketsHttpHandler does after such a reset, and responds to later ones with a conflict.
-    private sealed class ResettingHandler : HttpMessageHandler
-    {
-        private int _requests;
-
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            _requests++ == 0
-                ? Task.FromException<HttpResponseMessage>(new SocketException((int)SocketError.NotConnected))
-                : Task.FromResult(new HttpResponseMessage(HttpStatusCode.Conflict) { Content = new StringContent("{}") });
     }
 
     // Gets the number of the connection and the request line, and returns "STATUS BODY", or null to close the connection.

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Cli;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Client;
 
@@ -82,8 +81,7 @@ public sealed class ConnectingTests
         working.Start();
         using Socket filling = await Dialer.OpenAsync(silent.LocalEndpoint, default);
 
-        using Socket found =
-            await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).DefaultTimeout();
+        using Socket found = await Dialer.RaceAsync([silent.LocalEndpoint, working.LocalEndpoint], default).DefaultTimeout();
 
         Assert.Equal(working.LocalEndpoint, found.RemoteEndPoint);
     }

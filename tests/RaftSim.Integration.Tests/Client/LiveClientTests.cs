@@ -15,19 +15,13 @@ namespace RaftSim.Integration.Tests.Client;
 /// started them.
 /// </summary>
 [TestGroup(TestGroup.Bursty)]
-public sealed class LiveClientTests : IDisposable
+public sealed class LiveClientTests
 {
     // HTTP_ADDRESS=RAFT_ADDRESS=PROCESS_ID for each server.
     private static readonly string? _nomad = Environment.GetEnvironmentVariable("TESTED_NOMAD");
     private static readonly LockOptions _lasting = new() { Ttl = TimeSpan.FromHours(1) };
 
-    private readonly CancellationTokenSource _net = new(Wait.Timeout * 8);
-
     public static TheoryData<string> Products => _nomad is null ? new Engines() : new TheoryData<string>("nomad");
-
-    private CancellationToken Net => _net.Token;
-
-    public void Dispose() => _net.Dispose();
 
     [Theory]
     [MemberData(nameof(Products))]
@@ -39,20 +33,20 @@ public sealed class LiveClientTests : IDisposable
             ? [.. ProcessCluster.All.Select(one => new[] { own.UrlOf(one), own.AddressOf(one), $"{own[one].Id}" })]
             : [.. _nomad.Split(',').Select(static one => one.Split('='))];
         using ClusterClient client = Connect(servers);
-        await UntilAsync(async () => await client.GetHealthAsync(Net) is { IsHealthy: true, FailureTolerance: 1 });
+        await Wait.UntilAsync(() => client.GetHealthAsync(), static health => health is { IsHealthy: true, FailureTolerance: 1 });
 
         await WithoutElectionAsync(_ => ChangeAutopilotAsync(client));
         await WithoutElectionAsync(prefix => WriteAsync(client, prefix));
         await CompeteAsync(client, "bare");
-        await client.PutVariableAsync("filled", Items("kept"), null, Net);
+        await client.PutVariableAsync("filled", Items("kept"));
         await CompeteAsync(client, "filled");
-        Assert.Equal(Items("kept"), (await client.GetVariableAsync("filled", Net))!.Items);
+        Assert.Equal(Items("kept"), (await client.GetVariableAsync("filled"))!.Items);
         await WriteAsHolderAsync(client);
 
-        RaftPeer leader = Assert.Single((await client.GetRaftConfigurationAsync(false, Net)).Servers, static one => one.IsLeader);
+        RaftPeer leader = Assert.Single((await client.GetRaftConfigurationAsync()).Servers, static one => one.IsLeader);
         await LoseFirstAsync([.. servers.OrderBy(server => server[1] != leader.Address)]);
-        await Record.ExceptionAsync(() => client.RemovePeerAsync(leader.Id, Net));
-        Assert.DoesNotContain((await client.GetRaftConfigurationAsync(false, Net)).Servers, one => one.Id == leader.Id);
+        await Record.ExceptionAsync(() => client.RemovePeerAsync(leader.Id));
+        Assert.DoesNotContain((await client.GetRaftConfigurationAsync()).Servers, one => one.Id == leader.Id);
     }
 
     private static Dictionary<string, string> Items(string value) => new() { ["Db__Host"] = value };
@@ -85,44 +79,35 @@ public sealed class LiveClientTests : IDisposable
         }
     }
 
-    private async Task UntilAsync(Func<Task<bool>> holds)
+    private static async Task ChangeAutopilotAsync(ClusterClient client)
     {
-        using PeriodicTimer states = new(TestBed.StateInterval);
-        while (!await holds())
-        {
-            await states.WaitForNextTickAsync(Net);
-        }
-    }
-
-    private async Task ChangeAutopilotAsync(ClusterClient client)
-    {
-        AutopilotConfiguration wanted = await client.GetAutopilotAsync(false, Net) with
+        AutopilotConfiguration wanted = await client.GetAutopilotAsync() with
         {
             CleanupDeadServers = false, MinQuorum = 2, LastContactThreshold = TimeSpan.FromSeconds(90.25),
         };
 
-        Assert.True(await client.TrySetAutopilotAsync(wanted, Net));
-        Assert.False(await client.TrySetAutopilotAsync(wanted with { MinQuorum = 9 }, Net));
-        Assert.Equal(wanted, await client.GetAutopilotAsync(false, Net) with { ModifyIndex = wanted.ModifyIndex });
-        await client.SetAutopilotAsync(wanted with { MinQuorum = 1 }, Net);
-        Assert.Equal(1UL, (await client.GetAutopilotAsync(false, Net)).MinQuorum);
+        Assert.True(await client.TrySetAutopilotAsync(wanted));
+        Assert.False(await client.TrySetAutopilotAsync(wanted with { MinQuorum = 9 }));
+        Assert.Equal(wanted, await client.GetAutopilotAsync() with { ModifyIndex = wanted.ModifyIndex });
+        await client.SetAutopilotAsync(wanted with { MinQuorum = 1 });
+        Assert.Equal(1UL, (await client.GetAutopilotAsync()).MinQuorum);
     }
 
-    private async Task WriteAsync(ClusterClient client, string prefix)
+    private static async Task WriteAsync(ClusterClient client, string prefix)
     {
         string[] paths = [.. Enumerable.Range(100, 110).Select(number => prefix + number)];
-        Variable first = await client.PutVariableAsync(paths[0], Items("é\"<\n😀"), 0, Net);
-        Assert.Equal(Items("é\"<\n😀"), (await client.GetVariableAsync(paths[0], Net))!.Items);
-        await RequireConflictAsync(client.PutVariableAsync(paths[0], Items("late"), 0, Net));
-        await RequireConflictAsync(client.DeleteVariableAsync(paths[0], first.ModifyIndex + 1, Net));
-        await client.DeleteVariableAsync(paths[0], first.ModifyIndex, Net);
-        Assert.Null(await client.GetVariableAsync(paths[0], Net));
+        Variable first = await client.PutVariableAsync(paths[0], Items("é\"<\n😀"), 0);
+        Assert.Equal(Items("é\"<\n😀"), (await client.GetVariableAsync(paths[0]))!.Items);
+        await RequireConflictAsync(client.PutVariableAsync(paths[0], Items("late"), 0));
+        await RequireConflictAsync(client.DeleteVariableAsync(paths[0], first.ModifyIndex + 1));
+        await client.DeleteVariableAsync(paths[0], first.ModifyIndex);
+        Assert.Null(await client.GetVariableAsync(paths[0]));
 
-        await Task.WhenAll(paths.Select(path => client.PutVariableAsync(path, Items("x"), null, Net)));
-        Assert.Equal(paths, await client.ListVariablesAsync(prefix, Net).Select(static one => one.Path).ToArrayAsync(Net));
+        await Task.WhenAll(paths.Select(path => client.PutVariableAsync(path, Items("x"))));
+        Assert.Equal(paths, await client.ListVariablesAsync(prefix).Select(static one => one.Path).ToArrayAsync());
     }
 
-    private async Task CompeteAsync(ClusterClient client, string path)
+    private static async Task CompeteAsync(ClusterClient client, string path)
     {
         await using ServiceProvider services = new ServiceCollection()
             .AddClusterClient(options =>
@@ -136,29 +121,29 @@ public sealed class LiveClientTests : IDisposable
         ulong fence = 0;
         await Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
         {
-            await using VariableLock held = await client.LockAsync(path, _lasting, Net);
+            await using VariableLock held = await client.LockAsync(path, _lasting).DefaultTimeout();
             Assert.Equal(1, Interlocked.Increment(ref holders));
             Assert.True(held.FencingNumber > Interlocked.Exchange(ref fence, held.FencingNumber));
-            await Assert.ThrowsAsync<TimeoutException>(async () => await standard.AcquireAsync(TimeSpan.Zero, Net));
+            await Assert.ThrowsAsync<TimeoutException>(async () => await standard.AcquireAsync(TimeSpan.Zero));
             Interlocked.Decrement(ref holders);
         }));
-        await using IDistributedSynchronizationHandle? free = await standard.TryAcquireAsync(cancellationToken: Net);
+        await using IDistributedSynchronizationHandle? free = await standard.TryAcquireAsync();
         Assert.NotNull(free);
     }
 
-    private async Task WriteAsHolderAsync(ClusterClient client)
+    private static async Task WriteAsHolderAsync(ClusterClient client)
     {
-        await using (VariableLock held = await client.LockAsync("owned", _lasting, Net))
+        await using (VariableLock held = await client.LockAsync("owned", _lasting).DefaultTimeout())
         {
-            await held.PutAsync(Items("holder"), Net);
-            await RequireConflictAsync(client.PutVariableAsync("owned", Items("other"), null, Net));
-            Assert.Equal("1h0m0s", (await client.Variables.GetAsync("owned", Net))!.Lock!.TTL);
+            await held.PutAsync(Items("holder"));
+            await RequireConflictAsync(client.PutVariableAsync("owned", Items("other")));
+            Assert.Equal("1h0m0s", (await client.Variables.GetAsync("owned", CancellationToken.None))!.Lock!.TTL);
         }
 
-        Assert.Equal(Items("holder"), (await client.GetVariableAsync("owned", Net))!.Items);
+        Assert.Equal(Items("holder"), (await client.GetVariableAsync("owned"))!.Items);
     }
 
-    private async Task LoseFirstAsync(string[][] servers)
+    private static async Task LoseFirstAsync(string[][] servers)
     {
         using ClusterClient client = Connect(servers);
         using ConfigurationManager settings = new();
@@ -166,25 +151,25 @@ public sealed class LiveClientTests : IDisposable
         Channel<string?> reloads = Channel.CreateUnbounded<string?>();
         using IDisposable listener =
             ChangeToken.OnChange(((IConfiguration)settings).GetReloadToken, () => reloads.Writer.TryWrite(settings["db:host"]));
-        Task<Variable?> watched = client.WatchVariableAsync("filled", Net).FirstAsync(static one => one is null, Net).AsTask();
-        VariableLock first = await client.LockAsync("job", new() { Ttl = TimeSpan.FromSeconds(40) }, Net);
-        Task<VariableLock> standby = client.LockAsync("job", _lasting, Net);
+        Task<Variable?> watched = client.WatchVariableAsync("filled").FirstAsync(static one => one is null).AsTask();
+        VariableLock first = await client.LockAsync("job", new() { Ttl = TimeSpan.FromSeconds(40) }).DefaultTimeout();
+        Task<VariableLock> standby = client.LockAsync("job", _lasting);
         Assert.Equal("kept", settings["db:host"]);
 
         using Process leader = Process.GetProcessById(int.Parse(servers[0][2], null));
         leader.Kill();
 
-        await client.PutVariableAsync("filled", Items("after"), null, Net);
-        Assert.Equal("after", await reloads.Reader.ReadAsync(Net));
-        await client.DeleteVariableAsync("filled", null, Net);
-        Assert.Equal((null, null), (await reloads.Reader.ReadAsync(Net), await watched));
+        await client.PutVariableAsync("filled", Items("after"));
+        Assert.Equal("after", await reloads.Reader.ReadAsync().AsTask().DefaultTimeout());
+        await client.DeleteVariableAsync("filled");
+        Assert.Equal((null, null), (await reloads.Reader.ReadAsync().AsTask().DefaultTimeout(), await watched.DefaultTimeout()));
 
         // The time that is left grows only with a renewal.
         TimeSpan left = first.Claim.Remaining(1);
-        await UntilAsync(() => Task.FromResult(left < (left = first.Claim.Remaining(1)) || !first.IsHeld));
+        await Wait.UntilAsync(() => left < (left = first.Claim.Remaining(1)) || !first.IsHeld);
         Assert.True(first.IsHeld && !standby.IsCompleted, first.LossReason);
         await first.DisposeAsync();
-        await using VariableLock second = await standby;
+        await using VariableLock second = await standby.DefaultTimeout();
         Assert.True(second.FencingNumber > first.FencingNumber);
     }
 }

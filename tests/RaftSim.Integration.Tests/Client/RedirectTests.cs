@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftSim.Cli.Api;
 using RaftSim.Client;
 using RaftSim.Grpc;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Client;

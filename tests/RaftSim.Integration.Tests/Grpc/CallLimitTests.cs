@@ -6,9 +6,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using RaftSim.Grpc;
 using RaftSim.Grpc.Protocol;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Http;
-using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Grpc;
@@ -16,8 +14,6 @@ namespace RaftSim.Integration.Tests.Grpc;
 /// <summary>Tests what callers can make a gRPC port read and hold, with calls that a generated client would not make.</summary>
 public sealed class CallLimitTests : IDisposable
 {
-    private const string Reader = "a-reader-with-more-than-16-characters";
-    private const string Writer = "a-writer-with-more-than-16-characters";
     private const int MessageBytesMax = 4 << 20;
 
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
@@ -37,10 +33,10 @@ public sealed class CallLimitTests : IDisposable
     [Theory]
     [InlineData("", "Apply Query OpenSession KeepSession CloseSession Pipeline")]
     [InlineData("an-unknown-token", "Query Pipeline")]
-    [InlineData(Reader, "Apply OpenSession KeepSession CloseSession")]
+    [InlineData(GrpcPort.Reader, "Apply OpenSession KeepSession CloseSession")]
     public async Task A_call_is_refused_by_its_headers(string token, string methods)
     {
-        await using GrpcPort port = await GrpcPort.StartAsync(_echo, WithTokens);
+        await using GrpcPort port = await GrpcPort.StartAsync(_echo, GrpcPort.RequireTokens);
         foreach (string method in methods.Split(' '))
         {
             Assert.Equal(StatusCode.PermissionDenied, await CallAsync(port, method, token, [], isComplete: false));
@@ -51,13 +47,15 @@ public sealed class CallLimitTests : IDisposable
     public async Task A_refused_call_has_done_nothing()
     {
         FakeOperator server = new() { Script = _ => new ErrorReply(ServerErrorKind.NoLeader, "none") };
-        await using GrpcPort port = await GrpcPort.StartAsync(server, WithTokens);
+        await using GrpcPort port = await GrpcPort.StartAsync(server, GrpcPort.RequireTokens);
         for (int i = 0; i < 20; i++)
         {
             Assert.Equal(
                 new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"),
                 await port.Remote.RequestAsync(new ProposeRequest(default), _end.Token));
         }
+
+        Assert.DoesNotContain(server.Requests, static request => request is ProposeRequest);
     }
 
     [Theory]
@@ -67,12 +65,12 @@ public sealed class CallLimitTests : IDisposable
     {
         await using GrpcPort port = await GrpcPort.StartAsync(_echo, options =>
         {
-            WithTokens(options);
+            GrpcPort.RequireTokens(options);
             options.Limits.RequestTimeout = Duration.Seconds(3_600);
         });
         byte[] unfinished = Framed(new byte[MessageBytesMax])[..^1];
         List<Task<StatusCode>> calls =
-            [.. Enumerable.Range(0, 18).Select(_ => CallAsync(port, method, Reader, unfinished, isComplete: false))];
+            [.. Enumerable.Range(0, 18).Select(_ => CallAsync(port, method, GrpcPort.Reader, unfinished, isComplete: false))];
         while (calls.Count > 8)
         {
             Task<StatusCode> ended = await Task.WhenAny(calls);
@@ -80,9 +78,9 @@ public sealed class CallLimitTests : IDisposable
             calls.Remove(ended);
         }
 
-        await using RemoteServer remote = new(port.Url) { Token = Writer };
+        await using RemoteServer remote = new(port.Url) { Token = GrpcPort.Writer };
         Assert.IsType<CommandReply>(await remote.RequestAsync(new ProposeRequest(new byte[1 << 20]), _end.Token));
-        await port.Client.ApplyAsync(new(), GrpcPort.TokenOf(Writer));
+        await port.Client.ApplyAsync(new(), GrpcPort.TokenOf(GrpcPort.Writer));
         await _end.CancelAsync();
     }
 
@@ -129,18 +127,19 @@ public sealed class CallLimitTests : IDisposable
     [Fact]
     public async Task Many_compressed_commands_can_wait()
     {
-        using GatedOperator server = new();
+        HoldingOperator server = new();
         await using GrpcPort port = await GrpcPort.StartAsync(server);
         Prng prng = new(1);
         byte[] message = Compressed([.. Enumerable.Range(0, 5_000).Select(_ => (byte)prng.Below(256))]);
         List<Task<StatusCode>> calls = [];
+        List<HeldRequest> held = [];
         for (int i = 0; i < 30; i++)
         {
             calls.Add(CallAsync(port, "Apply", "", message, isComplete: true));
-            await Task.WhenAny(calls[^1], server.Arrivals.WaitAsync(_end.Token));
+            held.Add(await server.NextAsync());
         }
 
-        server.Answer.SetResult(new CommandReply(new(1), default));
+        held.ForEach(static request => request.SetResult(new CommandReply(new(1), default)));
         AssertEach(await Task.WhenAll(calls), status => Assert.Equal(StatusCode.OK, status));
     }
 
@@ -166,15 +165,6 @@ public sealed class CallLimitTests : IDisposable
         return message;
     }
 
-    private static void WithTokens(OperatorApiOptions options)
-    {
-        options.Access.Enabled = true;
-        options.Access.Policies.Add("read", "operator { policy = \"read\" }");
-        options.Access.Policies.Add("write", "operator { policy = \"write\" }");
-        options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
-        options.Access.Tokens.Add(new() { Secret = Writer, Policies = { "write" } });
-    }
-
     private static byte[] Framed(byte[] message)
     {
         byte[] framed = [0, 0, 0, 0, 0, .. message];
@@ -191,29 +181,9 @@ public sealed class CallLimitTests : IDisposable
             Headers = { { "x-nomad-token", token }, { "grpc-encoding", body is [1, ..] ? "gzip" : "identity" } },
             Content = new Content(body, isComplete) { Headers = { ContentType = new("application/grpc") } },
         };
-        using HttpResponseMessage response = await _http.SendAsync(request, _end.Token);
+        using HttpResponseMessage response = await _http.SendAsync(request, _end.Token).DefaultTimeout();
         string status = response.Headers.Concat(response.TrailingHeaders).Single(one => one.Key == "grpc-status").Value.Single();
         return (StatusCode)int.Parse(status, CultureInfo.InvariantCulture);
-    }
-
-    // A server that answers all requests at once, when the test says so.
-    private sealed class GatedOperator : IOperator, IDisposable
-    {
-        public string Name => "s1";
-
-        public string Region => "global";
-
-        public SemaphoreSlim Arrivals { get; } = new(0);
-
-        public TaskCompletionSource<ServerReply> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            Arrivals.Release();
-            return Answer.Task;
-        }
-
-        public void Dispose() => Arrivals.Dispose();
     }
 
     private sealed class Content(byte[] bytes, bool isComplete) : HttpContent

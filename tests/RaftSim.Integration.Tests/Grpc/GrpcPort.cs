@@ -13,6 +13,9 @@ namespace RaftSim.Integration.Tests.Grpc;
 /// <summary>The real gRPC port of a server, on a socket.</summary>
 internal sealed class GrpcPort : IAsyncDisposable
 {
+    public const string Reader = "a-reader-with-more-than-16-characters";
+    public const string Writer = "a-writer-with-more-than-16-characters";
+
     private readonly WebApplication _app;
     private readonly GrpcChannel _channel;
 
@@ -39,6 +42,16 @@ internal sealed class GrpcPort : IAsyncDisposable
             .AddSingleton<TimeProvider>(RunningTime.Clock).Configure(configure ?? (static _ => { })));
         await app.StartAsync();
         return new(app);
+    }
+
+    /// <summary>Enables access control, with the tokens <see cref="Reader"/> and <see cref="Writer"/>.</summary>
+    public static void RequireTokens(OperatorApiOptions options)
+    {
+        options.Access.Enabled = true;
+        options.Access.Policies.Add("read", "operator { policy = \"read\" }");
+        options.Access.Policies.Add("write", "operator { policy = \"write\" }");
+        options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
+        options.Access.Tokens.Add(new() { Secret = Writer, Policies = { "write" } });
     }
 
     public static Metadata TokenOf(string secret) => new() { { "x-nomad-token", secret } };

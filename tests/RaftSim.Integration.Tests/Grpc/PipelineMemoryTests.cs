@@ -3,7 +3,6 @@ using Grpc.Core;
 using RaftSim.Grpc;
 using RaftSim.Grpc.Protocol;
 using RaftSim.Http.Access;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 
 namespace RaftSim.Integration.Tests.Grpc;

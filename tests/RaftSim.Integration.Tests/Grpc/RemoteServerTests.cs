@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
@@ -8,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using RaftSim.Grpc;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -21,7 +21,7 @@ public sealed class RemoteServerTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), configure: TestBed.KeepDeadServers);
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await cluster.StabilizeAsync();
         GrpcPort[] ports = await Task.WhenAll(cluster.Servers.Select(server => GrpcPort.StartAsync(server)));
         await using ClientSession session =
             await ClientSession.OpenAsync([.. ports.Select(port => port.Remote)]).DefaultTimeout();
@@ -134,12 +134,12 @@ public sealed class RemoteServerTests
     [Fact]
     public async Task A_lost_connection_ends_requests_with_the_correct_outcome()
     {
-        SilentOperator silent = new();
+        HoldingOperator silent = new();
         GrpcPort port = await GrpcPort.StartAsync(silent, listen: $"127.0.0.1:{ChildServer.FreePorts(1)[0]}");
         await using RemoteServer remote = new(port.Url);
         Task<ServerReply> write = remote.RequestAsync(SumMachine.Add(1));
         Task<ServerReply> read = remote.RequestAsync(new QueryRequest(default));
-        await silent.Asked.DefaultTimeout();
+        await Wait.UntilAsync(() => silent.Unseen == 2);
         await port.DisposeAsync();
 
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(await write.DefaultTimeout()).Kind);
@@ -168,28 +168,4 @@ public sealed class RemoteServerTests
         OnApply = static (entry, result) => result.Write(entry.Payload.Span),
         OnQuery = static (_, result) => result.Write(new byte[Limits.MessageBytesMax]),
     };
-
-    // Gets a write and a read, and answers neither.
-    private sealed class SilentOperator : IOperator
-    {
-        private readonly ConcurrentQueue<ServerRequest> _requests = [];
-        private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public string Name => "silent";
-
-        public string Region => "global";
-
-        public Task Asked => _asked.Task;
-
-        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            _requests.Enqueue(request);
-            if (_requests.Count == 2)
-            {
-                _asked.SetResult();
-            }
-
-            return new TaskCompletionSource<ServerReply>().Task.WaitAsync(cancellationToken);
-        }
-    }
 }

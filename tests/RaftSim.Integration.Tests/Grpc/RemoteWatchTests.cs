@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -8,6 +7,7 @@ using Microsoft.Extensions.Hosting;
 using RaftSim.Grpc;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -16,8 +16,6 @@ namespace RaftSim.Integration.Tests.Grpc;
 /// <summary>Tests watches and waiting for an index from another process.</summary>
 public sealed class RemoteWatchTests
 {
-    private const string Reader = "a-reader-with-more-than-16-characters";
-
     [Fact]
     public async Task A_remote_reader_gets_what_a_local_one_gets()
     {
@@ -47,18 +45,13 @@ public sealed class RemoteWatchTests
 
     [Theory]
     [InlineData("", false)]
-    [InlineData(Reader, true)]
+    [InlineData(GrpcPort.Reader, true)]
     public async Task Waiting_needs_the_right_to_read(string token, bool mayRead)
     {
         await using ServerHost host = TestBed.Single(new EventMachine());
         await host.StartAsync().DefaultTimeout();
         LogIndex index = (await new RaftClient(host).ApplyWithIndexAsync(EventMachine.PublishCommand())).Index;
-        await using GrpcPort port = await GrpcPort.StartAsync(host, options =>
-        {
-            options.Access.Enabled = true;
-            options.Access.Policies.Add("read", "operator { policy = \"read\" }");
-            options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
-        });
+        await using GrpcPort port = await GrpcPort.StartAsync(host, GrpcPort.RequireTokens);
         await using RemoteServer remote = new(port.Url) { Token = token };
         RaftClient raft = new(remote);
         foreach (Task call in (Task[])[ReadAsync(raft, index.Previous, 1), raft.WaitForIndexAsync(index)])
@@ -71,7 +64,7 @@ public sealed class RemoteWatchTests
     [Fact]
     public async Task Many_readers_delay_no_write()
     {
-        NoEventsOperator server = new();
+        HoldingOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
             builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.Http2.MaxStreamsPerConnection = 100));
         await app.StartAsync();
@@ -85,7 +78,9 @@ public sealed class RemoteWatchTests
             await server.NextAsync();
         }
 
-        await raft.ApplyAsync(new byte[1]).DefaultTimeout();
+        Task write = raft.ApplyAsync(new byte[1]);
+        (await server.NextAsync()).SetResult(new CommandReply(new(1), default));
+        await write.DefaultTimeout();
         await stop.CancelAsync();
         foreach (Task reader in NonEmpty(readers))
         {
@@ -98,7 +93,7 @@ public sealed class RemoteWatchTests
     [InlineData(false)]
     public async Task A_reader_ends_with_its_port_or_its_client(bool portStops)
     {
-        NoEventsOperator server = new();
+        HoldingOperator server = new();
         await using WebApplication app = StateMachineWebHost.Create(server, "127.0.0.1:0", builder =>
             builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromHours(1)));
         await app.StartAsync();
@@ -126,21 +121,4 @@ public sealed class RemoteWatchTests
 
     private static Task<RaftRequestException> FailureOfAsync(Task reader) =>
         Assert.ThrowsAsync<RaftRequestException>(() => reader);
-
-    // Answers commands, and lets readers wait forever.
-    private sealed class NoEventsOperator : IOperator
-    {
-        private readonly Channel<ServerRequest> _waiting = Channel.CreateUnbounded<ServerRequest>();
-
-        public string Name => "patient";
-
-        public string Region => "global";
-
-        public Task<ServerRequest> NextAsync() => _waiting.Reader.ReadAsync().AsTask().DefaultTimeout();
-
-        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
-            request is not ProposeRequest && _waiting.Writer.TryWrite(request)
-                ? new TaskCompletionSource<ServerReply>().Task.WaitAsync(cancellationToken)
-                : Task.FromResult<ServerReply>(new CommandReply(new(1), default));
-    }
 }

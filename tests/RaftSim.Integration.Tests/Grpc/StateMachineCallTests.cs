@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using Grpc.Core;
 using RaftSim.Grpc.Protocol;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -12,9 +11,6 @@ namespace RaftSim.Integration.Tests.Grpc;
 /// <summary>Tests the calls that clients in other languages make.</summary>
 public sealed class StateMachineCallTests
 {
-    private const string Reader = "a-reader-with-more-than-16-characters";
-    private const string Writer = "a-writer-with-more-than-16-characters";
-
     [Fact]
     public async Task Each_request_is_one_call()
     {
@@ -54,8 +50,8 @@ public sealed class StateMachineCallTests
 
     [Theory]
     [InlineData("", false, false)]
-    [InlineData(Reader, true, false)]
-    [InlineData(Writer, true, true)]
+    [InlineData(GrpcPort.Reader, true, false)]
+    [InlineData(GrpcPort.Writer, true, true)]
     public async Task Each_call_needs_its_permission(string token, bool mayQuery, bool mayApply)
     {
         FakeOperator server = new()
@@ -67,7 +63,7 @@ public sealed class StateMachineCallTests
                 _ => null,
             },
         };
-        await using GrpcPort port = await GrpcPort.StartAsync(server, Configure);
+        await using GrpcPort port = await GrpcPort.StartAsync(server, GrpcPort.RequireTokens);
         await using RaftSim.Grpc.RemoteServer remote = new(port.Url) { Token = token };
         Metadata headers = token.Length > 0 ? GrpcPort.TokenOf(token) : [];
 
@@ -78,15 +74,6 @@ public sealed class StateMachineCallTests
         Assert.Equal(!mayApply, denied.Equals(await remote.RequestAsync(new ProposeRequest(default))));
 
         static StatusCode StatusOf(bool mayCall) => mayCall ? StatusCode.OK : StatusCode.PermissionDenied;
-
-        static void Configure(OperatorApiOptions options)
-        {
-            options.Access.Enabled = true;
-            options.Access.Policies.Add("read", "operator { policy = \"read\" }");
-            options.Access.Policies.Add("write", "operator { policy = \"write\" }");
-            options.Access.Tokens.Add(new() { Secret = Reader, Policies = { "read" } });
-            options.Access.Tokens.Add(new() { Secret = Writer, Policies = { "write" } });
-        }
     }
 
     private static async Task<StatusCode> StatusOfAsync<T>(AsyncUnaryCall<T> call)

@@ -1,6 +1,6 @@
 using System.Text.Json;
-using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http.Ui;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -42,20 +42,16 @@ public sealed class AgentApiTests
     [Fact]
     public async Task A_watch_of_nodes_waits()
     {
-        FakeTimeProvider time = new();
+        PageClock time = new();
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator(), _ => { }, time);
-        DateTimeOffset start = time.GetUtcNow();
         string? index = (await api.SendAsync("GET", "/v1/nodes")).Header("X-Nomad-Index");
 
         Task<Reply> watch = api.SendAsync("GET", $"/v1/nodes?index={index}&wait=4m");
-        while (!watch.IsCompleted)
-        {
-            await api.SendAsync("GET", "/v1/nodes");
-            time.Advance(TimeSpan.FromSeconds(1));
-        }
+        TimeSpan wait = await time.NextTimerAsync(static due => due > TimeSpan.FromMinutes(1));
+        Assert.Equal((TimeSpan.FromMinutes(4), false), (wait, watch.IsCompleted));
+        time.Advance(wait);
 
         Assert.Equal(("[]", "1"), ((await watch).Text, (await watch).Header("X-Nomad-Index")));
-        Assert.True(time.GetUtcNow() - start >= TimeSpan.FromMinutes(4));
     }
 
     // The server names itself and its region where Nomad's clients look for them.
@@ -92,9 +88,7 @@ public sealed class AgentApiTests
     public async Task Statistics_follow_the_cluster()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
         await using ApiServer atOther = await ApiServer.StartAsync(others[0]);
         Assert.Equal($"\"{leader.Address}\"", (await atOther.SendAsync("GET", "/v1/status/leader")).Text);
@@ -114,14 +108,14 @@ public sealed class AgentApiTests
 
         await others[1].KillAsync().DefaultTimeout();
         await TestBed.HealthAsync(leader, state => state.Servers.Count == 2);
-        await Wait.ForAsync(async () =>
-            (await atOther.SendAsync("GET", "/v1/agent/members")).Text.Contains("\"Status\":\"left\"", StringComparison.Ordinal)
-                ? "left" : null);
+        await Wait.UntilAsync(
+            () => atOther.SendAsync("GET", "/v1/agent/members"),
+            static members => members.Text.Contains("\"Status\":\"left\"", StringComparison.Ordinal));
         Assert.Equal("1", Text(await StatsAsync(atLeader), "num_peers"));
 
         await leader.KillAsync().DefaultTimeout();
-        Reply health = await Wait.ForAsync(async () =>
-            await atOther.SendAsync("GET", "/v1/agent/health?stale") is { Status: 500 } reply ? reply : null);
+        Reply health = await Wait.UntilAsync(
+            () => atOther.SendAsync("GET", "/v1/agent/health?stale"), static reply => reply.Status == 500);
         Assert.Equal("{\"server\":{\"ok\":false,\"message\":\"no leader\"}}", health.Text);
     }
 
@@ -131,8 +125,7 @@ public sealed class AgentApiTests
     public async Task Metrics_follow_the_cluster()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), stateMachine: _ => new SumMachine());
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await using ApiServer api = await ApiServer.StartAsync(leader);
         JsonElement metrics = JsonSerializer.Deserialize<JsonElement>((await api.SendAsync("GET", "/v1/metrics")).Bytes);
         JsonElement healthy = metrics.GetProperty("Gauges").EnumerateArray()
@@ -157,9 +150,8 @@ public sealed class AgentApiTests
         Assert.Contains("raftsim_log_last_index", text, StringComparison.Ordinal);
         Assert.Matches("raftsim_commit_duration_bucket{[^}]*le=\"0.0005\"}", text);
 
-        LocalServer next = cluster.Servers.First(server => server != leader);
         Assert.IsType<TransferLeadershipReply>(
-            await leader.RequestAsync(new TransferLeadershipRequest(next.Status.Id.Value, null)).DefaultTimeout());
+            await leader.RequestAsync(new TransferLeadershipRequest(others[0].Status.Id.Value, null)).DefaultTimeout());
         text = (await api.SendAsync("GET", "/v1/metrics?format=prometheus")).Text;
         Assert.DoesNotContain("\nnomad_nomad_autopilot_", text, StringComparison.Ordinal);
         Assert.Equal(3, MetricOf(text, "nomad_raft_peers"));

@@ -58,6 +58,10 @@ internal sealed class ApiServer : IAsyncDisposable
     public static void StopClock(WebApplicationBuilder builder) =>
         builder.Services.AddSingleton<TimeProvider>(new FakeTimeProvider());
 
+    /// <summary>Repeats an idempotent request until a leader has served it, where any server may lead at any time.</summary>
+    public static Task<Reply> UntilServedAsync(Func<Task<Reply>> send) =>
+        Wait.UntilAsync(send, static reply => reply.Status != 500);
+
     /// <summary>Sends a request and reads the whole reply. A body is sent with its length.</summary>
     public async Task<Reply> SendAsync(
         string method, string path, string? body = null, params (string Name, string Value)[] headers)
@@ -86,6 +90,20 @@ internal sealed class ApiServer : IAsyncDisposable
         }
 
         return new(response.StatusCode, headers, await response.Content.ReadAsByteArrayAsync());
+    }
+
+    /// <summary>Restores an archive, and returns the response.</summary>
+    public async Task<(int Status, string Text)> RestoreAsync(byte[] archive, string? digest = null)
+    {
+        using HttpRequestMessage request = new(HttpMethod.Put, "/v1/operator/snapshot");
+        request.Content = new ByteArrayContent(archive);
+        if (digest is not null)
+        {
+            request.Headers.Add("Digest", digest);
+        }
+
+        Reply reply = await SendAsync(request);
+        return (reply.Status, reply.Text);
     }
 
     /// <summary>Sends a GET with a query that no HTTP client would send unchanged.</summary>

@@ -22,11 +22,10 @@ public sealed class AutopilotApiClusterTests
         {
             await using ApiServer api = await ApiServer.StartAsync(server);
 
-            // The leader may change at any time.
-            await Wait.UntilAsync(
-                () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""),
-                static reply => reply.Status != 500);
+            Reply reply = await ApiServer.UntilServedAsync(
+                () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""));
 
+            Assert.Equal((200, "true"), (reply.Status, reply.Text));
             AutopilotConfigReply stored = await Wait.ForAsync(
                 async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
             Assert.Equal(AutopilotConfig.Default with { MaxTrailingLogs = logs }, stored.Config);
@@ -55,15 +54,11 @@ public sealed class AutopilotApiClusterTests
             await UntilGrownAsync(api, "state", servers => servers[id]);
         }
 
-        Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) =>
-            Wait.ForAsync(async () =>
-            {
-                Reply reply = await api.SendAsync("GET", Prefix + path);
-                JsonNode? found =
-                    reply.Status != 500 && JsonNode.Parse(reply.Text)!["Servers"] is { } servers ? find(servers) : null;
-                return Duration.TryParse($"{found?["LastContact"]}", out Duration age, out _) && age > Duration.Seconds(1)
-                    ? found
-                    : null;
-            });
+        static Task UntilGrownAsync(ApiServer api, string path, Func<JsonNode, JsonNode?> find) => Wait.UntilAsync(
+            () => api.SendAsync("GET", Prefix + path),
+            reply => reply.Status != 500
+                && JsonNode.Parse(reply.Text)!["Servers"] is { } servers
+                && Duration.TryParse($"{find(servers)?["LastContact"]}", out Duration age, out _)
+                && age > Duration.Seconds(1));
     }
 }

@@ -174,30 +174,6 @@ public sealed class BodyTests
         Assert.Equal("Invalid method", (await api.SendAsync("POST", $"{ConfigPath}?{query}")).Text);
     }
 
-    [Fact]
-    public async Task Health_reports_the_leader_and_the_voters()
-    {
-        FakeOperator cluster = new() { Script = _ => new AutopilotHealthReply(Unhealthy) };
-        await using ApiServer api = await ApiServer.StartAsync(cluster);
-        using JsonDocument body = JsonDocument.Parse((await api.SendAsync("GET", HealthPath)).Bytes);
-        string[] seen = [.. body.RootElement.GetProperty("Servers").EnumerateArray().Select(server => string.Join(
-            ' ',
-            server.GetProperty("ID"),
-            server.GetProperty("SerfStatus"),
-            server.GetProperty("Leader"),
-            server.GetProperty("Voter"),
-            server.GetProperty("LastContact"),
-            server.GetProperty("StableSince")))];
-        Assert.Equal(
-            [
-                "a failed False True 27.291304ms 2017-03-06T22:07:52Z",
-                "b alive True True 0s 1969-12-31T23:59:59Z",
-                "c left False True -1ns 2017-03-06T22:07:51Z",
-                "d none False False 1.5µs 0001-01-01T00:00:00Z",
-            ],
-            seen);
-    }
-
     private static AutopilotServerState ServerOf(
         string id, NodeStatus status, RaftState state, Duration contact, WallTime since) => new()
         {

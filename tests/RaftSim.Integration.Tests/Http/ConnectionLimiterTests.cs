@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -63,11 +62,7 @@ public sealed class ConnectionLimiterTests : IDisposable
     {
         await SendAsync();
         Task<bool> admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        await Wait.UntilAsync(() =>
-        {
-            _time.Advance(_pause);
-            return admitted.IsCompleted;
-        });
+        await Repeat.UntilAsync(() => _time.Advance(_pause), () => admitted.IsCompleted);
         Assert.True(await admitted);
     }
 
@@ -120,7 +115,10 @@ public sealed class ConnectionLimiterTests : IDisposable
     private async Task<bool> IsEvictedAsync()
     {
         Task admitted = _limiter.TryAdmitAsync(new DefaultConnectionContext(), CancellationToken.None).AsTask();
-        return admitted == await Task.WhenAny(admitted, _log.LineWithAsync("connections are in use")).DefaultTimeout();
+        await Wait.UntilAsync(() => admitted.IsCompleted || HasToWait());
+        return !HasToWait();
+
+        bool HasToWait() => _log.Find("connections are in use") is not null;
     }
 
     private sealed record SocketPipes(Socket Socket, PipeReader Input, PipeWriter Output) : IDuplexPipe, IConnectionSocketFeature;

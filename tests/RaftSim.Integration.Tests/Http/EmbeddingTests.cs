@@ -3,9 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -164,15 +162,15 @@ public sealed class EmbeddingTests
     [Fact]
     public async Task A_caller_that_disconnects_cancels_the_request()
     {
-        WaitingOperator server = new();
+        HoldingOperator server = new();
         await using WebApplication app = await StartAsync(server, app => app.MapOperatorApi());
         using HttpClient client = app.GetTestClient();
         using CancellationTokenSource gone = new();
         Task<HttpResponseMessage> request = client.GetAsync("/v1/operator/autopilot/health", gone.Token);
-        await server.Asked.Task.DefaultTimeout();
+        HeldRequest held = await server.NextAsync();
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => request);
-        await server.Cancelled.Task.DefaultTimeout();
+        await Wait.UntilAsync(() => held.IsCancelled);
     }
 
     [Fact]
@@ -203,25 +201,5 @@ public sealed class EmbeddingTests
         map(app);
         await app.StartAsync();
         return app;
-    }
-
-    private sealed class WaitingOperator : IOperator
-    {
-        public string Name => "s1";
-
-        public string Region => "global";
-
-        public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public TaskCompletionSource Cancelled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public async Task<ServerReply> RequestAsync(
-            ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            Asked.SetResult();
-            await Task.Delay(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            Cancelled.SetResult();
-            throw new OperationCanceledException(cancellationToken);
-        }
     }
 }

@@ -17,8 +17,7 @@ public sealed class FaultInjectionEndpointTests
     public async Task Every_action_is_carried_out()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer other = cluster.Servers.First(server => server != leader);
+        LocalServer other = (await cluster.StabilizeAsync()).Others[0];
         await using ApiServer api = await StartAsync(cluster, other);
 
         Assert.Equal(
@@ -40,7 +39,7 @@ public sealed class FaultInjectionEndpointTests
                 StringComparison.Ordinal);
         }
 
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
+        await cluster.StabilizeAsync();
         Reply transferred = await ActAsync(api, "lead", other.Name);
         Assert.True(transferred.Status == 200, transferred.Text);
         Assert.Same(other, cluster.Leader);
@@ -74,7 +73,7 @@ public sealed class FaultInjectionEndpointTests
     public async Task Other_pages_and_senders_without_a_token_are_rejected()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        (LocalServer server, _) = await cluster.StabilizeAsync();
         await using ApiServer api = await StartAsync(cluster, server, options =>
         {
             options.Access.Enabled = true;
@@ -87,7 +86,8 @@ public sealed class FaultInjectionEndpointTests
 
         Assert.Equal(403, (await api.SendAsync("POST", Path, kill, ("Origin", "http://other.example"))).Status);
         Assert.Equal(200, (await api.SendAsync("GET", Path)).Status);
-        Assert.Equal((403, "Permission denied"), await StatusAsync(api.SendAsync("POST", Path, kill)));
+        Reply denied = await api.SendAsync("POST", Path, kill);
+        Assert.Equal((403, "Permission denied"), (denied.Status, denied.Text));
         Assert.Equal(LocalServerState.Running, server.State);
         Reply made = await api.SendAsync("POST", "/v1/acl/bootstrap", bootstrap);
         Assert.True(made.Status == 200, made.Text);
@@ -105,9 +105,6 @@ public sealed class FaultInjectionEndpointTests
         Assert.Equal(404, (await api.SendAsync("GET", Path)).Status);
         Assert.True((await api.SendAsync("POST", Path, "{}")).Status is 404 or 405);
     }
-
-    private static async Task<(int Status, string Text)> StatusAsync(Task<Reply> reply) =>
-        ((await reply).Status, (await reply).Text);
 
     private static Task<Reply> ActAsync(ApiServer api, string action, string? server) => api.SendAsync(
         "POST", Path, server is null ? $$"""{"Action":"{{action}}"}""" : $$"""{"Action":"{{action}}","Server":"{{server}}"}""");

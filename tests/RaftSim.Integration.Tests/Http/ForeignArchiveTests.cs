@@ -25,7 +25,7 @@ public sealed class ForeignArchiveTests
         byte[] archive = Archives.Of(_nomadMeta, [0x80, 0x02, 0x80], isStateFirst);
         FakeOperator cluster = new();
         await using ApiServer api = await ApiServer.StartAsync(cluster);
-        Assert.Equal((500, $"failed to restore from snapshot: {OfNomad}"), await RestoreAsync(api, archive));
+        Assert.Equal((500, $"failed to restore from snapshot: {OfNomad}"), await api.RestoreAsync(archive));
         Assert.DoesNotContain(cluster.Requests, request => request is RestoreSnapshotRequest);
 
         using TempDirectory directory = new();
@@ -56,13 +56,6 @@ public sealed class ForeignArchiveTests
         string meta = Encoding.UTF8.GetString(files["meta.json"])
             .Replace("\"Format\":2", $"\"Format\":{format}", StringComparison.Ordinal);
         byte[] archive = Archives.Of(Encoding.UTF8.GetBytes(meta), files["state.bin"], isStateFirst: true);
-        Assert.Equal((status, text), await RestoreAsync(api, archive));
-    }
-
-    private static async Task<(int Status, string Text)> RestoreAsync(ApiServer api, byte[] archive)
-    {
-        using HttpRequestMessage request = new(HttpMethod.Put, Path) { Content = new ByteArrayContent(archive) };
-        Reply reply = await api.SendAsync(request);
-        return (reply.Status, reply.Text);
+        Assert.Equal((status, text), await api.RestoreAsync(archive));
     }
 }

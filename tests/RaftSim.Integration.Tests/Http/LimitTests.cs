@@ -247,11 +247,8 @@ public sealed class LimitTests
     }
 
     // A connection is idle only once the server has read its bytes, which raises no event.
-    private Task AdvanceUntilAsync(Task done) => Wait.UntilAsync(() =>
-    {
-        _clock.Advance(TimeSpan.FromMilliseconds(100));
-        return done.IsCompleted;
-    });
+    private Task AdvanceUntilAsync(Task done) =>
+        Repeat.UntilAsync(() => _clock.Advance(TimeSpan.FromMilliseconds(100)), () => done.IsCompleted);
 
     private async Task<WebApplication> StartAsync(
         Action<HttpLimits> limit, IOperator? server = null, bool needsTokens = false, TimeProvider? time = null)

@@ -68,10 +68,8 @@ public sealed class OpenApiTests
                 options.InitialAutopilot = options.InitialAutopilot with { EnableRedundancyZones = true };
             }
         });
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state =>
-            state is { Healthy: true, Voters.Count: 3 } && (state.RedundancyZones.Count == 3) == hasZones);
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await TestBed.HealthAsync(leader, state => (state.RedundancyZones.Count == 3) == hasZones);
         await using ApiServer atLeader = await ApiServer.StartAsync(leader);
         await using ApiServer atOther = await ApiServer.StartAsync(others[0]);
         ParsedDocument described = await ParsedDocument.ReadAsync(atLeader);
@@ -79,7 +77,7 @@ public sealed class OpenApiTests
         foreach (ApiServer api in new[] { atLeader, atOther })
         {
             // The first pass transfers leadership, and a new leader has no health yet.
-            await TestBed.HealthAsync(leader, static state => state.Healthy);
+            await cluster.StabilizeAsync();
             await described.CheckAsync(api, 200, "PUT", Variable, "?lock-acquire", """{"Items":{"k":"v"},"Lock":{"ID":"x"}}""");
             await described.CheckAsync(api, 200, "GET", Variable, "");
             await described.CheckAsync(api, 409, "DELETE", Variable, "");
@@ -94,6 +92,7 @@ public sealed class OpenApiTests
             await described.CheckAsync(api, 500, "DELETE", "/v1/operator/raft/peer", "?id=x");
         }
 
+        await cluster.StabilizeAsync();
         await others[1].KillAsync().DefaultTimeout();
         await TestBed.HealthAsync(leader, state => !state.Healthy || state.Servers.Count == 2);
         await described.CheckReadsAsync(atLeader, 0, "");

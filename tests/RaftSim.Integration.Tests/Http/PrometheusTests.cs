@@ -28,15 +28,13 @@ public sealed partial class PrometheusTests
             servers: 1, directory.Path, new LoopbackHub(), _ => new SumMachine(), engine: engine);
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ApiServer api = await ApiServer.StartAsync(server);
-        await Task.WhenAll(Enumerable.Range(0, Writes).Select(_ => server.RequestAsync(SumMachine.Add(1))))
-            .DefaultTimeout();
+        await TestBed.AddAsync(server, Writes);
         Assert.True(await AppliedAsync(api) >= Writes);
 
         await server.StopAsync().DefaultTimeout();
         Assert.Null(await AppliedAsync(api));
         await server.StartAsync().DefaultTimeout();
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
+        await TestBed.AddAsync(server, 1);
 
         Assert.InRange(await AppliedAsync(api) ?? 0, 1, Writes - 1);
     }
@@ -53,12 +51,10 @@ public sealed partial class PrometheusTests
         await using ApiServer third = await ApiServer.StartAsync(cluster.Servers[2]);
         Assert.InRange(await AppliedAsync(first) + await AppliedAsync(second) + await AppliedAsync(third) ?? 0, 15, 39);
 
+        await cluster.StabilizeAsync();
         await cluster.Servers[2].KillAsync().DefaultTimeout();
 
-        await Wait.ForAsync(
-            async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500
-            ? cluster
-            : null);
+        await Wait.UntilAsync(async () => await LastContactAsync(first) > 1_500 || await LastContactAsync(second) > 1_500);
 
         static Task<double?> LastContactAsync(ApiServer api) =>
             ValueAsync(api, "nomad_raft_leader_lastContact{quantile=\"0.99\"}");
@@ -86,7 +82,7 @@ public sealed partial class PrometheusTests
         await cluster.StabilizeAsync();
 
         // Only the leader reports autopilot's metrics, and it may change between two scrapes.
-        await Wait.ForAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             List<string[]> missing = [];
             foreach (LocalServer server in cluster.Servers)
@@ -98,7 +94,7 @@ public sealed partial class PrometheusTests
                 Assert.DoesNotContain(missing[^1], static name => !name.Contains("_autopilot_", StringComparison.Ordinal));
             }
 
-            return missing.Find(static names => names is []);
+            return missing.Exists(static names => names is []);
         });
     }
 

@@ -63,8 +63,7 @@ public sealed class RouteFuzzTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             1, null, new LoopbackHub(), _ => new VariableStore(), options => options.RpcHoldTimeout = Duration.Milliseconds(20));
-        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(server, state => state.Healthy);
+        (LocalServer server, _) = await cluster.StabilizeAsync();
         await using WebApplication app = Create(cluster, server, needsTokens);
         app.MapVariables(server);
         await app.StartAsync();

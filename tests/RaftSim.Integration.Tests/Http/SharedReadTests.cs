@@ -1,9 +1,6 @@
 using System.Text;
-using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
@@ -12,7 +9,7 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class SharedReadTests
 {
     private readonly FakeTimeProvider _time = new();
-    private readonly SlowOperator _server = new();
+    private readonly HoldingOperator _server = new();
     private readonly SharedRead _read;
 
     public SharedReadTests() => _read = new(
@@ -24,18 +21,18 @@ public sealed class SharedReadTests
     public async Task Callers_share_only_a_request_that_is_sent_after_they_arrived()
     {
         Task<ApiResult> first = ReadAsync();
-        PendingRequest one = await _server.NextAsync();
+        HeldRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         Task<ApiResult> third = ReadAsync();
-        one.Reply("one");
+        one.Refuse("one");
         Assert.Equal("one", await TextOf(first));
 
-        PendingRequest two = await _server.NextAsync();
+        HeldRequest two = await _server.NextAsync();
         Assert.False(second.IsCompleted || third.IsCompleted);
-        two.Reply("two");
+        two.Refuse("two");
 
         Assert.Equal(["two", "two"], [await TextOf(second), await TextOf(third)]);
-        Assert.Equal(2, _server.Asked);
+        Assert.Equal(0, _server.Unseen);
     }
 
     // Without a leader, a request takes seconds. A caller that comes meanwhile must not wait for its end.
@@ -43,14 +40,14 @@ public sealed class SharedReadTests
     public async Task Request_that_takes_long_does_not_hold_up_later_callers()
     {
         Task<ApiResult> first = ReadAsync();
-        PendingRequest one = await _server.NextAsync();
+        HeldRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         _time.Advance(TimeSpan.FromMilliseconds(100));
 
-        (await _server.NextAsync()).Reply("two");
+        (await _server.NextAsync()).Refuse("two");
         Assert.Equal("two", await TextOf(second));
         Assert.False(first.IsCompleted);
-        one.Reply("one");
+        one.Refuse("one");
         Assert.Equal("one", await TextOf(first));
     }
 
@@ -59,14 +56,14 @@ public sealed class SharedReadTests
     public async Task Busy_thread_pool_does_not_hold_up_later_callers()
     {
         Task<ApiResult> first = ReadAsync();
-        PendingRequest one = await _server.NextAsync();
+        HeldRequest one = await _server.NextAsync();
         Task<ApiResult> second = ReadAsync();
         using CancellationTokenSource done = new();
         Task busy = Task.WhenAll(Enumerable.Range(0, 256).Select(_ => Task.Run(KeepBusyAsync, CancellationToken.None)));
         try
         {
-            one.Reply("one");
-            (await _server.NextAsync().AsTask().DefaultTimeout()).Reply("two");
+            one.Refuse("one");
+            (await _server.NextAsync()).Refuse("two");
         }
         finally
         {
@@ -89,72 +86,38 @@ public sealed class SharedReadTests
     public async Task Request_is_cancelled_only_when_all_of_its_callers_are_gone()
     {
         Task<ApiResult> first = ReadAsync();
-        PendingRequest one = await _server.NextAsync();
+        HeldRequest one = await _server.NextAsync();
         using CancellationTokenSource gone = new();
         using CancellationTokenSource goneToo = new();
         Task<ApiResult> second = _read.ReadAsync(_server, gone.Token);
         Task<ApiResult> third = _read.ReadAsync(_server, goneToo.Token);
-        one.Reply("one");
+        one.Refuse("one");
         await first;
-        PendingRequest two = await _server.NextAsync();
+        HeldRequest two = await _server.NextAsync();
 
         await gone.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => second);
-        Assert.False(two.Cancelled.IsCancellationRequested);
+        Assert.False(two.IsCancelled);
 
         await goneToo.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => third);
-        Assert.True(two.Cancelled.IsCancellationRequested);
+        Assert.True(two.IsCancelled);
     }
 
     [Fact]
     public async Task Request_that_throws_does_not_block_later_callers()
     {
         Task<ApiResult> first = ReadAsync();
-        (await _server.NextAsync()).Throw(new IOException("broken"));
+        (await _server.NextAsync()).SetException(new IOException("broken"));
         await Assert.ThrowsAsync<IOException>(() => first);
 
         Task<ApiResult> second = ReadAsync();
-        (await _server.NextAsync()).Reply("two");
+        (await _server.NextAsync()).Refuse("two");
         Assert.Equal("two", await TextOf(second));
     }
 
     private Task<ApiResult> ReadAsync() => _read.ReadAsync(_server, CancellationToken.None);
 
-    private static async Task<string> TextOf(Task<ApiResult> response) => Encoding.UTF8.GetString((await response).Body.Span);
-
-    private sealed class PendingRequest(CancellationToken cancelled)
-    {
-        private readonly TaskCompletionSource<ServerReply> _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public CancellationToken Cancelled => cancelled;
-
-        public Task<ServerReply> Answered => _answered.Task;
-
-        public void Reply(string text) => _answered.SetResult(new ErrorReply(ServerErrorKind.Refused, text));
-
-        public void Throw(Exception error) => _answered.SetException(error);
-    }
-
-    // Answers when the test says so.
-    private sealed class SlowOperator : IOperator
-    {
-        private readonly Channel<PendingRequest> _questions = Channel.CreateUnbounded<PendingRequest>();
-
-        public string Name => "s1";
-
-        public string Region => "global";
-
-        public int Asked { get; private set; }
-
-        public ValueTask<PendingRequest> NextAsync() => _questions.Reader.ReadAsync();
-
-        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            Asked++;
-            PendingRequest question = new(cancellationToken);
-            Assert.True(_questions.Writer.TryWrite(question));
-            return question.Answered;
-        }
-    }
+    private static async Task<string> TextOf(Task<ApiResult> response) =>
+        Encoding.UTF8.GetString((await response.DefaultTimeout()).Body.Span);
 }

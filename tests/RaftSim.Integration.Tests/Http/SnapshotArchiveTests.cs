@@ -23,12 +23,13 @@ public sealed class SnapshotArchiveTests
         FakeOperator cluster = new();
         await using ApiServer api = await ApiServer.StartAsync(cluster);
         byte[] archive = (await api.SendAsync("GET", Path)).Bytes;
+        Assert.Equal((200, ""), await api.RestoreAsync(archive));
         int unused = 0;
         for (int at = GzipHeaderBytes; at < archive.Length; at++)
         {
             byte[] corrupt = [.. archive];
             corrupt[at] ^= (byte)(1 << (at % 8));
-            if ((await RestoreAsync(api, corrupt)).Status == 200)
+            if ((await api.RestoreAsync(corrupt)).Status == 200)
             {
                 unused++;
                 continue;
@@ -38,10 +39,8 @@ public sealed class SnapshotArchiveTests
         }
 
         Assert.InRange(unused, 0, archive.Length / 20);
-        Assert.InRange(
-            cluster.Requests.OfType<RestoreSnapshotRequest>().Where(request => request.Step.Verb == RestoreVerb.Write)
-                .Select(request => Convert.ToHexString(request.Payload.Span)).Distinct(StringComparer.Ordinal).Count(),
-            0, 1);
+        Assert.Single(cluster.Requests.OfType<RestoreSnapshotRequest>().Where(request => request.Step.Verb == RestoreVerb.Write)
+            .Select(request => Convert.ToHexString(request.Payload.Span)).Distinct(StringComparer.Ordinal));
         int asked = cluster.Requests.Count;
 
         for (int length = 0; length < archive.Length - TailBytes; length += 7)
@@ -59,8 +58,8 @@ public sealed class SnapshotArchiveTests
         await using ApiServer api = await ApiServer.StartAsync(cluster);
         byte[] archive = (await api.SendAsync("GET", Path)).Bytes;
         string digest = "sha-256=" + Convert.ToBase64String(SHA256.HashData(archive));
-        Assert.Equal((200, ""), await RestoreAsync(api, archive, digest));
-        (int status, string text) = await RestoreAsync(api, archive, "sha-256=AAAA");
+        Assert.Equal((200, ""), await api.RestoreAsync(archive, digest));
+        (int status, string text) = await api.RestoreAsync(archive, "sha-256=AAAA");
         Assert.Equal(
             (500, $"failed to restore from snapshot: the digest of the archive is {digest}, not sha-256=AAAA"), (status, text));
         Assert.Single(cluster.Requests, request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Commit });
@@ -74,7 +73,7 @@ public sealed class SnapshotArchiveTests
         byte[] archive = (await api.SendAsync("GET", Path)).Bytes;
         cluster.Script = request => request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Write }
             ? new ErrorReply(ServerErrorKind.Refused, "not this state") : null;
-        Assert.Equal((500, "failed to restore from snapshot: not this state"), await RestoreAsync(api, archive));
+        Assert.Equal((500, "failed to restore from snapshot: not this state"), await api.RestoreAsync(archive));
         Assert.Equal(
             [RestoreVerb.Begin, RestoreVerb.Write, RestoreVerb.Abandon],
             cluster.Requests.OfType<RestoreSnapshotRequest>().Select(request => request.Step.Verb));
@@ -92,7 +91,7 @@ public sealed class SnapshotArchiveTests
         byte[] archive = (await api.SendAsync("GET", Path)).Bytes;
         cluster.Script = request => request is RestoreSnapshotRequest restore && restore.Step.Verb == verb
             ? new ErrorReply(ServerErrorKind.OutcomeUnknown, "outcome unknown: it is gone") : null;
-        Assert.Equal((500, text), await RestoreAsync(api, archive));
+        Assert.Equal((500, text), await api.RestoreAsync(archive));
     }
 
     [Fact]
@@ -110,22 +109,10 @@ public sealed class SnapshotArchiveTests
 
     private static async Task RequireRefusedAsync(ApiServer api, byte[] archive, string what)
     {
-        (int status, string text) = await RestoreAsync(api, archive);
+        (int status, string text) = await api.RestoreAsync(archive);
         Assert.True(
             status == 500 && text.StartsWith("failed to restore from snapshot: ", StringComparison.Ordinal)
             && !text.Contains('\n', StringComparison.Ordinal),
             $"{what}: {status} {text}");
-    }
-
-    private static async Task<(int Status, string Text)> RestoreAsync(ApiServer api, byte[] archive, string? digest = null)
-    {
-        using HttpRequestMessage request = new(HttpMethod.Put, Path) { Content = new ByteArrayContent(archive) };
-        if (digest is not null)
-        {
-            request.Headers.Add("Digest", digest);
-        }
-
-        Reply reply = await api.SendAsync(request);
-        return (reply.Status, reply.Text);
     }
 }

@@ -125,7 +125,7 @@ public sealed class HttpsTests : IDisposable
         WebApplication web = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0", builder =>
         {
             builder.Services.Configure<OperatorApiOptions>(api => api.Certificates = certificates);
-            builder.Logging.AddProvider(new Provider(_logger));
+            builder.Logging.AddProvider(_logger.AsProvider(typeof(OperatorWebHost).FullName!));
         });
         await web.StartAsync();
         return web;
@@ -136,16 +136,5 @@ public sealed class HttpsTests : IDisposable
         SslClientAuthenticationOptions options = _authority.Trusted("127.0.0.1");
         options.ClientCertificates = certificate is null ? null : [certificate];
         return new(new SocketsHttpHandler { SslOptions = options });
-    }
-
-    private sealed class Provider(ILogger logger) : ILoggerProvider
-    {
-        public ILogger CreateLogger(string categoryName) => categoryName == typeof(OperatorWebHost).FullName
-            ? logger
-            : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
-
-        public void Dispose()
-        {
-        }
     }
 }

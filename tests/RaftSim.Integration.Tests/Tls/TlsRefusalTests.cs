@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -72,24 +71,14 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     public async Task Plain_text_is_refused_without_a_flood()
     {
         int attempts = 0;
-        TaskCompletionSource tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, _ => Count(), _dialer);
+        await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, _ => Interlocked.Increment(ref attempts), _dialer);
         plain.Start();
-        await using Timer again = new(_ => plain.TrySend(Message()), null, 0, 1);
-        await tried.Task.DefaultTimeout();
+        await Repeat.UntilAsync(() => plain.TrySend(Pings.To(_server.Address)), () => Volatile.Read(ref attempts) >= 20);
 
         Assert.Contains("it accepts only connections with TLS", Assert.Single(_dialer.Lines), StringComparison.Ordinal);
         Assert.EndsWith(
             ": the other side does not use TLS, which this server requires",
             Assert.Single(_logger.Lines), StringComparison.Ordinal);
-
-        void Count()
-        {
-            if (Interlocked.Increment(ref attempts) == 20)
-            {
-                tried.SetResult();
-            }
-        }
     }
 
     // The same for a server with TLS that meets one without.
@@ -98,7 +87,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
     {
         await using TcpTransport plain = new(TcpHarness.Defaults, _ => { }, logger: _dialer);
         plain.Start();
-        Assert.True(_server.TrySend(Message() with { ToAddress = plain.Address }));
+        Assert.True(_server.TrySend(Pings.To(plain.Address)));
         Assert.Contains("TLS failed", await _logger.LineWithAsync("Cannot reach"), StringComparison.Ordinal);
         Assert.Contains(
             "uses TLS, for which this server has no certificate", await _dialer.LineWithAsync("Closed a connection"),
@@ -114,16 +103,6 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         Assert.Contains("it sent no data", await _logger.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
     }
 
-    private Envelope Message() => new()
-    {
-        From = new("sender"),
-        FromDisk = default,
-        FromAddress = new("127.0.0.1:1"),
-        ToAddress = _server.Address,
-        Lane = Lane.Control,
-        Message = ServerMessage.Of(new StatsRequest(1)),
-    };
-
     // Sends a message with this certificate. It arrives, or both sides say why not.
     private async Task SendAsync(TlsOptions options, string? reason)
     {
@@ -131,7 +110,7 @@ public sealed class TlsRefusalTests : IAsyncLifetime, IAsyncDisposable
         using TlsCertificates certificates = TlsCertificates.Open(options);
         await using TcpTransport other = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { }, logger: _dialer);
         other.Start();
-        Assert.True(other.TrySend(Message()));
+        Assert.True(other.TrySend(Pings.To(_server.Address)));
         if (reason is null)
         {
             Assert.Equal("sender", (await _received.Task.DefaultTimeout()).From.Value);

@@ -1,8 +1,8 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Tls;
 
@@ -98,9 +98,10 @@ public sealed class TlsReloadTests : IDisposable
     {
         TlsOptions options = _authority.Issue();
         using TlsCertificates certificates = Open(options);
-        Arrivals arrivals = new();
+        ConcurrentQueue<ulong> rounds = new();
         await using TcpTransport a = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { });
-        await using TcpTransport b = new(TcpHarness.Defaults with { Certificates = certificates }, arrivals.Take);
+        await using TcpTransport b =
+            new(TcpHarness.Defaults with { Certificates = certificates }, envelope => rounds.Enqueue(Pings.RoundOf(envelope)));
         a.Start();
         b.Start();
         using StopSignal ended = new();
@@ -108,41 +109,39 @@ public sealed class TlsReloadTests : IDisposable
         {
             for (ulong round = 1; !ended.IsSet;)
             {
-                round += a.TrySend(Message(b.Address, round)) ? 1UL : 0;
+                round += a.TrySend(Pings.To(b.Address, round)) ? 1UL : 0;
             }
         });
-        await arrivals.MoreAsync(1_000);
+        await MoreArriveAsync();
 
         using TestAuthority next = new("next authority");
         next.Write(options);
         await File.WriteAllTextAsync(options.CaFile, await File.ReadAllTextAsync(next.CaFile));
         _time.Pass(2);
         Assert.StartsWith("Information: Reloaded ", Assert.Single(_logger.Lines), StringComparison.Ordinal);
-        await arrivals.MoreAsync(1_000);
+        await MoreArriveAsync();
 
         // New connections use the new certificates: this one trusts only the new authority.
         using TlsCertificates renewed = TlsCertificates.Open(options);
         await using TcpTransport c = new(TcpHarness.Defaults with { Certificates = renewed }, _ => { });
         c.Start();
-        Assert.True(c.TrySend(Message(b.Address, 0)));
-        await arrivals.Other.DefaultTimeout();
-        await arrivals.MoreAsync(1_000);
+        Assert.True(c.TrySend(Pings.To(b.Address, round: 0)));
+        await Wait.UntilAsync(() => rounds.Contains(0UL));
+        await MoreArriveAsync();
         ended.Set();
         await sending;
-        Assert.Equal(0UL, arrivals.Missing);
+        ulong[] fromFirst = [.. rounds.Where(static round => round != 0)];
+        Assert.Equal(Enumerable.Range(1, fromFirst.Length).Select(static round => (ulong)round), fromFirst);
+
+        Task MoreArriveAsync()
+        {
+            int goal = rounds.Count + 1_000;
+            return Wait.UntilAsync(() => rounds.Count >= goal);
+        }
     }
 
-    private static Envelope Message(ServerAddress to, ulong round) => new()
-    {
-        From = new("a"),
-        FromDisk = default,
-        FromAddress = new("127.0.0.1:1"),
-        ToAddress = to,
-        Lane = Lane.Control,
-        Message = ServerMessage.Of(new StatsRequest(round)),
-    };
-
-    private TlsCertificates Open(TlsOptions options) => TlsCertificates.Open(options, loggers: new Factory(_logger), time: _time);
+    private TlsCertificates Open(TlsOptions options) =>
+        TlsCertificates.Open(options, loggers: new LoggerFactory([_logger.AsProvider()]), time: _time);
 
     // Runs the periodic check once for each step, however long the step is.
     private sealed class CheckTime : TimeProvider
@@ -164,61 +163,6 @@ public sealed class TlsReloadTests : IDisposable
             {
                 _now += pause ?? TimeSpan.FromSeconds(5);
                 _check();
-            }
-        }
-    }
-
-    private sealed class Factory(ILogger logger) : ILoggerFactory
-    {
-        public ILogger CreateLogger(string categoryName) => logger;
-
-        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
-
-        public void Dispose()
-        {
-        }
-    }
-
-    // Counts messages with the numbers 1, 2, 3 and so on. The number 0 is for messages of other servers.
-    private sealed class Arrivals
-    {
-        private readonly Lock _gate = new();
-        private readonly TaskCompletionSource _other = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private ulong _last;
-        private ulong _goal = ulong.MaxValue;
-
-        public ulong Missing { get; private set; }
-
-        public Task Other => _other.Task;
-
-        public Task MoreAsync(ulong count)
-        {
-            lock (_gate)
-            {
-                _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                _goal = _last + count;
-                return _reached.Task.DefaultTimeout();
-            }
-        }
-
-        public void Take(Envelope envelope)
-        {
-            ulong round = ((StatsRequest)envelope.Message.Body!).Round;
-            lock (_gate)
-            {
-                if (round == 0)
-                {
-                    _other.SetResult();
-                    return;
-                }
-
-                Missing += round - _last - 1;
-                _last = round;
-                if (round >= _goal)
-                {
-                    _reached.TrySetResult();
-                }
             }
         }
     }

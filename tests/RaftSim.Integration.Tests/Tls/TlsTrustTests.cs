@@ -5,11 +5,9 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Tls;
 
@@ -239,15 +237,7 @@ public sealed class TlsTrustTests : IDisposable
         await using TcpTransport other = new(TcpHarness.Defaults with { Certificates = certificates }, _ => { });
         one.Start();
         other.Start();
-        Assert.True(other.TrySend(new()
-        {
-            From = new("other"),
-            FromDisk = default,
-            FromAddress = other.Address,
-            ToAddress = one.Address,
-            Lane = Lane.Control,
-            Message = ServerMessage.Of(new StatsRequest(1)),
-        }));
+        Assert.True(other.TrySend(Pings.To(one.Address)));
         await received.Task.DefaultTimeout();
 
         await using WebApplication api = await ServeAsync(certificates);

@@ -9,8 +9,6 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests the keepalives through a proxy, whose own TCP stack acknowledges everything.</summary>
 public sealed class DeadPeerTests
 {
-    private static readonly ServerMessage _small = ServerMessage.Of(new StatsRequest(1));
-
     [Fact]
     public async Task Every_lane_and_both_ends_of_a_stream_detect_a_silent_path()
     {
@@ -21,7 +19,7 @@ public sealed class DeadPeerTests
         using TcpProxy proxy = new(b.Address);
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
         SendOnEveryLane(a, proxy);
-        Assert.True(await world.RunUntilAsync(() => b.Count == 3));
+        await Wait.UntilAsync(() => b.Count == 3);
 
         proxy.Silence();
 
@@ -30,7 +28,7 @@ public sealed class DeadPeerTests
         await Assert.ThrowsAsync<IOException>(() => outgoing.ReadAsync(new byte[1]).AsTask().DefaultTimeout());
         await Assert.ThrowsAsync<IOException>(() => incoming.ReadAsync(new byte[1]).AsTask().DefaultTimeout());
         SendOnEveryLane(a, proxy);
-        Assert.True(await world.RunUntilAsync(() => b.Count == 6));
+        await Wait.UntilAsync(() => b.Count == 6);
     }
 
     // The message takes twice the timeout. Meanwhile the other connections are idle, and nobody reads the stream.
@@ -44,15 +42,14 @@ public sealed class DeadPeerTests
         using TcpProxy proxy = new(b.Address) { BytesPerSecond = 100_000, IdleTimeout = TimeSpan.FromSeconds(4) };
         (Stream outgoing, Stream incoming) = await OpenStreamAsync(a, b, proxy);
         SendOnEveryLane(a, proxy);
-        ForwardedRequest large = new(new(a.Id, 1, 1), new ProposeRequest(new byte[1_000_000])) { Term = new(1) };
 
-        Assert.True(a.Send(proxy.Address, b.Id, Lane.Bulk, ServerMessage.Of(large)));
+        Assert.True(a.Send(proxy.Address, b.Id, Lane.Bulk, Pings.Large(1_000_000)));
 
-        Assert.True(await world.RunUntilAsync(() => b.Count == 4));
+        await Wait.UntilAsync(() => b.Count == 4);
         SendOnEveryLane(a, proxy);
         await outgoing.WriteAsync(new byte[] { 7 });
-        Assert.Equal(7, await TestBed.OnThreadAsync(incoming.ReadByte));
-        Assert.True(await world.RunUntilAsync(() => b.Count == 7));
+        Assert.Equal(7, await TestBed.OnThreadAsync(incoming.ReadByte).DefaultTimeout());
+        await Wait.UntilAsync(() => b.Count == 7);
         Assert.True(proxy.Connections == 4, string.Join('\n', log.Lines));
     }
 
@@ -81,7 +78,7 @@ public sealed class DeadPeerTests
         await using TcpHarness world = new();
         TransportEndpoint a = await world.StartAsync();
         using RawListener old = new();
-        Assert.True(a.Send(old.Address, default, Lane.Control, _small));
+        Assert.True(a.Send(old.Address, default, Lane.Control, Pings.Small()));
         using RawPeer refused = await old.AcceptAsync();
         Assert.Equal("RaftSim 2 control\n", await refused.ReadAsync());
         await refused.SendAsync("RaftSim 1 refused\n");
@@ -111,10 +108,7 @@ public sealed class DeadPeerTests
         TransportEndpoint a = await world.StartAsync();
         for (int reload = 0; reload < 20; reload++)
         {
-            Task<RawPeer> accepting = proxy.AcceptAsync();
-            Assert.True(await world.RunUntilAsync(
-                () => accepting.IsCompleted, () => a.Send(proxy.Address, default, Lane.Bulk, _small)));
-            using RawPeer lane = await accepting;
+            using RawPeer lane = await proxy.AcceptAsync(() => a.Send(proxy.Address, default, Lane.Bulk, Pings.Small()));
             await lane.ReadAsync();
             await lane.SendAsync("RaftSim 2 ok\n");
             await lane.ReadAsync();
@@ -138,13 +132,13 @@ public sealed class DeadPeerTests
     }
 
     private static void SendOnEveryLane(TransportEndpoint from, TcpProxy to) =>
-        AssertEach(Enum.GetValues<Lane>(), lane => Assert.True(from.Send(to.Address, default, lane, _small)));
+        AssertEach(Enum.GetValues<Lane>(), lane => Assert.True(from.Send(to.Address, default, lane, Pings.Small())));
 
     private static async Task<(Stream Outgoing, Stream Incoming)> OpenStreamAsync(
         TransportEndpoint from, TransportEndpoint to, TcpProxy proxy)
     {
         TaskCompletionSource<Stream> accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
         ((IStreamTransport)to.Transport!).TakeStreams(accepted.SetResult);
-        return (await ((IStreamTransport)from.Transport!).OpenStreamAsync(proxy.Address), await accepted.Task);
+        return (await ((IStreamTransport)from.Transport!).OpenStreamAsync(proxy.Address), await accepted.Task.DefaultTimeout());
     }
 }

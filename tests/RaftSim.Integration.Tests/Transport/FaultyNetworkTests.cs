@@ -33,7 +33,7 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
         TaskCompletionSource<Stream> accepted = new();
         ((IStreamTransport)b.Transport!).TakeStreams(accepted.SetResult);
         await using Stream near = await ((IStreamTransport)a.Transport!).OpenStreamAsync(b.Address);
-        await using Stream far = await accepted.Task;
+        await using Stream far = await accepted.Task.DefaultTimeout();
         _network.Link(a.Address, b.Address).Block();
 
         await near.WriteAsync(new byte[] { 1 });
@@ -43,7 +43,7 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
 
         Assert.False(stalled.IsCompleted);
         _network.Heal();
-        await stalled.WaitAsync(TransportHarness.Timeout);
+        await stalled.DefaultTimeout();
     }
 
     [Fact]
@@ -67,29 +67,9 @@ public sealed class FaultyNetworkTests : StreamTransportConformance
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
         _network.Wrap(address, TestTransports.Loopback(address, received));
 
-    private async Task<ulong[]> RoundsUntilAsync(TransportEndpoint receiver, ulong last)
+    private static async Task<ulong[]> RoundsUntilAsync(TransportEndpoint receiver, ulong last)
     {
-        Assert.True(await RunUntilAsync(() => Rounds(receiver).Contains(last)));
+        await Wait.UntilAsync(() => Rounds(receiver).Contains(last));
         return Rounds(receiver);
-    }
-}
-
-/// <summary>The contract allows a transport to accept a message, and drop it.</summary>
-public sealed class DroppingTransportTests : TransportConformance
-{
-    private readonly LoopbackHub _hub = new() { QueueMessagesMax = 600 };
-
-    protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
-        new DroppingTransport(_hub.Connect(address, received));
-
-    private sealed class DroppingTransport(LoopbackTransport inner) : ITransport, IAsyncDisposable
-    {
-        public bool TrySend(in Envelope envelope)
-        {
-            _ = inner.TrySend(envelope);
-            return true;
-        }
-
-        public ValueTask DisposeAsync() => inner.DisposeAsync();
     }
 }

@@ -82,7 +82,7 @@ public sealed class FlawedTransportTests
         suite.Watchdog.LimitOf = static _ => TimeSpan.FromMilliseconds(300);
         await Assert.ThrowsAsync<ConformanceException>(suite.Message_to_oneself_arrives);
 
-        Assert.Null(await Record.ExceptionAsync(() => suite.DisposeAsync().WaitAsync(TransportHarness.Timeout)));
+        await suite.DisposeAsync().DefaultTimeout();
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Http;
@@ -27,21 +28,20 @@ public sealed class LegacySecretTests
     [InlineData(Engines.DotNext)]
     public async Task An_upgraded_cluster_neither_accepts_nor_sends_it_even_after_a_restart(string engine)
     {
-        using TempDirectory directory = new();
-        await using WebHosts hosts = new(engine: engine);
-        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
-        await hosts.StartAsync(0, stored);
+        await using WebHosts hosts = new(engine: engine, usesDisk: true);
+        await hosts.StartAsync(0);
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await PresentAsync(hosts, 0));
-        await hosts.StartAllAsync(stored);
-        await Wait.UntilAsync(() => NonEmpty(Directory.GetDirectories(directory.Path))
-            .All(static one => File.Exists(Path.Combine(one, "websocket-upgraded"))));
+        await hosts.StartAllAsync();
+        await Wait.UntilAsync(() => Enumerable.Range(0, 3)
+            .All(server => File.Exists(Path.Combine(hosts.DirectoryOf(server), "websocket-upgraded"))));
         AssertEach(
             await Task.WhenAll(Enumerable.Range(0, 3).Select(server => PresentAsync(hosts, server))),
             static status => Assert.Equal(HttpStatusCode.Forbidden, status));
 
+        await hosts.StabilizeAsync();
         await Task.WhenAll(Enumerable.Range(0, 3).Select(hosts.StopAsync));
         await using WebListener successor = await WebListener.StartAsync(hosts.PortOf(1));
-        await hosts.StartAsync(0, stored);
+        await hosts.StartAsync(0);
 
         Assert.Equal(HttpStatusCode.Forbidden, await PresentAsync(hosts, 0));
         await hosts.Log.LineWithAsync($"ws://{hosts.AddressOf(1)}/raft responds with status 403");
@@ -58,11 +58,9 @@ public sealed class LegacySecretTests
         await using WebListener peer = await WebListener.StartAsync(hosts.PortOf(1));
         await using WebListener joined = await WebListener.StartAsync(hosts.PortOf(2));
         await hosts.StartAsync(0);
-        Assert.Equal(
-            _credential,
-            (await Wait.UntilAsync(
-                peer.NextRequestAsync, static headers => headers.ContainsKey(WebSocketHeaders.LegacySecret)))
-                [WebSocketHeaders.LegacySecret]);
+        HeaderDictionary fallback =
+            await Wait.UntilAsync(peer.NextRequestAsync, static headers => headers.ContainsKey(WebSocketHeaders.LegacySecret));
+        Assert.Equal(_credential, fallback[WebSocketHeaders.LegacySecret]);
 
         _ = hosts.ServerOf(0).RequestAsync(new JoinRequest([hosts.AddressOf(2)]));
 

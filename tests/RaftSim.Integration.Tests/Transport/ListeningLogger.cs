@@ -1,68 +1,45 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace RaftSim.Integration.Tests.Transport;
 
-/// <summary>Keeps all log lines, and lets a test wait for one.</summary>
+/// <summary>Keeps all log lines, and adds the latest to the <see cref="TestReport"/>.</summary>
 internal sealed class ListeningLogger : ILogger
 {
-    private readonly Lock _gate = new();
-    private readonly List<string> _lines = [];
-    private readonly List<(string Part, TaskCompletionSource<string> Found)> _waiters = [];
+    private const int LinesReported = 20;
 
-    public IReadOnlyList<string> Lines
+    private readonly ConcurrentQueue<string> _lines = new();
+
+    public ListeningLogger() => TestReport.Current.Add(() => string.Join('\n', Lines.TakeLast(LinesReported)));
+
+    public IReadOnlyList<string> Lines => _lines.ToArray();
+
+    /// <summary>Returns the first line that contains a text, if there is one.</summary>
+    public string? Find(string part) => _lines.FirstOrDefault(line => line.Contains(part, StringComparison.Ordinal));
+
+    /// <summary>Waits for the first line that contains a text.</summary>
+    public async Task<string> LineWithAsync(string part)
     {
-        get
-        {
-            lock (_gate)
-            {
-                return [.. _lines];
-            }
-        }
+        await Wait.UntilAsync(() => Find(part) is not null, $"a log line with \"{part}\"");
+        return Find(part)!;
     }
 
-    /// <summary>Returns the first line that contains a text, or waits for it.</summary>
-    public Task<string> LineWithAsync(string part)
-    {
-        lock (_gate)
-        {
-            if (_lines.Find(line => line.Contains(part, StringComparison.Ordinal)) is { } known)
-            {
-                return Task.FromResult(known);
-            }
-
-            TaskCompletionSource<string> found = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiters.Add((part, found));
-            return found.Task.WaitAsync(TimeSpan.FromSeconds(60));
-        }
-    }
-
-    /// <summary>Returns a provider that gives this logger to every category.</summary>
-    public ILoggerProvider AsProvider() => new Provider(this);
+    /// <summary>Returns a provider that gives this logger to the categories with a prefix.</summary>
+    public ILoggerProvider AsProvider(string prefix = "") => new Provider(this, prefix);
 
     public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
     public bool IsEnabled(LogLevel logLevel) => true;
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-    {
-        string line = $"{logLevel}: {formatter(state, exception)}";
-        lock (_gate)
-        {
-            _lines.Add(line);
-            foreach ((string part, TaskCompletionSource<string> found) in _waiters)
-            {
-                if (line.Contains(part, StringComparison.Ordinal))
-                {
-                    found.TrySetResult(line);
-                }
-            }
-        }
-    }
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        _lines.Enqueue($"{logLevel}: {formatter(state, exception)}");
 
-    private sealed class Provider(ILogger logger) : ILoggerProvider
+    private sealed class Provider(ILogger logger, string prefix) : ILoggerProvider
     {
-        public ILogger CreateLogger(string categoryName) => logger;
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName.StartsWith(prefix, StringComparison.Ordinal) ? logger : NullLogger.Instance;
 
         public void Dispose() { }
     }

@@ -55,7 +55,7 @@ public sealed class PausedTransportTests
         await inHandshake.SendAsync("RaftSim 2 bulk\n");
         Assert.Equal("RaftSim 2 ok\n", await inHandshake.ReadAsync());
         await inFrame.SendAsync(frame[10..]);
-        Assert.True(await world.RunUntilAsync(() => a.Count == 1));
+        await Wait.UntilAsync(() => a.Count == 1);
         Assert.Empty(_log.Lines);
     }
 
@@ -91,7 +91,7 @@ public sealed class PausedTransportTests
 
     private static async Task<RawPeer> DialAsync(TransportEndpoint from, RawListener to)
     {
-        Assert.True(from.Send(to.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
+        Assert.True(from.Send(to.Address, default, Lane.Control, Pings.Small()));
         RawPeer peer = await to.AcceptAsync();
         Assert.Equal("RaftSim 2 control\n", await peer.ReadAsync());
         return peer;

@@ -38,21 +38,19 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     }
 
     /// <summary>Returns a valid message.</summary>
-    public static byte[] Body(ServerAddress to, ulong round, Lane lane = Lane.Control, ServerAddress? from = null)
+    public static byte[] Body(ServerAddress to, ulong round, ServerAddress? from = null)
     {
+        Envelope envelope = Pings.To(to, round);
         ArrayBufferWriter<byte> output = new();
-        WireCodec.Encode(
-            new()
-            {
-                From = new("raw"),
-                FromDisk = default,
-                FromAddress = from ?? new("127.0.0.1:1"),
-                ToAddress = to,
-                Lane = lane,
-                Message = ServerMessage.Of(new StatsRequest(round)),
-            },
-            output);
+        WireCodec.Encode(envelope with { FromAddress = from ?? envelope.FromAddress }, output);
         return output.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Reads the introduction of a server that has dialed, and accepts it without keepalives.</summary>
+    public async Task WelcomeAsync()
+    {
+        await ReadAsync();
+        await SendAsync("RaftSim 1 ok\n");
     }
 
     public Task SendAsync(string text) => SendAsync(Encoding.ASCII.GetBytes(text));
@@ -69,10 +67,9 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     public async Task<string> ReadAsync()
     {
         byte[] heard = new byte[256];
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
         try
         {
-            return Encoding.ASCII.GetString(heard, 0, await socket.ReceiveAsync(heard, limit.Token));
+            return Encoding.ASCII.GetString(heard, 0, await socket.ReceiveAsync(heard).DefaultTimeout());
         }
         catch (SocketException)
         {
@@ -95,14 +92,8 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     private async Task<byte[]> ReadExactlyAsync(int count)
     {
         byte[] bytes = new byte[count];
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
-        for (int read = 0; read < count;)
-        {
-            int more = await socket.ReceiveAsync(bytes.AsMemory(read), limit.Token);
-            Assert.NotEqual(0, more);
-            read += more;
-        }
-
+        await using NetworkStream stream = new(socket);
+        await stream.ReadExactlyAsync(bytes).AsTask().DefaultTimeout();
         return bytes;
     }
 }
@@ -120,10 +111,14 @@ internal sealed class RawListener : IDisposable
 
     public ServerAddress Address => new(_socket.LocalEndPoint!.ToString()!);
 
-    public async Task<RawPeer> AcceptAsync()
+    public async Task<RawPeer> AcceptAsync() => new(await _socket.AcceptAsync().DefaultTimeout());
+
+    /// <summary>Lets a server send until it dials, which a backoff may delay.</summary>
+    public async Task<RawPeer> AcceptAsync(Action send)
     {
-        using CancellationTokenSource limit = new(TimeSpan.FromSeconds(60));
-        return new(await _socket.AcceptAsync(limit.Token));
+        Task<RawPeer> accepting = AcceptAsync();
+        await Repeat.UntilAsync(send, () => accepting.IsCompleted);
+        return await accepting;
     }
 
     public void Dispose() => _socket.Dispose();

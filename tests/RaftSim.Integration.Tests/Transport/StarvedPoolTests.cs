@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
@@ -15,7 +16,6 @@ public sealed class StarvedPoolTests
     internal const string Argument = "starve-pool";
 
     private static readonly SemaphoreSlim _arrivals = new(0);
-    private static readonly ServerMessage _small = ServerMessage.Of(new StatsRequest(1));
     private static readonly TcpTransportOptions _options = TcpHarness.Defaults with { SystemTime = TimeProvider.System };
 
     [Fact]
@@ -129,17 +129,17 @@ public sealed class StarvedPoolTests
         TransportEndpoint sender = Start(options with { WriteTimeout = TimeSpan.FromSeconds(8) }, log);
         TransportEndpoint silent = Start(options with { WriteTimeout = TimeSpan.FromHours(1) });
         using RawListener blackHole = new();
-        Assert.True(Start(_options, log).Send(blackHole.Address, default, Lane.Control, _small));
+        Assert.True(Start(_options, log).Send(blackHole.Address, default, Lane.Control, Pings.Small()));
         silent.Block(Lane.Control);
         WaitUntil(
             () => log.Lines.Any(static line => line.EndsWith("no keepalive arrived for 8 s", StringComparison.Ordinal)),
-            retry: () => sender.Send(silent, Lane.Control, _small));
-        WaitUntil(() => log.Lines.Any(line => line.Contains($"Cannot reach {blackHole.Address}", StringComparison.Ordinal)));
+            retry: () => sender.Send(silent, Lane.Control, Pings.Small()));
+        WaitUntil(() => log.Find($"Cannot reach {blackHole.Address}") is not null);
 
         silent.Unblock();
         WaitUntil(
-            () => silent.Arrived.Any(static envelope => envelope.Message.Body is StatsRequest { Round: 2 }),
-            retry: () => sender.Send(silent, Lane.Control, ServerMessage.Of(new StatsRequest(2))));
+            () => silent.Arrived.Any(static envelope => Pings.RoundOf(envelope) == 2),
+            retry: () => sender.Send(silent, Lane.Control, Pings.Small(2)));
     }
 
     // Blocks the pool's only thread until the result is set.
@@ -168,13 +168,18 @@ public sealed class StarvedPoolTests
         return endpoint;
     }
 
-    // As TransportHarness.RunUntilAsync, which needs the thread pool.
-    private static void WaitUntil(Func<bool> condition, Action? retry = null)
+    // Wait needs the thread pool. The limit is shorter than its own, so that the test's process still gets the report.
+    private static void WaitUntil(
+        Func<bool> condition, Action? retry = null, [CallerArgumentExpression(nameof(condition))] string what = "")
     {
         long start = TimeProvider.System.GetTimestamp();
         while (!condition())
         {
-            Assert.True(TimeProvider.System.GetElapsedTime(start) < TransportHarness.Timeout, "the wait timed out");
+            if (TimeProvider.System.GetElapsedTime(start) > TransportHarness.Timeout)
+            {
+                throw new WaitTimeoutException($"timed out, waiting for: {what}\n{TestReport.Current.Describe()}");
+            }
+
             retry?.Invoke();
             _ = _arrivals.Wait(TransportHarness.RetryInterval);
         }

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Connections;
 using RaftSim.DotNext;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Transport;

@@ -116,8 +116,8 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
         newer[0] = 2;
         await peer.SendAsync([.. RawPeer.Frame(newer), .. RawPeer.Frame(newer)]);
         await peer.SendAsync(RawPeer.Frame(RawPeer.Body(_server.Address, round: 5)));
-        Assert.True(await _world.RunUntilAsync(() => _server.Count == 1));
-        Assert.Equal(5UL, ((StatsRequest)_server.Arrived[0].Message.Body!).Round);
+        await Wait.UntilAsync(() => _server.Count == 1);
+        Assert.Equal(5UL, Pings.RoundOf(_server.Arrived[0]));
         Assert.Single(_logger.Lines, line => line.Contains("format version 2 is newer than 1", StringComparison.Ordinal));
     }
 
@@ -135,7 +135,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
             await peer.SendAsync([one]);
         }
 
-        Assert.True(await _world.RunUntilAsync(() => _server.Count == 2));
+        await Wait.UntilAsync(() => _server.Count == 2);
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
         using RawPeer peer = await RawPeer.IntroducedAsync(transport.BoundEndPoint);
         await peer.SendAsync(RawPeer.Frame(RawPeer.Body(transport.Address, round: 1)));
         Assert.Equal("", await peer.ReadAsync());
-        _ = await _logger.LineWithAsync("The receiver failed");
+        await _logger.LineWithAsync("The receiver failed");
         using RawPeer again = await RawPeer.IntroducedAsync(transport.BoundEndPoint);
     }
 
@@ -166,7 +166,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
     {
         int before = _server.Count;
         TransportEndpoint other = await _world.StartAsync();
-        Assert.True(other.Send(_server, Lane.Control, ServerMessage.Of(new StatsRequest(9))));
-        Assert.True(await _world.RunUntilAsync(() => _server.Count == before + 1));
+        Assert.True(other.Send(_server, Lane.Control, Pings.Small(9)));
+        await Wait.UntilAsync(() => _server.Count == before + 1);
     }
 }

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
@@ -16,6 +16,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     private readonly FakeTimeProvider _time = new();
     private readonly TcpHarness _world = new();
     private readonly List<RawPeer> _peers = [];
+    private readonly ConcurrentQueue<Envelope> _arrived = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -31,9 +32,7 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Incomplete_frames_of_unverified_peers_are_evicted_for_those_of_servers()
     {
-        TaskCompletionSource<Envelope> received = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport server = Start(
-            TcpHarness.Defaults with { IncomingFrameBytesMax = Limits.MessageBytesMax }, received.SetResult);
+        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingFrameBytesMax = Limits.MessageBytesMax });
         RawPeer first = await IntroduceAsync(server);
         await first.SendAsync(Beginning(Limits.MessageBytesMax, sent: 9 << 20));
         RawPeer second = await IntroduceAsync(server);
@@ -42,20 +41,18 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         Assert.Contains("incomplete frame", await _logger.LineWithAsync("Closed a connection"));
 
         TransportEndpoint other = await _world.StartAsync();
-        ServerMessage large = ServerMessage.Of(new ForwardedRequest(
-            new(other.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
-        Assert.True(other.Send(server.Address, default, Lane.Bulk, large));
-        Assert.Equal(other.Id, (await received.Task.DefaultTimeout()).From);
+        Assert.True(other.Send(server.Address, default, Lane.Bulk, Pings.Large()));
+        await Wait.UntilAsync(() => !_arrived.IsEmpty);
+        Assert.Equal(other.Id, Assert.Single(_arrived).From);
     }
 
     [Fact]
     public async Task An_incomplete_frame_times_out_and_ends_the_connection()
     {
-        TaskCompletionSource arrived = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using TcpTransport server = Start(TcpHarness.Defaults, _ => arrived.TrySetResult());
+        await using TcpTransport server = Start(TcpHarness.Defaults);
         RawPeer peer = await IntroduceAsync(server);
         await peer.SendAsync([.. RawPeer.Frame(RawPeer.Body(server.Address, round: 1)), .. Beginning(length: 100, sent: 50)]);
-        await arrived.Task.DefaultTimeout();
+        await Wait.UntilAsync(() => !_arrived.IsEmpty);
         await EndsAsync(peer);
         Assert.Contains("did not arrive within 10 s", await _logger.LineWithAsync("Closed a connection"));
     }
@@ -73,13 +70,11 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Connection_of_a_quiet_server_stays()
     {
-        SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Defaults, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults);
         RawPeer peer = await IntroduceAsync(server);
-        for (ulong round = 1; round <= 2; round++)
+        for (int round = 0; round < 2; round++)
         {
-            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round)));
-            await arrivals.WaitAsync().DefaultTimeout();
+            await DeliverAsync(peer, server);
             for (int minutes = 0; minutes < 200; minutes++)
             {
                 _time.Advance(TimeSpan.FromMinutes(1));
@@ -92,33 +87,26 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task Unverified_peers_never_lock_out_a_server()
     {
-        SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 8 }, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 8 });
         RawPeer early = await IntroduceAsync(server);
-        await early.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-        await arrivals.WaitAsync().DefaultTimeout();
+        await DeliverAsync(early, server);
         for (int peers = 0; peers < 30; peers++)
         {
             _ = await IntroduceAsync(server);
         }
 
-        foreach (RawPeer peer in (RawPeer[])[early, await IntroduceAsync(server)])
-        {
-            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 2)));
-            await arrivals.WaitAsync().DefaultTimeout();
-        }
+        RawPeer late = await IntroduceAsync(server);
+        await DeliverAsync(early, server);
+        await DeliverAsync(late, server);
     }
 
     [Fact]
     public async Task Silent_connections_are_evicted_for_new_ones()
     {
-        SemaphoreSlim arrivals = new(0);
-        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 4 }, _ => arrivals.Release());
+        await using TcpTransport server = Start(TcpHarness.Defaults with { IncomingMax = 4 });
         for (int connections = 0; connections < 12; connections++)
         {
-            RawPeer peer = await IntroduceAsync(server);
-            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
-            await arrivals.WaitAsync().DefaultTimeout();
+            await DeliverAsync(await IntroduceAsync(server), server);
         }
     }
 
@@ -136,9 +124,8 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         });
         _ = await IntroduceAsync(server);
         TransportEndpoint other = await _world.StartAsync();
-        Assert.True(await _world.RunUntilAsync(
-            () => onThread.Task.IsCompleted,
-            () => other.Send(server.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1)))));
+        await Repeat.UntilAsync(
+            () => other.Send(server.Address, default, Lane.Control, Pings.Small()), () => onThread.Task.IsCompleted);
     }
 
     [Fact]
@@ -169,10 +156,10 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         TransportEndpoint other = await _world.StartAsync();
         for (int wrong = 0; wrong < 10; wrong++)
         {
-            _ = sender.TrySend(Message(LoopbackAddresses.Next()));
+            _ = sender.TrySend(Pings.To(LoopbackAddresses.Next()));
         }
 
-        Assert.True(await _world.RunUntilAsync(() => other.Count > 0, () => sender.TrySend(Message(other.Address))));
+        await Repeat.UntilAsync(() => sender.TrySend(Pings.To(other.Address)), () => other.Count > 0);
     }
 
     [Fact]
@@ -196,19 +183,9 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         return bytes;
     }
 
-    private static Envelope Message(ServerAddress to) => new()
-    {
-        From = new("a"),
-        FromDisk = default,
-        FromAddress = new("127.0.0.1:1"),
-        ToAddress = to,
-        Lane = Lane.Control,
-        Message = ServerMessage.Of(new StatsRequest(1)),
-    };
-
     private TcpTransport Start(TcpTransportOptions options, Action<Envelope>? received = null)
     {
-        TcpTransport transport = new(options, received ?? (_ => { }), logger: _logger, time: _time);
+        TcpTransport transport = new(options, received ?? _arrived.Enqueue, logger: _logger, time: _time);
         transport.Start();
         return transport;
     }
@@ -225,11 +202,18 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
         return _peers[^1];
     }
 
+    private async Task DeliverAsync(RawPeer peer, TcpTransport server)
+    {
+        int before = _arrived.Count;
+        await peer.SendAsync(RawPeer.Frame(RawPeer.Body(server.Address, round: 1)));
+        await Wait.UntilAsync(() => _arrived.Count > before);
+    }
+
     // Lets time advance until the server closes the connection.
     private async Task EndsAsync(RawPeer peer)
     {
         Task<string> hearing = peer.ReadAsync();
-        Assert.True(await _world.RunUntilAsync(() => hearing.IsCompleted, () => _time.Advance(Step)));
+        await Repeat.UntilAsync(() => _time.Advance(Step), () => hearing.IsCompleted);
         Assert.Equal("", await hearing);
     }
 }

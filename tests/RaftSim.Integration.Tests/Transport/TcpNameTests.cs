@@ -35,7 +35,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         using RawListener stale = new(new IPEndPoint(new IPAddress(neighbour), good.Port));
         await using TcpTransport sender = Start(() => Task.FromResult<IPAddress[]>([new IPAddress(neighbour), good.Address]));
         ServerAddress name = new($"server.example:{good.Port}");
-        Assert.True(sender.TrySend(Message(name, Lane.Control)));
+        Assert.True(sender.TrySend(Pings.To(name)));
         using RawPeer peer = await stale.AcceptAsync();
         Assert.Equal("RaftSim 2 control\n", await peer.ReadAsync());
         await peer.SendAsync(result);
@@ -44,13 +44,13 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
             _time.Advance(ConnectTimeout / 2);
         }
 
-        Assert.True(await _world.RunUntilAsync(() => server.Count == 1));
+        await Wait.UntilAsync(() => server.Count == 1);
 
         Task<RawPeer> again = stale.AcceptAsync();
-        Assert.True(sender.TrySend(Message(name, Lane.Bulk)));
-        Assert.True(await _world.RunUntilAsync(() => server.Count == 2));
+        Assert.True(sender.TrySend(Pings.To(name, lane: Lane.Bulk)));
+        await Wait.UntilAsync(() => server.Count == 2);
         Assert.False(again.IsCompleted);
-        Assert.DoesNotContain(_logger.Lines, line => line.Contains("Cannot reach", StringComparison.Ordinal));
+        Assert.DoesNotContain(_logger.Lines, static line => line.StartsWith("Warning", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         int port = IPEndPoint.Parse(mute.Address.Value).Port;
         await using TcpTransport sender = Start(
             () => Task.FromResult<IPAddress[]>([IPAddress.Loopback, IPAddress.Parse("127.0.0.2")]));
-        Assert.True(sender.TrySend(Message(new($"server.example:{port}"), Lane.Control)));
+        Assert.True(sender.TrySend(Pings.To(new($"server.example:{port}"))));
         using RawPeer peer = await mute.AcceptAsync();
         Assert.Equal("RaftSim 2 control\n", await peer.ReadAsync());
         _time.Advance(ConnectTimeout / 2);
@@ -82,26 +82,16 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
             return lookup.Task;
         });
         ServerAddress name = new($"server.example:{good.Port}");
-        Assert.True(sender.TrySend(Message(name, Lane.Control)));
-        Assert.True(await lookups.WaitAsync(TimeSpan.FromSeconds(60)));
+        Assert.True(sender.TrySend(Pings.To(name)));
+        await lookups.WaitAsync().DefaultTimeout();
         _time.Advance(ConnectTimeout);
         Assert.Contains("its name was not resolved within 2s", await _logger.LineWithAsync("Cannot reach"));
         lookup.SetResult([good.Address]);
         _time.Advance(TcpHarness.Defaults.BackoffMax);
-        Assert.True(sender.TrySend(Message(name, Lane.Control)));
-        Assert.True(await _world.RunUntilAsync(() => server.Count == 1));
+        Assert.True(sender.TrySend(Pings.To(name)));
+        await Wait.UntilAsync(() => server.Count == 1);
         Assert.Equal(0, lookups.CurrentCount);
     }
-
-    private static Envelope Message(ServerAddress to, Lane lane) => new()
-    {
-        From = new("a"),
-        FromDisk = default,
-        FromAddress = new("127.0.0.1:1"),
-        ToAddress = to,
-        Lane = lane,
-        Message = ServerMessage.Of(new StatsRequest(1)),
-    };
 
     private TcpTransport Start(Func<Task<IPAddress[]>> resolve)
     {

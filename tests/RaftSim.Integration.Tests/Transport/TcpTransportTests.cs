@@ -37,14 +37,14 @@ public sealed class TcpTransportTests
     public async Task Sending_before_the_start_and_after_the_end_is_refused()
     {
         TcpTransport transport = new(TcpHarness.Defaults, _ => { });
-        Assert.False(transport.TrySend(Message(new("127.0.0.1:1"))));
+        Assert.False(transport.TrySend(Pings.To(new("127.0.0.1:1"))));
         transport.Start();
         ServerAddress self = transport.Address;
-        Assert.True(transport.TrySend(Message(self)));
+        Assert.True(transport.TrySend(Pings.To(self)));
         await transport.DisposeAsync();
         await transport.DisposeAsync();
-        Assert.False(transport.TrySend(Message(self)));
-        Assert.False(transport.TrySend(Message(new("127.0.0.1:1"))));
+        Assert.False(transport.TrySend(Pings.To(self)));
+        Assert.False(transport.TrySend(Pings.To(new("127.0.0.1:1"))));
     }
 
     [Fact]
@@ -55,10 +55,10 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         TransportEndpoint b = await world.StartAsync();
         Assert.False(a.Send(b, Lane.Control, ServerMessage.Of(default(RaftMessage))));
-        Assert.False(a.Send(b, (Lane)9, ServerMessage.Of(new StatsRequest(1))));
-        _ = await logger.LineWithAsync("cannot be written");
-        Assert.True(a.Send(b, Lane.Control, ServerMessage.Of(new StatsRequest(2))));
-        Assert.True(await world.RunUntilAsync(() => b.Count == 1));
+        Assert.False(a.Send(b, (Lane)9, Pings.Small()));
+        await logger.LineWithAsync("cannot be written");
+        Assert.True(a.Send(b, Lane.Control, Pings.Small(2)));
+        await Wait.UntilAsync(() => b.Count == 1);
     }
 
     [Fact]
@@ -72,12 +72,11 @@ public sealed class TcpTransportTests
         await using TcpTransport a = new(
             TcpHarness.Defaults, _ => { }, address => Interlocked.Add(ref reports, address == b.Address ? 1 : 100), logger);
         a.Start();
-        Assert.True(await world.RunUntilAsync(
-            () => Volatile.Read(ref reports) >= 3, () => a.TrySend(Message(b.Address))));
+        await Repeat.UntilAsync(() => a.TrySend(Pings.To(b.Address)), () => Volatile.Read(ref reports) >= 3);
         Assert.InRange(Volatile.Read(ref reports), 3, 99);
         await world.OpenAsync(b);
-        Assert.True(await world.RunUntilAsync(() => b.Count >= 1, () => a.TrySend(Message(b.Address))));
-        _ = await logger.LineWithAsync($"Information: Reached {b.Address} again");
+        await Repeat.UntilAsync(() => a.TrySend(Pings.To(b.Address)), () => b.Count >= 1);
+        await logger.LineWithAsync($"Information: Reached {b.Address} again");
         Assert.Single(logger.Lines, line => line.StartsWith("Warning: Cannot reach", StringComparison.Ordinal));
     }
 
@@ -90,7 +89,7 @@ public sealed class TcpTransportTests
         await TransportHarness.CloseAsync(b);
         await using TcpTransport a = new(TcpHarness.Defaults, _ => { }, _ => { }, logger);
         a.Start();
-        Assert.True(await world.RunUntilAsync(() => logger.Lines.Any(IsWarning), () => a.TrySend(Message(b.Address))));
+        await Repeat.UntilAsync(() => a.TrySend(Pings.To(b.Address)), () => logger.Lines.Any(IsWarning));
 
         using RawListener other = new(IPEndPoint.Parse(b.Address.Value));
         _ = Task.Run(async () =>
@@ -101,8 +100,7 @@ public sealed class TcpTransportTests
                 await caller.SendAsync("220 another program\r\n");
             }
         });
-        Assert.True(await world.RunUntilAsync(
-            () => logger.Lines.Where(IsWarning).Distinct().Count() > 1, () => a.TrySend(Message(b.Address))));
+        await Repeat.UntilAsync(() => a.TrySend(Pings.To(b.Address)), () => logger.Lines.Where(IsWarning).Distinct().Count() > 1);
 
         static bool IsWarning(string line) => line.StartsWith("Warning: Cannot reach", StringComparison.Ordinal);
     }
@@ -114,22 +112,15 @@ public sealed class TcpTransportTests
         await using TcpHarness world = new();
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
-        Assert.True(a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
+        Assert.True(a.Send(listener.Address, default, Lane.Control, Pings.Small()));
         using (RawPeer first = await listener.AcceptAsync())
         {
             Assert.Equal("RaftSim 2 control\n", await first.ReadAsync());
         }
 
-        ulong round = 1;
-        Task<RawPeer> accepting = listener.AcceptAsync();
-        Assert.True(await world.RunUntilAsync(
-            () => accepting.IsCompleted,
-            () => a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(++round)))));
-        using RawPeer second = await accepting;
-        await second.ReadAsync();
-        await second.SendAsync("RaftSim 1 ok\n");
-        Envelope heard = await second.ReadFrameAsync();
-        Assert.NotEqual(1UL, ((StatsRequest)heard.Message.Body!).Round);
+        using RawPeer second = await listener.AcceptAsync(() => a.Send(listener.Address, default, Lane.Control, Pings.Small(2)));
+        await second.WelcomeAsync();
+        Assert.Equal(2UL, Pings.RoundOf(await second.ReadFrameAsync()));
     }
 
     [Fact]
@@ -139,16 +130,16 @@ public sealed class TcpTransportTests
         await using TcpHarness world = new(TcpHarness.Defaults with { BackoffMin = backoff, BackoffMax = backoff });
         TransportEndpoint leader = await world.StartAsync();
         TransportEndpoint follower = await world.StartAsync();
-        ServerMessage message = ServerMessage.Of(new StatsRequest(1));
+        ServerMessage message = Pings.Small();
         await TransportHarness.CloseAsync(follower);
-        Assert.True(await world.RunUntilAsync(() => !leader.Send(follower, Lane.Bulk, message), static () => { }));
+        await Wait.UntilAsync(() => !leader.Send(follower, Lane.Bulk, message));
 
         await world.OpenAsync(follower);
         Assert.True(follower.Send(leader, Lane.Control, message));
-        Assert.True(await world.RunUntilAsync(() => leader.Count == 1));
+        await Wait.UntilAsync(() => leader.Count == 1);
 
         Assert.True(leader.Send(follower, Lane.Bulk, message));
-        Assert.True(await world.RunUntilAsync(() => follower.Count == 1));
+        await Wait.UntilAsync(() => follower.Count == 1);
     }
 
     [Theory]
@@ -160,7 +151,7 @@ public sealed class TcpTransportTests
         await using TcpHarness world = new(logger: logger);
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
-        Assert.True(a.Send(listener.Address, default, Lane.Bulk, ServerMessage.Of(new StatsRequest(1))));
+        Assert.True(a.Send(listener.Address, default, Lane.Bulk, Pings.Small()));
         using RawPeer peer = await listener.AcceptAsync();
         Assert.Equal("RaftSim 2 bulk\n", await peer.ReadAsync());
         await peer.SendAsync(response);
@@ -175,17 +166,12 @@ public sealed class TcpTransportTests
             TcpHarness.Defaults with { WriteTimeout = TimeSpan.FromMilliseconds(200) }, logger);
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
-        ServerMessage large = ServerMessage.Of(new ForwardedRequest(
-            new(a.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
+        ServerMessage large = Pings.Large();
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, large));
         using RawPeer stuck = await listener.AcceptAsync();
-        await stuck.ReadAsync();
-        await stuck.SendAsync("RaftSim 1 ok\n");
-        Task<RawPeer> accepting = listener.AcceptAsync();
-        Assert.True(await world.RunUntilAsync(
-            () => accepting.IsCompleted, () => a.Send(listener.Address, default, Lane.Bulk, large)));
-        (await accepting).Dispose();
-        _ = await logger.LineWithAsync($"The Bulk connection to {listener.Address} ended");
+        await stuck.WelcomeAsync();
+        (await listener.AcceptAsync(() => a.Send(listener.Address, default, Lane.Bulk, large))).Dispose();
+        await logger.LineWithAsync($"The Bulk connection to {listener.Address} ended");
     }
 
     [Fact]
@@ -196,11 +182,9 @@ public sealed class TcpTransportTests
         TransportEndpoint b = await world.StartAsync();
         using TcpProxy relay = new(b.Address) { CorruptByte = 100 };
         ulong round = 0;
-        Assert.True(await world.RunUntilAsync(
-            () => b.Count >= 5,
-            () => a.Send(relay.Address, b.Id, Lane.Control, ServerMessage.Of(new StatsRequest(++round)))));
+        await Repeat.UntilAsync(() => a.Send(relay.Address, b.Id, Lane.Control, Pings.Small(++round)), () => b.Count >= 5);
         Assert.InRange(relay.Connections, 2, int.MaxValue);
-        ulong[] rounds = [.. b.Arrived.Select(envelope => ((StatsRequest)envelope.Message.Body!).Round)];
+        ulong[] rounds = [.. b.Arrived.Select(Pings.RoundOf)];
         Assert.Equal(rounds.Order().Distinct(), rounds);
         AssertEach(b.Arrived, envelope => Assert.Equal(a.Id, envelope.From));
     }
@@ -221,8 +205,8 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         TcpTransport transport = (TcpTransport)a.Transport!;
         ServerAddress name = new($"{host}:{transport.BoundEndPoint.Port}");
-        Assert.True(a.Send(name, a.Id, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
-        Assert.True(await world.RunUntilAsync(() => a.Count == 1));
+        Assert.True(a.Send(name, a.Id, Lane.Control, Pings.Small()));
+        await Wait.UntilAsync(() => a.Count == 1);
     }
 
     [Fact]
@@ -233,13 +217,9 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         for (int round = 0; round < 2; round++)
         {
-            Task<RawPeer> accepting = listener.AcceptAsync();
-            Assert.True(await world.RunUntilAsync(
-                () => accepting.IsCompleted,
-                () => a.Send(listener.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1)))));
-            using RawPeer server = await accepting;
-            await server.ReadAsync();
-            await server.SendAsync("RaftSim 1 ok\n");
+            using RawPeer server =
+                await listener.AcceptAsync(() => a.Send(listener.Address, default, Lane.Control, Pings.Small()));
+            await server.WelcomeAsync();
             while (await server.ReadAsync() != "")
             {
                 // Reads until the connection is closed.
@@ -255,18 +235,18 @@ public sealed class TcpTransportTests
         TransportEndpoint b = await world.StartAsync();
         foreach (Lane lane in Enum.GetValues<Lane>())
         {
-            Assert.True(a.Send(b, lane, ServerMessage.Of(new StatsRequest(1))));
-            Assert.True(b.Send(a, lane, ServerMessage.Of(new StatsRequest(1))));
+            Assert.True(a.Send(b, lane, Pings.Small()));
+            Assert.True(b.Send(a, lane, Pings.Small()));
         }
 
-        Assert.True(await world.RunUntilAsync(() => a.Count == 3 && b.Count == 3));
+        await Wait.UntilAsync(() => a.Count == 3 && b.Count == 3);
         TcpTransport transport = (TcpTransport)a.Transport!;
         using RawPeer peer = await RawPeer.IntroducedAsync(transport.BoundEndPoint);
         using RawPeer silent = await RawPeer.ConnectAsync(transport.BoundEndPoint);
         Assert.NotEqual(0, ThreadsOf(transport));
         await TransportHarness.CloseAsync(a);
         // A joined thread has ended for this process, but the system may list it for a moment longer.
-        Assert.True(await world.RunUntilAsync(() => ThreadsOf(transport) is null or 0, retry: () => { }));
+        await Wait.UntilAsync(() => ThreadsOf(transport) is null or 0);
         Assert.Equal("", await peer.ReadAsync());
         Assert.Equal("", await silent.ReadAsync());
         await world.OpenAsync(a);
@@ -283,16 +263,13 @@ public sealed class TcpTransportTests
         TransportEndpoint a = await world.StartAsync();
         using RawListener listener = new();
         using RawListener mute = new();
-        ServerMessage large = ServerMessage.Of(new ForwardedRequest(
-            new(a.Id, 1, 1), new ProposeRequest(new byte[Limits.CommandBytesMax])) { Term = new(1) });
-        Assert.True(a.Send(mute.Address, default, Lane.Control, ServerMessage.Of(new StatsRequest(1))));
+        ServerMessage large = Pings.Large();
+        Assert.True(a.Send(mute.Address, default, Lane.Control, Pings.Small()));
         Assert.True(a.Send(listener.Address, default, Lane.Bulk, large));
         using RawPeer stuck = await listener.AcceptAsync();
-        await stuck.ReadAsync();
-        await stuck.SendAsync("RaftSim 1 ok\n");
-        Assert.True(await world.RunUntilAsync(
-            () => !a.Send(listener.Address, default, Lane.Bulk, large), retry: () => { }));
-        await TransportHarness.CloseAsync(a).WaitAsync(TimeSpan.FromSeconds(30));
+        await stuck.WelcomeAsync();
+        await Wait.UntilAsync(() => !a.Send(listener.Address, default, Lane.Bulk, large));
+        await TransportHarness.CloseAsync(a).DefaultTimeout();
     }
 
     [Fact]
@@ -309,7 +286,7 @@ public sealed class TcpTransportTests
             {
                 while (!stop.IsSet)
                 {
-                    _ = transport.TrySend(Message(address, (Lane)(sender % 3)));
+                    _ = transport.TrySend(Pings.To(address, lane: (Lane)(sender % 3)));
                     Thread.Yield();
                 }
             },
@@ -317,14 +294,14 @@ public sealed class TcpTransportTests
         for (int restarts = 0; restarts < 5; restarts++)
         {
             int before = b.Count;
-            Assert.True(await world.RunUntilAsync(() => b.Count > before + 20));
+            await Wait.UntilAsync(() => b.Count > before + 20);
             await TransportHarness.CloseAsync(b);
             await world.OpenAsync(b);
         }
 
         await TransportHarness.CloseAsync(a);
         stop.Set();
-        await Task.WhenAll(senders);
+        await Task.WhenAll(senders).DefaultTimeout();
         AssertEach(b.Arrived, envelope => Assert.Equal(ServerMessageKind.StatsRequest, envelope.Message.Kind));
     }
 
@@ -357,14 +334,4 @@ public sealed class TcpTransportTests
             return "";
         }
     }
-
-    private static Envelope Message(ServerAddress to, Lane lane = Lane.Control) => new()
-    {
-        From = new("a"),
-        FromDisk = default,
-        FromAddress = new("127.0.0.1:1"),
-        ToAddress = to,
-        Lane = lane,
-        Message = ServerMessage.Of(new StatsRequest(1)),
-    };
 }

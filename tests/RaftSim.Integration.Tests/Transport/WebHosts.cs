@@ -9,7 +9,6 @@ using Microsoft.Extensions.Logging;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
@@ -42,15 +41,19 @@ internal sealed record WebHostSetup
 }
 
 /// <summary>Web applications whose servers form a cluster over WebSockets. One more port is free for a listener.</summary>
-internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin) : IAsyncDisposable
+internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin, bool usesDisk = false) : IAsyncDisposable
 {
     public const string Secret = "a secret of some length";
 
+    private readonly TempDirectory? _directory = usesDisk ? new() : null;
     private readonly int[] _ports = ChildServer.FreePorts(servers + 1);
     private readonly WebApplication?[] _apps = new WebApplication?[servers + 1];
     private readonly TcpProxy?[] _proxies = new TcpProxy?[servers + 1];
 
     public ListeningLogger Log { get; } = new();
+
+    /// <summary>The part of the log that ASP.NET writes. An exception that leaves an endpoint is an error there.</summary>
+    public ListeningLogger WebServerLog { get; } = new();
 
     public WebApplication this[int server] => _apps[server]!;
 
@@ -58,6 +61,8 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
 
     /// <summary>Returns the address that a server advertises.</summary>
     public ServerAddress AddressOf(int server) => _proxies[server]?.Address ?? new($"127.0.0.1:{_ports[server]}");
+
+    public string DirectoryOf(int server) => Path.Combine(_directory!.Path, $"s{server}");
 
     public ServerHost ServerOf(int server) => this[server].Services.GetRequiredService<ServerHost>();
 
@@ -68,7 +73,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     /// <summary>Starts all servers at once, and waits for a write.</summary>
     public async Task StartAllAsync(WebHostSetup? setup = null)
     {
-        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup))).DefaultTimeout();
+        await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup)));
         await WriteThroughAllAsync();
     }
 
@@ -80,7 +85,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore()
             .ConfigureKestrel(kestrel => kestrel.Listen(setup.Bind, _ports[server], listen => setup.Listen?.Invoke(listen)));
-        builder.Logging.AddProvider(Log.AsProvider());
+        builder.Logging.AddProvider(Log.AsProvider()).AddProvider(WebServerLog.AsProvider("Microsoft.AspNetCore"));
 
         // A web server that waited for the peers' connections would hang.
         builder.Services.AddRoutingCore().AddSingleton<IStateMachine>(new SumMachine())
@@ -90,7 +95,8 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
         setup.Builder?.Invoke(builder);
         WebApplication app = _apps[server] = builder.Build();
         setup.Map(app);
-        await app.StartAsync();
+        await app.StartAsync().DefaultTimeout();
+        TestReport.Current.Add(ServerOf(server));
     }
 
     public async Task StopAsync(int server)
@@ -106,15 +112,21 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     public Task WriteThroughAllAsync() =>
         Task.WhenAll(Enumerable.Range(0, servers).Select(server => TestBed.AddAsync(ServerOf(server), 1)));
 
-    /// <summary>Waits until a server leads all as voters, and returns its number.</summary>
-    public async Task<int> FindLeaderAsync()
+    /// <summary>Waits for a stable cluster, and returns the number of its leader.</summary>
+    public async Task<int> StabilizeAsync()
     {
-        int leader = -1;
-        await Wait.UntilAsync(() => (leader = Enumerable.Range(0, servers).FirstOrDefault(Leads, -1)) >= 0);
-        return leader;
+        ServerHost[] all = [.. Enumerable.Range(0, servers).Select(ServerOf)];
+        return Array.IndexOf(all, await all.StabilizeAsync());
+    }
 
-        bool Leads(int server) =>
-            ServerOf(server).Status is { Role: RaftRole.Leader } status && status.Configuration.VoterCount == servers;
+    /// <summary>Restarts one server after another, and writes through all after each.</summary>
+    public async Task RestartEachAsync(WebHostSetup setup)
+    {
+        for (int server = 0; server < servers; server++)
+        {
+            await StartAsync(server, setup);
+            await WriteThroughAllAsync();
+        }
     }
 
     /// <summary>Sends an upgrade request with a header to a server, and returns the response.</summary>
@@ -131,6 +143,7 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
     {
         await Task.WhenAll(Enumerable.Range(0, _apps.Length).Select(StopAsync));
         Array.ForEach(_proxies, static proxy => proxy?.Dispose());
+        _directory?.Dispose();
     }
 
     private void Configure(RaftServerOptions options, int server, WebHostSetup setup)
@@ -145,7 +158,8 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin)
             options.Peers.Add(new($"s{peer}", AddressOf(peer)));
         }
 
+        options.DataFolder = _directory is null ? null : DirectoryOf(server);
+        options.Ephemeral = _directory is null;
         setup.Server?.Invoke(options);
-        options.Ephemeral = options.DataFolder is null;
     }
 }

@@ -9,6 +9,8 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>Tests the WebSocket transport with HTTPS and client certificates.</summary>
 public sealed class WebSocketCertificateTests : IDisposable
 {
+    private const string Untrusted = "not signed by a CA";
+
     private readonly TestAuthority _authority = new();
     private readonly TestAuthority _other = new("other authority");
 
@@ -25,7 +27,7 @@ public sealed class WebSocketCertificateTests : IDisposable
         await hosts.StartAsync(0, MutualTls(_authority, _authority));
         await hosts.StartAsync(1, MutualTls(_other, _authority) with { Listen = Https(_authority).Listen });
 
-        await hosts.Log.LineWithAsync("its certificate is not signed by a CA in CertificateAuthority");
+        await hosts.Log.LineWithAsync($"its certificate is {Untrusted} in CertificateAuthority");
     }
 
     [Theory]
@@ -69,24 +71,14 @@ public sealed class WebSocketCertificateTests : IDisposable
     [InlineData(Engines.DotNext)]
     public async Task The_CA_and_all_certificates_rotate_by_three_rolling_restarts(string engine)
     {
-        using TempDirectory directory = new();
-        await using WebHosts hosts = new(engine: engine);
-        await hosts.StartAllAsync(Stored(MutualTls(_authority, _authority)));
+        await using WebHosts hosts = new(engine: engine, usesDisk: true);
+        await hosts.StartAllAsync(MutualTls(_authority, _authority));
 
-        foreach (WebHostSetup step in (WebHostSetup[])
-            [MutualTls(_authority, _authority, _other), MutualTls(_other, _authority, _other), MutualTls(_other, _other)])
-        {
-            for (int server = 0; server < 3; server++)
-            {
-                await hosts.StartAsync(server, Stored(step));
-                await hosts.WriteThroughAllAsync();
-            }
-        }
+        await hosts.RestartEachAsync(MutualTls(_authority, _authority, _other));
+        await hosts.RestartEachAsync(MutualTls(_other, _authority, _other));
+        await hosts.RestartEachAsync(MutualTls(_other, _other));
 
-        Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("not signed", StringComparison.Ordinal));
-
-        WebHostSetup Stored(WebHostSetup setup) =>
-            setup with { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
+        Assert.Null(hosts.Log.Find(Untrusted));
     }
 
     private static X509Certificate2 CertificateOf(TestAuthority authority) =>

@@ -26,14 +26,14 @@ public sealed class WebSocketHostTests
     {
         await using WebHosts hosts = new(engine: engine);
         await hosts.StartAllAsync();
-        int leader = await hosts.FindLeaderAsync();
+        int leader = await hosts.StabilizeAsync();
         ServerHost server = hosts.ServerOf(leader);
 
         await hosts.StopAsync(leader);
 
         Assert.NotEqual(RaftRole.Leader, server.Status.Role);
         await TestBed.AddAsync(hosts.ServerOf((leader + 1) % 3), 1);
-        Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("unhandled", StringComparison.OrdinalIgnoreCase));
+        Assert.DoesNotContain(hosts.WebServerLog.Lines, static line => line.StartsWith("Error", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -64,15 +64,14 @@ public sealed class WebSocketHostTests
                 });
             },
         });
-        int leader = await hosts.FindLeaderAsync();
+        int leader = await hosts.StabilizeAsync();
         using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
         Uri url = new($"http://{hosts.AddressOf(leader)}/");
         Task<HttpResponseMessage> inFlight = http.GetAsync(url);
         await arrived.Task.DefaultTimeout();
 
         Task stopping = hosts.StopAsync(leader);
-        using HttpResponseMessage later =
-            await Wait.UntilAsync(() => http.GetAsync(url), static one => !one.IsSuccessStatusCode);
+        using HttpResponseMessage later = await Wait.UntilAsync(() => http.GetAsync(url), static one => !one.IsSuccessStatusCode);
         released.SetResult();
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));
@@ -242,12 +241,12 @@ public sealed class WebSocketHostTests
         using ClientWebSocket client = new() { Options = { Proxy = null } };
         await client.ConnectAsync(new($"ws://{hosts.AddressOf(0)}/raft"), CancellationToken.None);
         await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
-        await client.ReceiveAsync(new byte[64], CancellationToken.None);
+        await client.ReceiveAsync(new byte[64], CancellationToken.None).DefaultTimeout();
 
         await client.SendAsync(new byte[] { 0, 0, 0, 2, 0, 0, 0, 0 }, WebSocketMessageType.Binary, true, CancellationToken.None);
 
         await hosts.Log.LineWithAsync("a frame of 33554432 bytes");
-        await Assert.ThrowsAsync<WebSocketException>(() => client.ReceiveAsync(new byte[64], CancellationToken.None));
+        await Assert.ThrowsAsync<WebSocketException>(() => client.ReceiveAsync(new byte[64], default).DefaultTimeout());
     }
 
     private sealed class WritingService(ServerHost server) : IHostedService

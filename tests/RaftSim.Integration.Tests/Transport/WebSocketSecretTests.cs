@@ -16,6 +16,7 @@ namespace RaftSim.Integration.Tests.Transport;
 public sealed class WebSocketSecretTests
 {
     private const string NewSecret = "another secret of some length";
+    private const string RefusedSecret = "the shared secret";
 
     [Theory]
     [InlineData("X-Other", null)]
@@ -27,7 +28,7 @@ public sealed class WebSocketSecretTests
         await hosts.StartAsync(0);
 
         Assert.Equal((HttpStatusCode.Forbidden, null), await hosts.UpgradeAsync(0, header, value));
-        await hosts.Log.LineWithAsync("it does not have the shared secret");
+        await hosts.Log.LineWithAsync($"it does not have {RefusedSecret}");
     }
 
     [Fact]
@@ -128,7 +129,7 @@ public sealed class WebSocketSecretTests
 
         await eavesdropper.SendAsync([.. proxies[0].Recorded.SelectMany(static bytes => bytes)]);
 
-        await hosts.Log.LineWithAsync("it has not proved the shared secret");
+        await hosts.Log.LineWithAsync($"it has not proved {RefusedSecret}");
     }
 
     [Fact]
@@ -166,21 +167,14 @@ public sealed class WebSocketSecretTests
     [InlineData(Engines.DotNext)]
     public async Task The_secret_rotates_by_two_rolling_restarts(string engine)
     {
-        using TempDirectory directory = new();
-        await using WebHosts hosts = new(engine: engine);
-        WebHostSetup stored = new() { Server = options => options.DataFolder = Path.Combine(directory.Path, options.Name) };
-        await hosts.StartAllAsync(stored);
+        await using WebHosts hosts = new(engine: engine, usesDisk: true);
+        await hosts.StartAllAsync();
 
-        foreach (string[] secrets in (string[][])[[NewSecret, WebHosts.Secret], [NewSecret]])
-        {
-            for (int server = 0; server < 3; server++)
-            {
-                await hosts.StartAsync(server, stored with { WebSockets = With(secrets).WebSockets });
-                await hosts.WriteThroughAllAsync();
-            }
-        }
+        await hosts.RestartEachAsync(With(NewSecret, WebHosts.Secret));
+        await hosts.RestartEachAsync(With(NewSecret));
 
-        Assert.DoesNotContain(hosts.Log.Lines, static line => line.Contains("shared secret", StringComparison.Ordinal));
+        Assert.Null(hosts.Log.Find(RefusedSecret));
+        await Assert.ThrowsAsync<WebSocketException>(() => ConnectAsync(hosts, WebHosts.Secret));
     }
 
     [Fact]
@@ -202,7 +196,7 @@ public sealed class WebSocketSecretTests
         await hosts.Log.LineWithAsync("open connections continue");
         Reload("Secret", NewSecret);
 
-        await Assert.ThrowsAsync<WebSocketException>(() => former.ReceiveAsync(new byte[1], CancellationToken.None));
+        await Assert.ThrowsAsync<WebSocketException>(() => former.ReceiveAsync(new byte[1], default).DefaultTimeout());
         await hosts.WriteThroughAllAsync();
         await Assert.ThrowsAsync<WebSocketException>(() => ConnectAsync(hosts, WebHosts.Secret));
 
@@ -227,7 +221,7 @@ public sealed class WebSocketSecretTests
         string challenge = client.HttpResponseHeaders![WebSocketHeaders.Challenge].Single();
         await SendAsync([.. HandshakeMessage.Verify(challenge, [key], hello)!.Value.Message.ProofOf(key, hello)]);
         await SendAsync([.. "RaftSim 1 bulk\n"u8]);
-        await client.ReceiveAsync(new byte[64], CancellationToken.None);
+        await client.ReceiveAsync(new byte[64], CancellationToken.None).DefaultTimeout();
         await SendAsync(RawPeer.Frame([0]));
         return client;
 

@@ -146,7 +146,7 @@ public sealed class VariableAccessTests
         Task<Reply> watch = api.GetAsync("/v1/vars?index=1", token);
         await waiting.NextWaitAsync();
         await api.PutAsync("/v1/var/hidden", Secret);
-        await Task.WhenAny(watch, waiting.NextWaitAsync());
+        await await Task.WhenAny(watch, waiting.NextWaitAsync());
         await api.PutAsync("/v1/var/shown", Secret);
 
         Assert.Equal("shown", AllOf(await watch, "Path"));

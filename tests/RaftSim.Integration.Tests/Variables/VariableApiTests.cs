@@ -19,39 +19,49 @@ public sealed class VariableApiTests
     [Vetted]
     public async Task Variables_work_through_followers_and_outlive_the_leader(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new VariableStore(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
+        const string Mine = """{"Lock":{"ID":"mine","TTL":"1h"}}""";
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
+        (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
         WaitingServer waiting = new(followers[1]);
         await using ApiServer one = await ApiServer.StartAsync(followers[0]);
         await using ApiServer other = await ApiServer.StartAsync(waiting);
 
-        Task<Reply> watch = other.SendAsync("GET", "/v1/var/app/db?index=1");
+        // A write whose outcome is unknown is repeated, and may then find that it has happened.
+        Task<Reply> watch = ServedAsync(other, "GET", "app/db?index=1");
         await waiting.NextWaitAsync();
-        Reply written = await one.SendAsync("PUT", "/v1/var/app/db?cas=0", Blue);
+        Assert.True((await ServedAsync(one, "PUT", "app/db?cas=0", Blue)).Status is 200 or 409);
+        Reply written = await ServedAsync(one, "GET", "app/db");
         Assert.Contains("""
             "Items":{"Sky":"é","sky":"<blue>\n"}
             """, written.Text, StringComparison.Ordinal);
-        Reply woken = await watch.DefaultTimeout();
+        Reply woken = await watch;
         Assert.Equal((written.Text, TextOf(written, "ModifyIndex")), (woken.Text, woken.Header(Index)));
-        Reply locked = await one.SendAsync("PUT", "/v1/var/boss?lock-acquire", """{"Lock":{"TTL":"1h"}}""");
+        Reply locked = await ServedAsync(one, "PUT", "boss?lock-acquire", Mine);
+        await cluster.StabilizeAsync();
 
         await leader.KillAsync().DefaultTimeout();
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(written.Text, (await other.SendAsync("GET", "/v1/var/app%2Fdb")).Text);
-        Assert.Equal(409, (await other.SendAsync("PUT", "/v1/var/boss?lock-acquire", "{}")).Status);
-        Assert.Equal(locked.Text, (await other.SendAsync("PUT", "/v1/var/boss?lock-renew", locked.Text)).Text);
-        Assert.Equal(200, (await other.SendAsync("PUT", "/v1/var/boss?lock-release", locked.Text)).Status);
-        Assert.Equal(204, (await other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip"))).Status);
+        await cluster.StabilizeAsync();
+        Assert.Equal(written.Text, (await ServedAsync(other, "GET", "app%2Fdb")).Text);
+        Assert.Equal(409, (await ServedAsync(other, "PUT", "boss?lock-acquire", "{}")).Status);
+        Assert.Equal(locked.Text, (await ServedAsync(other, "PUT", "boss?lock-renew", locked.Text)).Text);
+        await Wait.UntilAsync(
+            () => other.SendAsync("PUT", "/v1/var/boss?lock-release", locked.Text),
+            static release => release is { Status: 200 } or { Text: "variable doesn't hold a lock" });
+        Reply deleted = await ApiServer.UntilServedAsync(
+            () => other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip")));
+        Assert.Equal(204, deleted.Status);
+
+        static Task<Reply> ServedAsync(ApiServer api, string method, string path, string? body = null) =>
+            ApiServer.UntilServedAsync(() => api.SendAsync(method, "/v1/var/" + path, body));
     }
 
     [Fact]
     public async Task Locking_with_keep_items_undoes_no_write()
     {
         const string Stale = """{"Items":{"n":"stale"},"Lock":{"ID":"mine","TTL":"1h"}}""";
-        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
+        await using ServerHost host = await SingleAsync();
+        await using ApiServer api = await ApiServer.StartAsync(host);
         await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"n":"first"}}""");
 
         for (int n = 0; n < 50; n++)
@@ -66,10 +76,10 @@ public sealed class VariableApiTests
             await api.SendAsync("PUT", "/v1/var/a?lock-release", """{"Lock":{"ID":"mine"}}""");
             Assert.Equal(
                 ItemsOf(replies[1].Status == 200 ? replies[1].Text : before),
-                    ItemsOf((await api.SendAsync("GET", "/v1/var/a")).Text));
+                ItemsOf((await api.SendAsync("GET", "/v1/var/a")).Text));
         }
 
-        static string ItemsOf(string json) => System.Text.Json.Nodes.JsonNode.Parse(json)!["Items"]!.ToJsonString();
+        static string ItemsOf(string json) => JsonNode.Parse(json)!["Items"]!.ToJsonString();
     }
 
     [Fact]
@@ -80,8 +90,8 @@ public sealed class VariableApiTests
             ("", "stored"), ("true", "stored"), ("1", "stored"), ("yes", "stored"),
             ("false", "sent"), ("False", "sent"), ("0", "sent"), ("no", "sent"),
         ];
-        await using LocalCluster cluster = await TestBed.StartAsync(servers: 1, stateMachine: _ => new VariableStore());
-        await using ApiServer api = await ApiServer.StartAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
+        await using ServerHost host = await SingleAsync();
+        await using ApiServer api = await ApiServer.StartAsync(host);
 
         foreach ((string value, string item) in cases)
         {

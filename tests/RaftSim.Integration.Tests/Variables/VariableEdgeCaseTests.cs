@@ -32,10 +32,10 @@ public sealed class VariableEdgeCaseTests
         WaitingServer waiting = new(alone);
         await using GuardedApi guarded = await OfAsync(alone);
         await using ApiServer api = await ApiServer.StartAsync(waiting), other = await ApiServer.StartAsync(others[1]);
-        await Wait.ForAsync(async () => (await guarded.BootstrapAsync()).Status < 500 ? api : null);
+        await ApiServer.UntilServedAsync(guarded.BootstrapAsync);
 
         // A follower that is cut off before it has the token would deny it.
-        await Wait.ForAsync(async () => (await guarded.GetAsync("tokens")).Status is 200 ? api : null);
+        await Wait.UntilAsync(() => guarded.GetAsync("tokens"), static reply => reply.Status is 200);
         Task<Reply> read = api.SendAsync("GET", "/v1/var/a?index=1"), stale = api.SendAsync("GET", "/v1/var/a?index=1&stale");
         Task<Reply> tokens = guarded.GetAsync("tokens?index=999");
         Task watch = new RaftClient(alone).WatchAsync(LogIndex.Zero).AnyAsync().AsTask();
@@ -47,8 +47,7 @@ public sealed class VariableEdgeCaseTests
             await Task.WhenAll(read, tokens).DefaultTimeout(),
             static reply => Assert.Equal((500, "No cluster leader"), (reply.Status, reply.Text)));
         Assert.True((await Assert.ThrowsAsync<RaftRequestException>(() => watch.DefaultTimeout())).IsTransient);
-        await Wait.ForAsync(
-            async () => (await other.SendAsync("PUT", "/v1/var/a", Blue)).Status is 200 ? api : null);
+        Assert.Equal(200, (await ApiServer.UntilServedAsync(() => other.SendAsync("PUT", "/v1/var/a", Blue))).Status);
         alone.Reconnect();
         Assert.Equal(200, (await stale.DefaultTimeout()).Status);
     }
@@ -72,24 +71,35 @@ public sealed class VariableEdgeCaseTests
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true }, stateMachine: _ => new VariableStore(), engine: engine);
         LocalServer follower = (await cluster.StabilizeAsync()).Others[0];
+        RaftClient raft = new(follower);
 
-        await new RaftClient(follower).RestoreAsync(archive).DefaultTimeout();
+        Assert.Null(await Wait.UntilAsync(
+            () => Record.ExceptionAsync(() => raft.RestoreAsync(new MemoryStream(archive.ToArray()))),
+            static failure => failure is not RaftRequestException));
 
         await using GuardedApi api = await OfAsync(follower);
-        Reply settings = await api.GetAsync(Settings);
+        object update = new { AccessorID = accessor, Type = "client", Policies = (string[])["new"] };
+        Reply settings = await GetAsync(Settings);
         Reply[] shown =
         [
-            settings, await api.GetAsync("policy/ops"), await api.GetAsync("token/" + accessor),
-            await api.PutAsync("token/" + accessor, new { AccessorID = accessor, Type = "client", Policies = (string[])["new"] }),
-            await api.PutAsync("/v1/var/a", Blue),
+            settings, await GetAsync("policy/ops"), await GetAsync("token/" + accessor),
+            await PutAsync("token/" + accessor, update), await PutAsync("/v1/var/a", Blue),
         ];
         AssertEach(shown, reply => Assert.True(IndexOf(reply) > last, reply.Text));
-        Assert.Equal(TextOf(shown[3], "ModifyIndex"), (await api.GetAsync("tokens")).Header("X-Nomad-Index"));
-        Assert.Equal("true", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
-        Assert.Equal("false", (await api.PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
-        RaftRequestException lost = await Assert.ThrowsAsync<RaftRequestException>(
-            () => new RaftClient(follower).WatchAsync(new(last)).AnyAsync().AsTask().DefaultTimeout());
+        Assert.Equal(TextOf(shown[3], "ModifyIndex"), (await GetAsync("tokens")).Header("X-Nomad-Index"));
+
+        // If the first check-and-set is repeated, it may respond with false. The index shows that it has been applied.
+        Assert.Equal(200, (await PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Status);
+        Assert.True(IndexOf(await GetAsync(Settings)) > IndexOf(settings));
+        Assert.Equal("false", (await PutAsync($"{Settings}?cas={IndexOf(settings)}", settings.Text)).Text);
+        RaftRequestException lost = await Wait.UntilAsync(
+            () => Assert.ThrowsAsync<RaftRequestException>(() => raft.WatchAsync(new(last)).AnyAsync().AsTask()),
+            static failure => !failure.IsTransient);
         Assert.Equal(RaftRequestError.EventsLost, lost.Error);
+
+        Task<Reply> GetAsync(string path) => ApiServer.UntilServedAsync(() => api.GetAsync(path));
+
+        Task<Reply> PutAsync(string path, object body) => ApiServer.UntilServedAsync(() => api.PutAsync(path, body));
 
         static ulong IndexOf(Reply reply) => ulong.Parse(TextOf(reply, "ModifyIndex"), CultureInfo.InvariantCulture);
     }

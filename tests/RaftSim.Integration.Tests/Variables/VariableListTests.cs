@@ -45,7 +45,12 @@ public sealed class VariableListTests
     public async Task A_long_list_is_read_in_parts()
     {
         await using ServerHost host = await VariableApiTests.SingleAsync();
-        MeasuringOperator measured = new(host);
+        int most = 0;
+        WatchedServer measured = new(host, (_, reply) =>
+        {
+            most = Math.Max(most, reply is QueryReply found ? found.Result.Span.Count("\"Path\":"u8) : 0);
+            return reply;
+        });
         await using GuardedApi api = await GuardedApi.OfAsync(measured);
         await api.BootstrapAsync();
         string[] paths = [.. Enumerable.Range(1_000, 2_500).Select(static number => $"v{number}")];
@@ -56,7 +61,7 @@ public sealed class VariableListTests
         }
 
         Assert.Equal("[]", (await api.GetAsync("/v1/vars?per_page=1", secret: "")).Text);
-        Assert.Equal(0, measured.Most);
+        Assert.Equal(0, most);
         foreach (int size in (int[])[0, 101, 1_000, 1_001, 2_500, 9_999])
         {
             List<string[]> pages = [];
@@ -70,7 +75,7 @@ public sealed class VariableListTests
             Assert.Equal(paths.Chunk(size == 0 ? paths.Length : size), pages);
         }
 
-        Assert.Equal(1_001, measured.Most);
+        Assert.Equal(1_001, most);
     }
 
     [Fact]
@@ -101,24 +106,4 @@ public sealed class VariableListTests
 
     private static IReadOnlyDictionary<string, string>? ReadItems(byte[] body) =>
         new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
-
-    private sealed class MeasuringOperator(IOperator server) : IOperator
-    {
-        public string Name => server.Name;
-
-        public string Region => server.Region;
-
-        public int Most { get; private set; }
-
-        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            ServerReply reply = await server.RequestAsync(request, cancellationToken);
-            if (reply is QueryReply response)
-            {
-                Most = Math.Max(Most, response.Result.Span.Count("\"Path\":"u8));
-            }
-
-            return reply;
-        }
-    }
 }

@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
@@ -39,19 +38,9 @@ public sealed class VariableStorageTests : IDisposable
     {
         await WriteAsync(engine, snapshotEntries: 1_000);
         await using ServerHost server = Open(engine, new VariableStore(), snapshotEntries: 1_000);
-        Channel<string> refusals = Channel.CreateUnbounded<string>();
-        using IDisposable subscription = server.Subscribe(raised =>
-        {
-            if (raised.Kind == ServerEventKind.Refused)
-            {
-                refusals.Writer.TryWrite(raised.Text);
-            }
-        });
         await server.StartAsync().DefaultTimeout();
-        Assert.StartsWith(
-            "the log has commands that are not for variables",
-            await refusals.Reader.ReadAsync().AsTask().DefaultTimeout(),
-            StringComparison.Ordinal);
+        ReportedEvent refusal = await Wait.ForEventAsync(static one => one.Event.Kind == ServerEventKind.Refused);
+        Assert.StartsWith("the log has commands that are not for variables", refusal.Event.Text, StringComparison.Ordinal);
         await using ApiServer api = await ApiServer.StartAsync(server);
         Assert.Equal("[]", (await api.SendAsync("GET", "/v1/vars")).Text.Trim());
     }
@@ -92,21 +81,17 @@ public sealed class VariableStorageTests : IDisposable
     private async Task WriteAsync(string engine, ulong snapshotEntries)
     {
         await using ServerHost server = Open(engine, new ForeignMachine(), snapshotEntries);
-        TaskCompletionSource taken = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = server.Subscribe(raised =>
-        {
-            if (raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done })
-            {
-                taken.TrySetResult();
-            }
-        });
         await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 8; i++)
         {
             await new RaftClient(server).ApplyAsync(VersionedMachine.Add).DefaultTimeout();
         }
 
-        await (snapshotEntries < 8 ? taken.Task : Task.CompletedTask).DefaultTimeout();
+        if (snapshotEntries < 8)
+        {
+            await Wait.ForEventAsync(
+                static one => one.Event.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done });
+        }
     }
 
     private ServerHost Open(string engine, IStateMachine machine, ulong snapshotEntries) => TestBed.Single(machine, options =>

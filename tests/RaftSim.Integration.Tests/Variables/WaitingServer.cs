@@ -1,5 +1,4 @@
 using System.Threading.Channels;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -24,7 +23,7 @@ internal sealed class WaitingServer(IOperator server) : IOperator
     public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
     {
         Interlocked.Add(ref _queries, request is QueryRequest ? 1 : 0);
-        if (request.GetType().Name is "WatchRequest")
+        if (request is WatchRequest)
         {
             _waits.Writer.TryWrite(true);
         }

@@ -8,7 +8,7 @@ using RaftSim.Integration.Tests.Transport;
 namespace RaftSim.Integration.Tests.Http.Access;
 
 /// <summary>Tests what the log says of denied requests.</summary>
-public sealed class AccessLogTests : ILoggerProvider
+public sealed class AccessLogTests
 {
     private readonly ListeningLogger _logger = new();
 
@@ -55,10 +55,6 @@ public sealed class AccessLogTests : ILoggerProvider
         Assert.EndsWith("late", _logger.Lines[7], StringComparison.Ordinal);
     }
 
-    ILogger ILoggerProvider.CreateLogger(string categoryName) => _logger;
-
-    void IDisposable.Dispose() { }
-
     private void Listen(IServiceCollection services) =>
-        services.AddLogging(logging => logging.AddProvider(this).SetMinimumLevel(LogLevel.Warning));
+        services.AddLogging(logging => logging.AddProvider(_logger.AsProvider()).SetMinimumLevel(LogLevel.Warning));
 }

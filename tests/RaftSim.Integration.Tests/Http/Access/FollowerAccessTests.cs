@@ -15,14 +15,14 @@ public sealed class FollowerAccessTests
     {
         await using LocalCluster cluster = await StartAsync(engine);
         string rules = string.Concat(Enumerable.Repeat("namespace \"a\" { policy = \"read\" }", 26_000));
+        string tooLarge = GuardedApi.Reads.PadRight(1_048_545);
         foreach (LocalServer server in cluster.Servers)
         {
             await using GuardedApi api = await OfAsync(server);
-            await Wait.ForAsync(async () =>
-                await api.PutPolicyAsync("big", rules) is { Status: not 500 } reply ? reply : null);
-            Assert.Equal(rules, TextOf(await api.GetAsync("policy/big"), "Rules"));
+            Assert.Equal(200, (await ApiServer.UntilServedAsync(() => api.PutPolicyAsync("big", rules))).Status);
+            Assert.Equal(rules, TextOf(await ApiServer.UntilServedAsync(() => api.GetAsync("policy/big")), "Rules"));
 
-            Reply refused = await api.PutPolicyAsync("big", GuardedApi.Reads.PadRight(1_048_545));
+            Reply refused = await ApiServer.UntilServedAsync(() => api.PutPolicyAsync("big", tooLarge));
             Assert.Equal(413, refused.Status);
             Assert.StartsWith("not written: ", refused.Text, StringComparison.Ordinal);
         }
@@ -33,13 +33,7 @@ public sealed class FollowerAccessTests
     public async Task A_server_that_is_cut_off_knows_its_tokens(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        foreach (LocalServer server in cluster.Servers)
-        {
-            await Wait.ForAsync(async () =>
-                (await server.RequestAsync(new GetRecordsRequest("", Stale: true)) as RecordsReply)?.Records is [var one, ..]
-                    ? one
-                    : null);
-        }
+        await cluster.StabilizeAsync();
 
         cluster.Servers.ToList().ForEach(static server => server.CutOff());
         await Task.WhenAll(cluster.Servers.Select(async server =>
@@ -54,11 +48,11 @@ public sealed class FollowerAccessTests
     [Fact]
     public async Task A_follower_that_lags_asks_its_leader()
     {
-        await using LocalCluster cluster = await StartAsync("builtin");
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await using LocalCluster cluster = await StartAsync(Engines.Builtin);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await using GuardedApi first = await OfAsync(leader);
         await using GuardedApi lagging = await OfAsync(new WatchedServer(
-            cluster.Servers.First(server => server != leader),
+            others[0],
             (request, reply) => request is GetRecordsRequest { Stale: true } ? new RecordsReply(LogIndex.Zero, null) : reply));
         await first.PutPolicyAsync("ops", "operator { policy = \"write\" }");
         await lagging.GetAsync("token/self");
@@ -100,8 +94,8 @@ public sealed class FollowerAccessTests
     [Fact]
     public async Task A_server_that_has_not_applied_its_log_knows_no_token()
     {
-        await using LocalCluster cluster = await StartAsync("builtin");
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await using LocalCluster cluster = await StartAsync(Engines.Builtin);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         await using GuardedApi restarted = await OfAsync(new WatchedServer(leader, (request, reply) => (request, reply) switch
         {
             (GetRecordsRequest { Stale: false }, _) => new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader"),
@@ -117,7 +111,7 @@ public sealed class FollowerAccessTests
     {
         LocalCluster cluster = await TestBed.StartAsync(engine: engine);
         await using GuardedApi api = await OfAsync(await cluster.WaitForLeaderAsync().DefaultTimeout());
-        await Wait.ForAsync(async () => await api.BootstrapAsync() is { Status: not 500 } reply ? reply : null);
+        await ApiServer.UntilServedAsync(api.BootstrapAsync);
         return cluster;
     }
 }

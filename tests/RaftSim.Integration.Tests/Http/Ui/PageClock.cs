@@ -15,30 +15,15 @@ internal sealed class PageClock : FakeTimeProvider
         return timer;
     }
 
-    /// <summary>
-    /// Fires the timers with the short interval until one with the long interval is created. Both are in seconds.
-    /// </summary>
-    public async Task SlowDownAsync(int often, int seldom)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (await _waits.Reader.ReadAsync(timeout.Token) is { } wait && wait != TimeSpan.FromSeconds(seldom))
-        {
-            if (wait == TimeSpan.FromSeconds(often))
-            {
-                Advance(wait);
-            }
-        }
-    }
+    /// <summary>Waits for a timer whose due time matches, and returns that time.</summary>
+    public Task<TimeSpan> NextTimerAsync(Func<TimeSpan, bool> matches) =>
+        _waits.Reader.ReadAllAsync().FirstAsync(matches).AsTask().DefaultTimeout();
 
-    /// <summary>Waits for a timer with exactly this due time, and fires it.</summary>
-    public async Task PassAsync(int seconds)
+    /// <summary>Waits for a timer with exactly one of these due times, fires it, and returns its time.</summary>
+    public async Task<TimeSpan> PassAsync(params int[] seconds)
     {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        TimeSpan wait = TimeSpan.FromSeconds(seconds);
-        while (await _waits.Reader.ReadAsync(timeout.Token) != wait)
-        {
-        }
-
+        TimeSpan wait = await NextTimerAsync(due => seconds.Any(one => due == TimeSpan.FromSeconds(one)));
         Advance(wait);
+        return wait;
     }
 }

@@ -1,5 +1,5 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Http.Ui;
 
@@ -22,37 +22,31 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
     }
 
     /// <summary>The next message of a kind; fails when the stream ends.</summary>
-    public async Task<JsonNode> NextAsync(string kind)
-    {
-        while (true)
-        {
-            string? line = await reader.ReadLineAsync().DefaultTimeout();
-            Assert.NotNull(line);
-            if (line.StartsWith("data: ", StringComparison.Ordinal)
-                && JsonNode.Parse(line["data: ".Length..])![kind] is { } found)
-            {
-                return found;
-            }
-        }
-    }
+    public Task<JsonNode> NextAsync(string kind) => ReadAsync(kind).FirstAsync().AsTask().DefaultTimeout(kind);
+
+    /// <summary>Reads until the current state meets a condition; fails when the stream ends.</summary>
+    public Task UntilAsync(Func<JsonNode, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        ReadAsync("Now").FirstAsync(holds).AsTask().DefaultTimeout(what);
 
     /// <summary>Reads until the server ends the stream.</summary>
     public Task EndAsync() => reader.ReadToEndAsync().DefaultTimeout();
-
-    /// <summary>Reads until the current state meets a condition.</summary>
-    public async Task UntilAsync(Func<JsonNode, bool> condition)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (!condition(await NextAsync("Now")))
-        {
-            timeout.Token.ThrowIfCancellationRequested();
-        }
-    }
 
     public ValueTask DisposeAsync()
     {
         reader.Dispose();
         response.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private async IAsyncEnumerable<JsonNode> ReadAsync(string kind)
+    {
+        while (await reader.ReadLineAsync() is { } line)
+        {
+            if (line.StartsWith("data: ", StringComparison.Ordinal)
+                && JsonNode.Parse(line["data: ".Length..])![kind] is { } found)
+            {
+                yield return found;
+            }
+        }
     }
 }

@@ -86,7 +86,7 @@ public sealed class UiStateEndpointTests
             await page.UntilAsync(now => (long)now["Time"]! > (long)first["Time"]!);
         }
 
-        await clock.SlowDownAsync(1, 5);
+        await Wait.UntilAsync(() => clock.PassAsync(1, 5), static interval => interval == TimeSpan.FromSeconds(5));
     }
 
     [Fact]
@@ -135,10 +135,8 @@ public sealed class UiStateEndpointTests
     public async Task The_other_servers_report_a_killed_leader(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer other = cluster.Servers.First(server => server != leader);
-        await using ApiServer atOther = await ApiServer.StartAsync(other, _ => { }, RunningTime.Clock);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await using ApiServer atOther = await ApiServer.StartAsync(others[0], _ => { }, RunningTime.Clock);
         await using ApiServer atLeader = await ApiServer.StartAsync(leader, _ => { }, RunningTime.Clock);
         await using PageStream page = await PageStream.OpenAsync(atOther);
         string led = leader.Status.Id.ToString();
@@ -149,7 +147,7 @@ public sealed class UiStateEndpointTests
         await page.UntilAsync(now => (string?)now["Leader"] is { Length: > 0 } next && next != led);
         await page.UntilAsync(now => now["Servers"]!.AsArray().Count == 2 || now["Servers"]!.AsArray()
             .Any(server => (string?)server!["Id"] == led && (bool?)server["Healthy"] == false));
-        Assert.NotEqual("", (string?)(await ReadAsync(atLeader))["Now"]!["Silence"]);
+        Assert.NotEmpty($"{(await ReadAsync(atLeader))["Now"]!["Silence"]}");
     }
 
     [Theory]
@@ -158,25 +156,22 @@ public sealed class UiStateEndpointTests
     {
         const int Writes = 20;
         await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        foreach (LocalServer asked in new[] { cluster.Servers.First(server => server != leader), leader })
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        foreach (LocalServer asked in new[] { others[0], leader })
         {
             await using ApiServer api = await ApiServer.StartAsync(asked, _ => { }, RunningTime.Clock);
-            await Wait.ForAsync(async () =>
+
+            JsonNode commits = await Wait.ForAsync(async () =>
             {
                 await Task.WhenAll(Enumerable.Range(0, Writes).Select(
                     _ => asked.RequestAsync(new SetAutopilotConfigRequest(new(), Cas: 0))));
-                JsonNode? commits = (await ReadAsync(api))["Now"]!["Commits"];
-                if (commits is null || (long)commits["Count"]! < Writes)
-                {
-                    return null;
-                }
-
-                Assert.InRange((ulong)commits["Count"]!, 0ul, cluster.Servers.Max(server => server.Status.LastIndex.Value));
-                Assert.InRange((double)commits["Span"]!, 1_000, 10_000);
-                Assert.InRange((double)commits["Mean"]!, double.Epsilon, (double)commits["Longest"]!);
-                return commits;
+                JsonNode? shown = (await ReadAsync(api))["Now"]!["Commits"];
+                return (long?)shown?["Count"] >= Writes ? shown : null;
             });
+
+            Assert.InRange((ulong)commits["Count"]!, 0ul, cluster.Servers.Max(server => server.Status.LastIndex.Value));
+            Assert.InRange((double)commits["Span"]!, 1_000, 10_000);
+            Assert.InRange((double)commits["Mean"]!, double.Epsilon, (double)commits["Longest"]!);
         }
     }
 
