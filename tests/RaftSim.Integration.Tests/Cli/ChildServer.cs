@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -26,6 +27,8 @@ internal sealed class ChildServer : IAsyncDisposable
 
     private ChildServer(ProcessStartInfo start)
     {
+        Out.AddToReport(string.Join(' ', start.ArgumentList.Prepend(start.FileName)));
+        Error.AddToReport("its errors");
         _descendants = new(start);
         _process = Process.Start(start) ?? throw new InvalidOperationException("no process");
         _process.OutputDataReceived += (_, line) => Forward(line.Data, Out);
@@ -55,19 +58,18 @@ internal sealed class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Starts <c>raftsim</c> as a child process.</summary>
-    public static ChildServer Start(string directory, params string[] args) => Start(
-        "raftsim.dll", directory, new Dictionary<string, string>(StringComparer.Ordinal), args);
+    public static ChildServer Start(string directory, params string[] args) => Start("raftsim.dll", directory, null, args);
 
     /// <summary>Starts a program from the test's directory as a child process, with additional environment variables.</summary>
     public static ChildServer Start(
-        string program, string directory, IReadOnlyDictionary<string, string> environment, params string[] args) =>
+        string program, string directory, IReadOnlyDictionary<string, string>? environment, params string[] args) =>
         Run(directory, environment, ["dotnet", Path.Combine(AppContext.BaseDirectory, program), .. args]);
 
     /// <summary>Starts any command as a child process.</summary>
     public static ChildServer Run(string directory, params string[] command) =>
         Run(directory, new Dictionary<string, string>(StringComparer.Ordinal) { ["TERM"] = "xterm" }, command);
 
-    private static ChildServer Run(string directory, IReadOnlyDictionary<string, string> environment, string[] command)
+    private static ChildServer Run(string directory, IReadOnlyDictionary<string, string>? environment, string[] command)
     {
         ProcessStartInfo start = new(command[0], command[1..])
         {
@@ -88,7 +90,7 @@ internal sealed class ChildServer : IAsyncDisposable
         // A process that lives for seconds would spend half of its time on optimizing methods that it seldom calls.
         start.Environment["DOTNET_TieredPGO"] = "0";
         start.Environment["DOTNET_TC_CallCountThreshold"] = "1000";
-        foreach ((string name, string value) in environment)
+        foreach ((string name, string value) in environment ?? ReadOnlyDictionary<string, string>.Empty)
         {
             start.Environment[name] = value;
         }

@@ -77,20 +77,13 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
     }
 
     /// <summary>Serves the answers on a free port.</summary>
-    public async Task<WebApplication> ServeAsync()
+    public Task<WebApplication> ServeAsync() => TestWeb.ServeAsync(context =>
     {
-        WebApplication server = WebApplication.CreateSlimBuilder().Build();
-        server.Urls.Add("http://127.0.0.1:0");
-        server.Run(context =>
-        {
-            _requests++;
-            (context.Response.StatusCode, string body) = Answer(context.Request.Path, context.Request.Query.ContainsKey("stale"));
-            context.Response.GetTypedHeaders().Date = _now;
-            return context.Response.WriteAsync(body);
-        });
-        await server.StartAsync();
-        return server;
-    }
+        _requests++;
+        (context.Response.StatusCode, string body) = Answer(context.Request.Path, context.Request.Query.ContainsKey("stale"));
+        context.Response.GetTypedHeaders().Date = _now;
+        return context.Response.WriteAsync(body);
+    });
 
     private (int Status, string Body) Answer(string path, bool isStale) => path switch
     {

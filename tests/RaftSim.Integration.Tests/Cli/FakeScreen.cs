@@ -1,8 +1,8 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Threading.Channels;
 using RaftSim.Cli;
-using RaftSim.Integration.Tests.Hosting;
 using Spectre.Console;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -13,11 +13,13 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
 {
     private readonly Lock _writing = new();
-    private readonly Channel<bool> _changes = Channel.CreateUnbounded<bool>();
+    private readonly TestReport _report = TestReport.Current;
     private readonly Channel<char> _keys = Channel.CreateUnbounded<char>();
     private readonly List<StringBuilder> _rows = [new()];
     private int _row;
     private int _column;
+
+    public FakeScreen() => _report.Add(() => Text);
 
     public override Encoding Encoding => Encoding.UTF8;
 
@@ -68,27 +70,8 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
     }
 
     /// <summary>Waits until the screen meets a condition, and returns its text.</summary>
-    public async Task<string> WaitForAsync(Func<string, bool> condition)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (true)
-        {
-            string text = Text;
-            if (condition(text))
-            {
-                return text;
-            }
-
-            try
-            {
-                await _changes.Reader.ReadAsync(timeout.Token);
-            }
-            catch (OperationCanceledException e)
-            {
-                throw new InvalidOperationException($"the screen did not meet the condition:\n{Text}", e);
-            }
-        }
-    }
+    public Task<string> WaitForAsync(Func<string, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        Wait.UntilAsync(() => Task.FromResult(Text), holds, what);
 
     public override void Write(char value) => Write(value.ToString());
 
@@ -116,7 +99,7 @@ internal sealed class FakeScreen : TextWriter, IAnsiConsoleOutput
             }
         }
 
-        _changes.Writer.TryWrite(true);
+        _report.Signal();
     }
 
     private void Control(char command, string argument)

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class InProcess : IAsyncDisposable
 {
     private readonly CancellationTokenSource _interruption = new();
-    private readonly TimeSpan _limit;
+    private readonly string _command;
 
     private InProcess(
         string directory,
@@ -16,9 +16,9 @@ internal sealed class InProcess : IAsyncDisposable
         string[] args,
         Func<Terminal, Terminal>? with = null)
     {
-        _limit = Computes(args) ? Timeout.InfiniteTimeSpan : Wait.Timeout;
-        Out = new() { Limit = _limit };
-        Error = new() { Limit = _limit };
+        _command = $"raftsim {string.Join(' ', args)}";
+        Out = new() { HasTimeLimit = !Computes(args) };
+        Error = new() { HasTimeLimit = !Computes(args) };
         Terminal terminal = new()
         {
             Out = Out,
@@ -52,22 +52,30 @@ internal sealed class InProcess : IAsyncDisposable
     /// <summary>The exit code.</summary>
     public Task<int> Exit { get; }
 
-    public static InProcess Start(string directory, params string[] args) => new(directory, null, args);
+    public static InProcess Start(string directory, params string[] args) =>
+        new InProcess(directory, null, args).AddToReport();
 
     public static InProcess StartWith(string directory, IReadOnlyDictionary<string, string> environment, params string[] args) =>
-        new(directory, environment, args);
+        new InProcess(directory, environment, args).AddToReport();
 
     public static InProcess StartWith(string directory, Func<Terminal, Terminal> with, params string[] args) =>
-        new(directory, null, args, with);
+        new InProcess(directory, null, args, with).AddToReport();
+
+    /// <summary>Runs a command to its end. A wait may repeat it, so its output stays out of the test's report.</summary>
+    public static async Task<(int Exit, string Out, string Error)> RunAsync(
+        string directory, Func<Terminal, Terminal>? with, params string[] args)
+    {
+        await using InProcess run = new(directory, null, args, with);
+        return (await run.EndAsync(), run.Out.Text, run.Error.Text);
+    }
 
     /// <summary>Runs a command to its end, checks its exit code, and returns its output.</summary>
     public static async Task<(string Out, string Error)> EndAsync(
         int exit, string directory, Func<Terminal, Terminal>? with, params string[] args)
     {
-        await using InProcess run = new(directory, null, args, with);
-        int ended = await run.EndAsync();
-        Assert.True(ended == exit, $"ended with {ended}: {run.Error.Text}");
-        return (run.Out.Text, run.Error.Text);
+        (int ended, string output, string error) = await RunAsync(directory, with, args);
+        Assert.True(ended == exit, $"ended with {ended}: {error}");
+        return (output, error);
     }
 
     /// <summary>Runs a command that must fail, and returns the only line of its error output.</summary>
@@ -82,7 +90,7 @@ internal sealed class InProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until the command ends, and returns the exit code.</summary>
-    public Task<int> EndAsync() => Exit.WaitAsync(_limit);
+    public Task<int> EndAsync() => Out.HasTimeLimit ? Exit.DefaultTimeout($"the end of {_command}") : Exit;
 
     /// <summary>Simulates Ctrl+C, and returns the exit code.</summary>
     public async Task<int> InterruptAsync()
@@ -102,4 +110,11 @@ internal sealed class InProcess : IAsyncDisposable
     // How long these take depends on the machine alone. So they have no time limit, and their clock stands still, which keeps
     // lines of progress out of their output.
     private static bool Computes(string[] args) => args is ["simulate" or "what-if" or "storage", ..];
+
+    private InProcess AddToReport()
+    {
+        Out.AddToReport(_command);
+        Error.AddToReport("its errors");
+        return this;
+    }
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -11,7 +12,7 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class ProcessCluster(string engine) : IAsyncDisposable
 {
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new() { Timeout = Wait.Timeout };
+    private readonly HttpClient _client = new();
     private readonly ChildServer?[] _servers = new ChildServer?[3];
     private readonly int[] _ports = ChildServer.FreePorts(6);
 
@@ -63,27 +64,10 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     public Task<Health> HealthyAsync(int through) =>
         HealthAsync(through, static health => health is { Status: HttpStatusCode.OK, Voters.Count: 3 });
 
-    /// <summary>Reads the health as often as autopilot computes it, until it meets a condition.</summary>
-    public async Task<Health> HealthAsync(int through, Func<Health, bool> condition)
-    {
-        using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (true)
-        {
-            (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
-            JsonNode body = JsonNode.Parse(text)!;
-            JsonArray servers = body["Servers"]?.AsArray() ?? [];
-            Dictionary<int, string> voters = servers.Where(static server => (bool)server!["Voter"]!).ToDictionary(
-                server => All.Single(one => AddressOf(one) == (string?)server!["Address"]), static server => $"{server!["ID"]}");
-            Health health = new(status, (int)body["FailureTolerance"]!, $"{body["Leader"]}", servers.Count, voters);
-            if (condition(health))
-            {
-                return health;
-            }
-
-            await states.WaitForNextTickAsync(timeout.Token);
-        }
-    }
+    /// <summary>Reads the health until it meets a condition.</summary>
+    public Task<Health> HealthAsync(
+        int through, Func<Health, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        Wait.UntilAsync(() => ReadHealthAsync(through), holds, what);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -93,23 +77,29 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
         _directory.Dispose();
     }
 
-    // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
+    private async Task<Health> ReadHealthAsync(int through)
+    {
+        (HttpStatusCode status, string text) = await AskLeaderAsync(through, "health");
+        JsonNode body = JsonNode.Parse(text)!;
+        JsonArray servers = body["Servers"]?.AsArray() ?? [];
+        Dictionary<int, string> voters = servers.Where(static server => (bool)server!["Voter"]!).ToDictionary(
+            server => All.Single(one => AddressOf(one) == (string?)server!["Address"]), static server => $"{server!["ID"]}");
+        return new(status, (int)body["FailureTolerance"]!, $"{body["Leader"]}", servers.Count, voters);
+    }
+
     private async Task<(HttpStatusCode Status, string Text)> AskLeaderAsync(int through, string path, string? body = null)
     {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (true)
+        (HttpStatusCode status, string text) = await Wait.UntilAsync(AskAsync, static reply => ChildServer.HasLeader(reply.Text));
+        Assert.True(status is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, text);
+        return (status, text);
+
+        async Task<(HttpStatusCode Status, string Text)> AskAsync()
         {
-            using HttpRequestMessage request = new(
-                body is null ? HttpMethod.Get : HttpMethod.Put,
-                $"http://127.0.0.1:{_ports[through]}/v1/operator/autopilot/{path}");
+            using HttpRequestMessage request =
+                new(body is null ? HttpMethod.Get : HttpMethod.Put, $"{UrlOf(through)}/v1/operator/autopilot/{path}");
             request.Content = body is null ? null : new StringContent(body);
-            using HttpResponseMessage reply = await _client.SendAsync(request, timeout.Token);
-            string text = await reply.Content.ReadAsStringAsync(timeout.Token);
-            if (ChildServer.HasLeader(text))
-            {
-                Assert.True(reply.StatusCode is HttpStatusCode.OK or HttpStatusCode.TooManyRequests, text);
-                return (reply.StatusCode, text);
-            }
+            using HttpResponseMessage reply = await _client.SendAsync(request);
+            return (reply.StatusCode, await reply.Content.ReadAsStringAsync());
         }
     }
 

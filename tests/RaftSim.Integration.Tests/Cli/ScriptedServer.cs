@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -9,31 +8,7 @@ namespace RaftSim.Integration.Tests.Cli;
 internal sealed class ScriptedServer : IAsyncDisposable
 {
     private readonly ConcurrentQueue<string> _requests = new();
-    private readonly WebApplication _web;
-
-    private ScriptedServer(Func<string, string?> response)
-    {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        _web = builder.Build();
-        _web.Urls.Add("http://127.0.0.1:0");
-        _web.Run(async context =>
-        {
-            using StreamReader body = new(context.Request.Body);
-            string request = $"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} "
-                + await body.ReadToEndAsync(context.RequestAborted);
-            string? reply = "404 ";
-            if (context.Request.Path != "/ui/lab")
-            {
-                _requests.Enqueue(request);
-                reply = response(request);
-            }
-
-            reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
-            context.Response.StatusCode = int.Parse(reply[..3], null);
-            await context.Response.WriteAsync(reply[4..], context.RequestAborted);
-        });
-    }
+    private WebApplication _web = null!;
 
     /// <summary>Its address.</summary>
     public string Url => _web.Urls.Single();
@@ -47,8 +22,8 @@ internal sealed class ScriptedServer : IAsyncDisposable
     /// <summary>Starts a server. The function returns "STATUS BODY" for a request, or null to leave it unanswered.</summary>
     public static async Task<ScriptedServer> StartAsync(Func<string, string?> response)
     {
-        ScriptedServer server = new(response);
-        await server._web.StartAsync();
+        ScriptedServer server = new();
+        server._web = await TestWeb.ServeAsync(context => server.RespondAsync(context, response));
         return server;
     }
 
@@ -60,4 +35,21 @@ internal sealed class ScriptedServer : IAsyncDisposable
     }
 
     public ValueTask DisposeAsync() => _web.DisposeAsync();
+
+    private async Task RespondAsync(HttpContext context, Func<string, string?> response)
+    {
+        using StreamReader body = new(context.Request.Body);
+        string request = $"{context.Request.Method} {context.Request.Path}{context.Request.QueryString} "
+            + await body.ReadToEndAsync(context.RequestAborted);
+        string? reply = "404 ";
+        if (context.Request.Path != "/ui/lab")
+        {
+            _requests.Enqueue(request);
+            reply = response(request);
+        }
+
+        reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
+        context.Response.StatusCode = int.Parse(reply[..3], null);
+        await context.Response.WriteAsync(reply[4..], context.RequestAborted);
+    }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Does what the page for .NET developers says, with its program, its settings and its commands.</summary>
 [TestGroup(TestGroup.Bursty)]
-public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
+public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 {
     private const string Page = "docs/guides/LIBRARY.md";
     private const string Run = "dotnet run --no-build ";
@@ -17,20 +17,15 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
     private static readonly string[] _shown = ["4651", "4652", "4653", "5001", "5002", "5003"];
 
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new();
     private readonly ChildServer?[] _servers = new ChildServer?[3];
     private readonly string[] _ports = [.. ChildServer.FreePorts(6).Select(static port => $"{port}")];
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+    public Task DisposeAsync() =>
+        Task.WhenAll(_servers.OfType<ChildServer>().Select(static server => server.DisposeAsync().AsTask()));
 
-    public async ValueTask DisposeAsync()
-    {
-        await StopAllAsync();
-        _client.Dispose();
-        _directory.Dispose();
-    }
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Three_processes_replicate_the_store()
@@ -38,19 +33,19 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
         await StartAllAsync();
 
-        await PutAsync(0, "blue");
-        Assert.Equal("blue", await GetAsync(1, "values/sky"));
-        string leader = await GetAsync(0, "v1/status/leader");
+        await SendAsync(0, "values/sky", put: "blue");
+        Assert.Equal("blue", await SendAsync(1, "values/sky"));
+        string leader = await SendAsync(0, "v1/status/leader");
         int first = Array.FindIndex(_ports, port => leader.EndsWith($":{port}\"", StringComparison.Ordinal));
         await _servers[first]!.KillAsync();
-        await PutAsync((first + 1) % 3, "red");
+        await SendAsync((first + 1) % 3, "values/sky", put: "red");
         await _servers[first]!.DisposeAsync();
         Start(first);
         await _servers[first]!.Out.WaitForAsync("Now listening");
-        await GetAsync(first, "ready");
+        await SendAsync(first, "ready");
 
-        Assert.Equal("red", await GetAsync(first, "values/sky"));
-        await GetAsync(first, "values/sea", HttpStatusCode.NotFound);
+        Assert.Equal("red", await SendAsync(first, "values/sky"));
+        await SendAsync(first, "values/sea", expected: HttpStatusCode.NotFound);
     }
 
     [Theory]
@@ -65,7 +60,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         GivenValues.query = new byte[] { 1 };
         PageCode code = new(page);
         int count = end is null ? code.Count : PageBlock.Read(page).Split(end)[0].AsSpan().Count("```csharp");
-        for (int block = firstBlock; block < count; block++)
+        foreach (int block in NonEmpty(Enumerable.Range(firstBlock, count - firstBlock)))
         {
             // A simulation ends without help, but how soon depends on the machine.
             await code.RunAsync(block);
@@ -94,48 +89,20 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(_servers.Length, commands.Length);
         string[] args = WithPorts(commands[i][Run.Length..]).Split(' ');
         _servers[i] = ChildServer.Start(
-            "RaftSim.Integration.Tests.dll",
-            _directory.Path,
-            new Dictionary<string, string>(StringComparer.Ordinal),
+            "RaftSim.Integration.Tests.dll", _directory.Path, null,
             [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args]);
     }
 
-    private async Task StopAllAsync()
+    // Waits for the response of a leader.
+    private async Task<string> SendAsync(
+        int through, string path, string? put = null, HttpStatusCode expected = HttpStatusCode.OK)
     {
-        foreach (ChildServer? server in _servers)
-        {
-            if (server is not null)
-            {
-                await server.DisposeAsync();
-            }
-        }
+        (HttpStatusCode status, string text) = await Wait.UntilAsync(
+            () => TestWeb.SendAsync(put is null ? "GET" : "PUT", $"http://127.0.0.1:{_ports[3 + through]}/{path}", put),
+            static response => response.Status < HttpStatusCode.InternalServerError);
+        Assert.Equal(expected, status);
+        return text;
     }
-
-    private Task<string> PutAsync(int through, string value) => AskAsync(HttpStatusCode.OK, async () =>
-    {
-        using StringContent content = new(value);
-        return await _client.PutAsync(Url(through, "values/sky"), content);
-    });
-
-    private Task<string> GetAsync(int through, string path, HttpStatusCode status = HttpStatusCode.OK) =>
-        AskAsync(status, () => _client.GetAsync(Url(through, path)));
-
-    // Waits for the answer of a leader. A server holds a request while it knows none, so this need not pause.
-    private static async Task<string> AskAsync(HttpStatusCode status, Func<Task<HttpResponseMessage>> ask)
-    {
-        using CancellationTokenSource net = new(Wait.Timeout);
-        while (true)
-        {
-            using HttpResponseMessage response = await ask().WaitAsync(net.Token);
-            if (response.StatusCode < HttpStatusCode.InternalServerError)
-            {
-                Assert.Equal(status, response.StatusCode);
-                return await response.Content.ReadAsStringAsync(net.Token);
-            }
-        }
-    }
-
-    private string Url(int server, string path) => $"http://127.0.0.1:{_ports[3 + server]}/{path}";
 
     private string WithPorts(string text) =>
         Number().Replace(text, found => Array.IndexOf(_shown, found.Value) is >= 0 and var at ? _ports[at] : found.Value);

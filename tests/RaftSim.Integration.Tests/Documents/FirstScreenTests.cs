@@ -55,9 +55,8 @@ public sealed partial class FirstScreenTests : IDisposable
         Assert.StartsWith(
             """{"FailureTolerance":0,""", await SampleShell.RunAsync(curls[2], addresses), StringComparison.Ordinal);
 
-        using HttpClient client = new();
-        Assert.Contains("<html", await client.GetStringAsync(WithAddresses(Page().Match(_screen).Value, addresses)));
-        foreach (string command in _commands.Where(static line => line.StartsWith("raftsim ", StringComparison.Ordinal)))
+        Assert.Contains("<html", await TestWeb.RequireAsync("GET", WithAddresses(Page().Match(_screen).Value, addresses)));
+        foreach (string command in NonEmpty(_commands.Where(static line => line.Split(' ') is ["raftsim", ..])))
         {
             await RunAsync(command, addresses);
         }

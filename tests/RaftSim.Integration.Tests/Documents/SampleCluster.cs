@@ -42,15 +42,19 @@ internal sealed partial class SampleCluster : IAsyncDisposable
 
         if (!_hasFailed)
         {
-            await ActAsync("lead", "s1");
-            await WaitUntilHealthyAsync();
+            await TestWeb.LeadWithFirstAsync($"http://{_http[0]}");
+
+            // The screen may still show the health from an earlier term of s1.
+            await Wait.UntilAsync(
+                () => TestWeb.SendAsync("GET", $"http://{_http[0]}/v1/operator/autopilot/health"),
+                static health => health.Text.StartsWith("""{"FailureTolerance":1,"Healthy":true""", StringComparison.Ordinal));
             await _screen.WaitForAsync(static text => Row().Count(text) == 3 && FirstLeads().IsMatch(text));
         }
 
         if (state is Failed && !_hasFailed)
         {
             _hasFailed = true;
-            await ActAsync("kill", "s3");
+            await TestWeb.RequireAsync("POST", $"http://{_http[0]}/ui/lab", """{"Action":"kill","Server":"s3"}""");
             await _screen.WaitForAsync(static text => Refusal().IsMatch(text) && Unhealthy().IsMatch(text));
         }
 
@@ -76,7 +80,7 @@ internal sealed partial class SampleCluster : IAsyncDisposable
         string text = await _screen.WaitForAsync(static text => Row().Count(text) == 3);
         _http = [.. Row().Matches(text).Select(static found => found.Groups["address"].Value)];
         JsonArray servers = JsonNode.Parse(
-            await SampleShell.RunAsync($"curl http://{_http[0]}/v1/operator/raft/configuration", _http))!["Servers"]!.AsArray();
+            await TestWeb.RequireAsync("GET", $"http://{_http[0]}/v1/operator/raft/configuration"))!["Servers"]!.AsArray();
         for (int i = 0; i < _http.Length; i++)
         {
             JsonNode server = servers.Single(server => (string?)server!["Node"] == $"s{i + 1}.global")!;
@@ -84,14 +88,6 @@ internal sealed partial class SampleCluster : IAsyncDisposable
             _addresses.Add(($"127.0.0.1:{4647 + (10 * i)}", (string)server["Address"]!));
         }
     }
-
-    // Asks the leader, because the screen may still show the health from an earlier term of s1.
-    private Task<string> WaitUntilHealthyAsync() => Wait.UntilAsync(
-        () => SampleShell.RunAsync($"curl http://{_http[0]}/v1/operator/autopilot/health", _http),
-        static health => health.StartsWith("""{"FailureTolerance":1,"Healthy":true""", StringComparison.Ordinal));
-
-    private Task<string> ActAsync(string action, string server) =>
-        SampleShell.RunAsync($$"""curl http://{{_http[0]}}/ui/lab -d '{"Action":"{{action}}","Server":"{{server}}"}'""", _http);
 
     [GeneratedRegex(@"127\.0\.0\.1:\d+")]
     private static partial Regex Address();

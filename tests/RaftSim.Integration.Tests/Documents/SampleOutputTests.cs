@@ -77,7 +77,7 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
     [Fact]
     public void Excerpts_show_their_files()
     {
-        foreach (PageBlock block in Blocks.Where(static block => block.Noted("file") is not null))
+        foreach (PageBlock block in NonEmpty(Blocks.Where(static block => block.Noted("file") is not null)))
         {
             Compare(block, "```text\n", block.Text, PageBlock.Read(block.Noted("file")!));
         }

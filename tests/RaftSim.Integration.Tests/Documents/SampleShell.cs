@@ -37,15 +37,14 @@ internal static partial class SampleShell
         {
             ["NOMAD_ADDR"] = "http://" + (addresses.Count > 0 ? addresses[0] : "127.0.0.1:0"),
         };
-        await using InProcess run = InProcess.StartWith(
-            directory.Path, terminal => terminal with { In = reader, Environment = variables }, args);
-        int exit = await run.EndAsync();
+        (int exit, string output, string error) =
+            await InProcess.RunAsync(directory.Path, terminal => terminal with { In = reader, Environment = variables }, args);
 
         // The exit code of status is its verdict, and a sample may show a degraded cluster.
-        Assert.True(exit == 0 || (exit, args) is (2, ["status", ..]), $"ended with {exit}: {run.Error.Text}");
+        Assert.True(exit == 0 || (exit, args) is (2, ["status", ..]), $"ended with {exit}: {error}");
 
         // The pages show the installed command, and a build names itself differently.
-        return run.Out.Text.Replace(ProgramInfo.CommandLineFor(""), "raftsim ", StringComparison.Ordinal);
+        return output.Replace(ProgramInfo.CommandLineFor(""), "raftsim ", StringComparison.Ordinal);
     }
 
     private static async Task<string> CurlAsync(string[] args)

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text;
-using System.Threading.Channels;
 using RaftSim.Grpc;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
@@ -20,8 +19,8 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     private readonly int[] _raftPorts = ChildServer.FreePorts(Servers);
     private readonly int[] _grpcPorts = ChildServer.FreePorts(Servers);
     private readonly ChildServer?[] _processes = new ChildServer?[Servers];
-    private readonly Channel<bool> _answers = Channel.CreateUnbounded<bool>();
     private RemoteServer[] _remotes = [];
+    private int _responses;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -49,11 +48,11 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
         Prng random = new(1);
         for (int kill = 0; kill < Repeats.Of(2, 60); kill++)
         {
-            await AwaitResponsesAsync(150 + (int)random.Below(150));
+            await WaitForResponsesAsync(callers, 150 + (int)random.Below(150));
             await RestartAsync(engine, kill % 4 == 1 ? all : [(int)random.Below(Servers)]);
         }
 
-        await AwaitResponsesAsync(100);
+        await WaitForResponsesAsync(callers, 100);
         await stop.CancelAsync();
         int[] counts = await Task.WhenAll(callers).DefaultTimeout();
 
@@ -93,34 +92,25 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     // Returns the number of acknowledged commands.
     private async Task<int> CallAsync(int caller, CancellationToken stop)
     {
-        try
+        await using ClientSession session = await ClientSession.OpenAsync(_remotes, null, CancellationToken.None);
+        int count = 0;
+        while (!stop.IsCancellationRequested)
         {
-            await using ClientSession session = await ClientSession.OpenAsync(_remotes, null, CancellationToken.None);
-            int count = 0;
-            while (!stop.IsCancellationRequested)
-            {
-                byte[] command = SqliteProcess.Put(Key(caller), Value(++count));
-                ReadOnlyMemory<byte> result = await session.ApplyAsync(command, CancellationToken.None);
-                Assert.Equal($"{count}", Encoding.UTF8.GetString(result.Span));
-                _answers.Writer.TryWrite(true);
-            }
+            byte[] command = SqliteProcess.Put(Key(caller), Value(++count));
+            ReadOnlyMemory<byte> result = await session.ApplyAsync(command, CancellationToken.None);
+            Assert.Equal($"{count}", Encoding.UTF8.GetString(result.Span));
+            Interlocked.Increment(ref _responses);
+        }
 
-            return count;
-        }
-        catch (Exception failure)
-        {
-            _answers.Writer.TryComplete(failure);
-            throw;
-        }
+        return count;
     }
 
-    // Counts from now on, so that the cluster is under load when this returns.
-    private async Task AwaitResponsesAsync(int count)
+    // Counts from now on, so that the cluster is under load when this returns. A caller that has failed fails the test.
+    private async Task WaitForResponsesAsync(Task<int>[] callers, int count)
     {
-        for (int left = _answers.Reader.Count + count; left > 0; left--)
-        {
-            await _answers.Reader.ReadAsync().AsTask().DefaultTimeout();
-        }
+        int target = Volatile.Read(ref _responses) + count;
+        await Wait.UntilAsync(() => Volatile.Read(ref _responses) >= target || callers.Any(static one => one.IsCompleted));
+        await Task.WhenAll(callers.Where(static one => one.IsCompleted));
     }
 
     private async Task RestartAsync(string engine, int[] servers)

@@ -22,9 +22,7 @@ internal static class SqliteProcess
     /// <summary>Starts server <paramref name="number"/> of those with the given Raft ports.</summary>
     public static ChildServer Start(
         string directory, string engine, int number, int grpcPort, int[] raftPorts) => ChildServer.Start(
-        "RaftSim.Integration.Tests.dll",
-        directory,
-        new Dictionary<string, string>(StringComparer.Ordinal),
+        "RaftSim.Integration.Tests.dll", directory, null,
         [Argument, engine, $"s{number}", $"{grpcPort}", .. raftPorts.Select(static port => $"{port}")]);
 
     /// <summary>Runs until it is killed. The limits are small, so that checkpoints and snapshots are frequent.</summary>

@@ -14,7 +14,7 @@ namespace RaftSim.Integration.Tests.Load;
 /// Tests three servers in a separate process under more load than they accept. It prints what the callers got.
 /// </summary>
 [TestGroup(TestGroup.Exclusive)]
-public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsyncDisposable
+public sealed class LoadTests(ITestOutputHelper output) : IDisposable
 {
     private const long MemoryMax = 512 << 20;
     private const string Configuration = "/v1/operator/autopilot/configuration";
@@ -23,34 +23,10 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
 
     private readonly TempDirectory _directory = new();
     private readonly HttpClient _client = new();
-    private ChildServer _cluster = null!;
     private IPEndPoint[] _http = [];
-    private IPEndPoint[] _raft = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    // Not in InitializeAsync: after a failure there, the test framework would not stop the process.
-    private async Task StartAsync()
+    public void Dispose()
     {
-        // Short limits disconnect slow callers sooner. The election timeout is long, so that only the load can cause
-        // elections, and not a busy machine.
-        _cluster = ChildServer.Start(_directory.Path, "cluster", "--ephemeral", "--base-port", "0",
-            "--election-timeout", "5s", "--http-request-timeout", "5s");
-        string[][] rows = [await RowAsync("s1"), await RowAsync("s2"), await RowAsync("s3")];
-        _http = [.. rows.Select(row => IPEndPoint.Parse(new Uri(row[1]).Authority))];
-        _raft = [.. rows.Select(row => IPEndPoint.Parse(row[2]))];
-        await _cluster.Out.WaitForAsync("autopilot configuration written");
-
-        async Task<string[]> RowAsync(string name) =>
-            (await _cluster.Out.WaitForAsync(name + " ")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
-    }
-
-    // The test framework calls only this method.
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        await _cluster.DisposeAsync();
         _client.Dispose();
         _directory.Dispose();
     }
@@ -61,7 +37,16 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
     public async Task Many_clients_cause_no_election()
     {
         long start = Stopwatch.GetTimestamp();
-        await StartAsync();
+
+        // Short limits disconnect slow callers sooner. The election timeout is long, so that only the load can cause
+        // elections, and not a busy machine.
+        await using ChildServer cluster = ChildServer.Start(
+            _directory.Path, "cluster", "--ephemeral", "--base-port", "0", "--election-timeout", "5s",
+            "--http-request-timeout", "5s");
+        string[][] rows = [await RowAsync(cluster, "s1"), await RowAsync(cluster, "s2"), await RowAsync(cluster, "s3")];
+        _http = [.. rows.Select(row => IPEndPoint.Parse(new Uri(row[1]).Authority))];
+        IPEndPoint[] raft = [.. rows.Select(row => IPEndPoint.Parse(row[2]))];
+        await cluster.Out.WaitForAsync("autopilot configuration written");
         string term = await TermAsync();
         byte[] read = Encoding.ASCII.GetBytes($"GET {Configuration} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");
         byte[] slowHeader = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: te");
@@ -75,27 +60,30 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
             return bytes;
         })];
 
-        SortedDictionary<string, int> replies = await MeasureAsync("requests at once", _http, _ => read);
+        SortedDictionary<string, int> replies = await MeasureAsync(cluster, "requests at once", _http, _ => read);
 
         // How many are served before they give up depends on the machine, so only the long checks require a rate.
         Assert.InRange(replies.GetValueOrDefault("HTTP/1.1 200 OK"), Repeats.Of(quick: 1, full: _callers / 10), _callers);
-        await MeasureAsync("slow callers", _http, i => i % 2 == 0 ? slowHeader : slowBody);
-        await MeasureAsync("callers with garbage on the HTTP port", _http, i => garbage[i % garbage.Length]);
-        await MeasureAsync("callers with garbage on the Raft port", _raft, i =>
+        await MeasureAsync(cluster, "slow callers", _http, i => i % 2 == 0 ? slowHeader : slowBody);
+        await MeasureAsync(cluster, "callers with garbage on the HTTP port", _http, i => garbage[i % garbage.Length]);
+        await MeasureAsync(cluster, "callers with garbage on the Raft port", raft, i =>
             i % 2 == 0 ? hugeFrame : garbage[i % garbage.Length]);
 
         Assert.Equal("true", await Wait.UntilAsync(() => WriteAsync(0), ChildServer.HasLeader));
         Assert.Equal(term, await TermAsync());
 
         // Each server warns per cause, not per caller. There are three causes, and a warning is repeated each minute.
-        output.WriteLine(_cluster.Error.Text);
+        output.WriteLine(cluster.Error.Text);
         int minutes = (int)Stopwatch.GetElapsedTime(start).TotalMinutes;
-        Assert.InRange(_cluster.Error.Text.Split('\n').Length, 1, 20 + (9 * minutes));
-        Assert.InRange(_cluster.PeakMemory, 0, MemoryMax);
+        Assert.InRange(cluster.Error.Text.Split('\n').Length, 1, 20 + (9 * minutes));
+        Assert.InRange(cluster.PeakMemory, 0, MemoryMax);
     }
 
+    private static async Task<string[]> RowAsync(ChildServer cluster, string name) =>
+        (await cluster.Out.WaitForAsync(name + " ")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
     private async Task<SortedDictionary<string, int>> MeasureAsync(
-        string what, IReadOnlyList<IPEndPoint> addresses, Func<int, byte[]> request)
+        ChildServer cluster, string what, IReadOnlyList<IPEndPoint> addresses, Func<int, byte[]> request)
     {
         // An operator with a connection from before the burst uses every server.
         for (int i = 0; i < _http.Length; i++)
@@ -127,7 +115,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IAsyncLifetime, IAsync
         string counts = string.Join(
             ", ", replies.Select(reply => $"{(reply.Key.Length > 0 ? reply.Key : "none")}: {reply.Value}"));
         output.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"{_callers} {what}: {time.Elapsed.TotalSeconds:F1} s, peak memory {_cluster.PeakMemory >> 20} MiB, "
+            $"{_callers} {what}: {time.Elapsed.TotalSeconds:F1} s, peak memory {cluster.PeakMemory >> 20} MiB, "
             + $"{done} of {writes} writes done meanwhile, the longest {longest.TotalMilliseconds:F0} ms; replies: {counts}"));
         return replies;
     }

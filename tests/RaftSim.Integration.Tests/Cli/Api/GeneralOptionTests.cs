@@ -8,7 +8,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using RaftSim.Cli;
 using RaftSim.Cli.Syntax;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Integration.Tests.Tls;
@@ -138,8 +137,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     public async Task What_if_hides_secrets_and_can_keep_its_colours(string options, bool hasColours)
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        await using WebApplication api = OperatorWebHost.Create((await cluster.StabilizeAsync()).Leader, "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync((await cluster.StabilizeAsync()).Leader);
         string address = api.Urls.Single().Replace("://", "://me:hush@", StringComparison.Ordinal);
 
         (string output, _) = await InProcess.EndAsync(
@@ -165,8 +163,7 @@ public sealed class GeneralOptionTests : IAsyncLifetime, IDisposable
     [InlineData("operator autopilot explain", false)]
     public async Task The_output_variables_take_effect(string command, bool hasHint)
     {
-        await using WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator());
         await using FakeScreen screen = new();
         Dictionary<string, string> variables =
             Variables($"NOMAD_ADDR={api.Urls.Single()} NOMAD_CLI_NO_COLOR=1 NOMAD_CLI_SHOW_HINTS=true");

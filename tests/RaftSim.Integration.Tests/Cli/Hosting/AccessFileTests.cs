@@ -29,8 +29,7 @@ public sealed class AccessFileTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "acl.json"), Good, Encoding.GetEncoding(encoding));
         await using InProcess run = InProcess.Start(
             _directory.Path, "cluster", "--ephemeral", "--servers", "1", "--base-port", "0", "--acl-file", "acl.json");
-        await run.Out.WaitForAsync("Try: curl");
-        string address = run.Out.Text[run.Out.Text.IndexOf("http://", StringComparison.Ordinal)..].Split(' ')[0];
+        string address = await run.Out.WaitForUrlAsync();
         string[] get = ["operator", "autopilot", "get-config", "-address", address];
 
         (_, string refused) = await InProcess.EndAsync(1, _directory.Path, null, get);
@@ -58,9 +57,7 @@ public sealed class AccessFileTests : IDisposable
         }
 
         string line = await InProcess.FailAsync(
-            _directory.Path,
-            new Dictionary<string, string>(StringComparer.Ordinal),
-            ["cluster", "--ephemeral", "--base-port", "0", "--acl-file", "acl.json"]);
+            _directory.Path, null, "cluster", "--ephemeral", "--base-port", "0", "--acl-file", "acl.json");
 
         Assert.StartsWith("error: --acl-file acl.json: ", line, StringComparison.Ordinal);
         Assert.Contains(rule, line, StringComparison.Ordinal);

@@ -7,17 +7,10 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests the sources of a cluster's autopilot settings. Source: the published table config; Nomad's agent.</summary>
 public sealed class AutopilotSettingsTests : IDisposable
 {
-    private const string Path = "/v1/operator/autopilot/configuration";
-
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new();
     private readonly SortedDictionary<string, string> _environment = new(StringComparer.Ordinal);
 
-    public void Dispose()
-    {
-        _client.Dispose();
-        _directory.Dispose();
-    }
+    public void Dispose() => _directory.Dispose();
 
     // The published case merge-agent-config passes. The file contains its base values, and the environment overrides them.
     [Fact]
@@ -183,7 +176,7 @@ public sealed class AutopilotSettingsTests : IDisposable
         name.Select(letter => char.IsUpper(letter) ? $"_{letter}" : $"{char.ToUpper(letter, CultureInfo.InvariantCulture)}"));
 
     private void Configure(JsonObject settings) => File.WriteAllText(
-        System.IO.Path.Combine(_directory.Path, "appsettings.json"), new JsonObject { ["RaftSim"] = settings }.ToJsonString());
+        Path.Combine(_directory.Path, "appsettings.json"), new JsonObject { ["RaftSim"] = settings }.ToJsonString());
 
     private Task<(JsonNode Settings, string Error)> SettingsAsync(params string[] options) => RunAsync(null, options);
 
@@ -191,17 +184,15 @@ public sealed class AutopilotSettingsTests : IDisposable
     // it has read the old ones.
     private async Task<(JsonNode Settings, string Error)> RunAsync(string? put, string[] options)
     {
-        bool isNew = !Directory.Exists(System.IO.Path.Combine(_directory.Path, "raftsim-data"));
+        bool isNew = !Directory.Exists(Path.Combine(_directory.Path, "raftsim-data"));
         await using InProcess run = InProcess.StartWith(
             _directory.Path, _environment, ["cluster", "--servers", "1", "--base-port", "0", .. options]);
+        string url = await run.Out.WaitForUrlAsync() + "/v1/operator/autopilot/configuration";
         await run.Out.WaitForAsync(isNew ? "autopilot configuration written" : "leads in term");
-        string address = run.Out.Text[run.Out.Text.IndexOf("http://", StringComparison.Ordinal)..].Split(' ')[0];
-        string settings = await _client.GetStringAsync(address + Path).DefaultTimeout();
+        string settings = await TestWeb.RequireAsync("GET", url);
         if (put is not null)
         {
-            using StringContent content = new(put);
-            HttpResponseMessage response = await _client.PutAsync(address + Path, content).DefaultTimeout();
-            response.EnsureSuccessStatusCode();
+            await TestWeb.RequireAsync("PUT", url, put);
         }
 
         Assert.Equal(0, await run.InterruptAsync());

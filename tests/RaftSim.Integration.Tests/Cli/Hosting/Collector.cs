@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftSim.Integration.Tests.Cli.Otlp;
-using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -42,18 +41,8 @@ internal sealed class Collector : IAsyncDisposable
     }
 
     /// <summary>Waits for the next export that meets the condition.</summary>
-    public async Task<ExportMetricsServiceRequest> WaitForAsync(Predicate<ExportMetricsServiceRequest> condition)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (true)
-        {
-            ExportMetricsServiceRequest export = await _exports.Reader.ReadAsync(timeout.Token);
-            if (condition(export))
-            {
-                return export;
-            }
-        }
-    }
+    public Task<ExportMetricsServiceRequest> WaitForAsync(Func<ExportMetricsServiceRequest, bool> holds) =>
+        _exports.Reader.ReadAllAsync().FirstAsync(holds).AsTask().DefaultTimeout("a matching export");
 
     public async ValueTask DisposeAsync()
     {

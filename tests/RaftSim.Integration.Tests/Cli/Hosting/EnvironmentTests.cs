@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 
@@ -35,8 +34,7 @@ public sealed class EnvironmentTests : IDisposable
     [Fact]
     public async Task Loopback_requests_bypass_the_proxy()
     {
-        await using WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator());
 
         await using ChildServer command = Start(
             "http_proxy", "http://127.0.0.1:1", "operator", "autopilot", "explain", "--address", api.Urls.Single());

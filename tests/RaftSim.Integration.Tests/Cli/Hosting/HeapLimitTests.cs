@@ -82,9 +82,7 @@ public sealed class HeapLimitTests : IDisposable
         {
             using ClusterClient client =
                 new(new ClusterClientOptions { Address = cluster.UrlOf(server), RetryTime = Wait.Timeout });
-            Exception? failure = await Record.ExceptionAsync(
-                () => client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" }));
-            Assert.True(failure is null, $"{failure?.Message}\n{cluster[server].Out.Text}\n{cluster[server].Error.Text}");
+            await client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" }).DefaultTimeout();
             Assert.Equal(1, await client.ListVariablesAsync().CountAsync());
         }
     }

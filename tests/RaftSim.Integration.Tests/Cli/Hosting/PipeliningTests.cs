@@ -27,12 +27,12 @@ public sealed class PipeliningTests
             ["server", "--name", "s1", "--engine", engine, "--ephemeral", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}"]);
         await server.Out.WaitForAsync("Engine");
         using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });
-        using CancellationTokenSource end = new(Wait.Timeout);
+        using CancellationTokenSource end = new();
         using SemaphoreSlim served = new(0);
 
         Task[] connections = [.. Enumerable.Range(0, 16).Select(_ => PipelineAsync(ports[0], served, end.Token))];
-        await Task.WhenAll(connections.Select(_ => served.WaitAsync(end.Token)));
-        await client.PutVariableAsync("probe", new Dictionary<string, string> { ["k"] = "v" }, null, end.Token);
+        await Task.WhenAll(connections.Select(_ => served.WaitAsync(end.Token))).DefaultTimeout();
+        await client.PutVariableAsync("probe", new Dictionary<string, string> { ["k"] = "v" }, null, end.Token).DefaultTimeout();
 
         await end.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Task.WhenAll(connections));

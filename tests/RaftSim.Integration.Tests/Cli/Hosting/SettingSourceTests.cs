@@ -211,8 +211,7 @@ public sealed class SettingSourceTests : IDisposable
     {
         await using (InProcess first = Start("--data-dir=s1 --min-quorum=1"))
         {
-            string address = (await first.Out.WaitForAsync("http://")).Split(' ')
-                .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
+            string address = await first.Out.WaitForUrlAsync();
             await InProcess.EndAsync(0, _directory.Path, null, "var", "put", "-address", address, "a", "k=v");
         }
 
@@ -226,8 +225,7 @@ public sealed class SettingSourceTests : IDisposable
     public async Task A_threshold_below_the_heartbeat_interval_is_reported_when_the_API_sets_it()
     {
         await using InProcess server = Start("--ephemeral --heartbeat-interval=150ms");
-        string address = (await server.Out.WaitForAsync("http://")).Split(' ')
-            .Single(static one => one.StartsWith("http", StringComparison.Ordinal));
+        string address = await server.Out.WaitForUrlAsync();
 
         await InProcess.EndAsync(
             0, _directory.Path, null, "operator", "autopilot", "set-config", "-address", address,

@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -20,12 +18,12 @@ public sealed class PlainTextTests : IDisposable
     [InlineData(true)]
     public async Task A_name_stays_in_its_cell(bool isTerminal)
     {
-        await using WebApplication server = await ServeAsync(200, """{"Servers":[{"Node":"\u001b[2J\nb","Voter":true}]}""");
+        await using ScriptedServer server =
+            await ScriptedServer.StartAsync(_ => """200 {"Servers":[{"Node":"\u001b[2J\nb","Voter":true}]}""");
         await using FakeScreen screen = new();
 
         (string output, _) = await InProcess.EndAsync(
-            0, _directory.Path, isTerminal ? screen.Connect : null,
-            "operator", "raft", "list-peers", "-address", server.Urls.Single());
+            0, _directory.Path, isTerminal ? screen.Connect : null, "operator", "raft", "list-peers", server.Option);
 
         Assert.Contains(@"\u001b[2J\u000ab ", isTerminal ? screen.Text : output, StringComparison.Ordinal);
     }
@@ -33,9 +31,9 @@ public sealed class PlainTextTests : IDisposable
     [Fact]
     public async Task An_error_of_a_server_stays_text()
     {
-        await using WebApplication server = await ServeAsync(500, $"{Active}\nd");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => $"500 {Active}\nd");
 
-        string line = await InProcess.FailAsync(_directory.Path, null, "server", "members", "-address", server.Urls.Single());
+        string line = await InProcess.FailAsync(_directory.Path, null, "server", "members", server.Option);
 
         Assert.EndsWith($"500 ({Plain} d)", line, StringComparison.Ordinal);
     }
@@ -46,22 +44,24 @@ public sealed class PlainTextTests : IDisposable
     [InlineData("operator raft list-peers", """{"Servers":[null]}""")]
     [InlineData("operator autopilot health", """{"Servers":[],"Servers":[]}""")]
     [InlineData("operator autopilot get-config", "1")]
+    [InlineData("operator autopilot explain", "{}")]
+    [InlineData("operator autopilot explain", "null")]
+    [InlineData("operator autopilot explain", "<html>")]
     public async Task An_unexpected_response_is_printed_as_one_line(string command, string response)
     {
-        await using WebApplication server = await ServeAsync(200, response);
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => $"200 {response}");
 
-        string line = await InProcess.FailAsync(_directory.Path, null, [.. command.Split(' '), "-address", server.Urls.Single()]);
+        string line = await InProcess.FailAsync(_directory.Path, null, [.. command.Split(' '), server.Option]);
 
-        Assert.Contains("did not respond like a RaftSim server: ", line, StringComparison.Ordinal);
+        Assert.Contains($": {server.Url} did not respond like a RaftSim server: ", line, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task JSON_keeps_its_meaning()
     {
-        await using WebApplication server = await ServeAsync(200, "{\r\n\t\"Name\":\"\u009b\u202eé\"}");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "200 {\r\n\t\"Name\":\"\u009b\u202eé\"}");
 
-        (string output, _) = await InProcess.EndAsync(
-            0, _directory.Path, null, "server", "members", "-json", "-address", server.Urls.Single());
+        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "server", "members", "-json", server.Option);
 
         Assert.Contains(@"\u009b\u202eé", output, StringComparison.Ordinal);
         Assert.Equal("\u009b\u202eé", (string?)JsonNode.Parse(output)!["Name"]);
@@ -79,18 +79,5 @@ public sealed class PlainTextTests : IDisposable
         string text = await screen.WaitForAsync(static text => text.Contains("stop all", StringComparison.Ordinal));
 
         Assert.Contains(shown, text.Replace("\n", "", StringComparison.Ordinal), StringComparison.Ordinal);
-    }
-
-    private static async Task<WebApplication> ServeAsync(int status, string body)
-    {
-        WebApplication server = WebApplication.CreateSlimBuilder().Build();
-        server.Urls.Add("http://127.0.0.1:0");
-        server.Run(context =>
-        {
-            context.Response.StatusCode = status;
-            return context.Response.WriteAsync(body);
-        });
-        await server.StartAsync();
-        return server;
     }
 }

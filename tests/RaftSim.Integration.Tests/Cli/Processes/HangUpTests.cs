@@ -1,5 +1,3 @@
-using System.Text.RegularExpressions;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 
@@ -7,7 +5,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests both meanings of SIGHUP: an operator wants files read again, or the terminal has hung up.</summary>
 [TestGroup(TestGroup.Bursty)]
-public sealed partial class HangUpTests : IDisposable
+public sealed class HangUpTests : IDisposable
 {
     private const string Server = "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0";
     private const string Cluster = "cluster --servers 2 --ephemeral --base-port 0";
@@ -36,7 +34,7 @@ public sealed partial class HangUpTests : IDisposable
         string address = "";
         for (int i = 0; i < servers; i++)
         {
-            address = Https().Match(await process.Out.WaitForAsync("https://")).Value;
+            address = await process.Out.WaitForUrlAsync();
         }
 
         _authority.Write(tls, "*.global.nomad");
@@ -115,26 +113,11 @@ public sealed partial class HangUpTests : IDisposable
             ChildServer.Run(_authority.PathOf(""), "script", "-qc", "exec sh session", "/dev/null");
         string id = (await terminal.Out.WaitForAsync("process ")).Split(' ')[^1];
         await terminal.Out.WaitForAsync("Ctrl+C");
-        using PeriodicTimer looks = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        try
-        {
-            await UntilAsync(hasThread: true);
-            await ChildServer.SignalAsync($"{terminal.Id}", "KILL");
-            await UntilAsync(hasThread: false);
-        }
-        finally
-        {
-            await ChildServer.SignalAsync(id, "KILL");
-        }
+        await Wait.UntilAsync(HasKeyboardThread);
 
-        async Task UntilAsync(bool hasThread)
-        {
-            while (HasKeyboardThread() != hasThread)
-            {
-                await looks.WaitForNextTickAsync(timeout.Token);
-            }
-        }
+        await ChildServer.SignalAsync($"{terminal.Id}", "KILL");
+
+        await Wait.UntilAsync(() => !HasKeyboardThread());
 
         bool HasKeyboardThread() => Directory.GetDirectories($"/proc/{id}/task").Any(static task =>
         {
@@ -151,7 +134,4 @@ public sealed partial class HangUpTests : IDisposable
 
     private Task WriteTokenAsync(string secret) => File.WriteAllTextAsync(
         _authority.PathOf("acl.json"), $$"""{"Tokens":[{"Secret":"{{secret}}","Type":"management"}]}""");
-
-    [GeneratedRegex(@"https://\S+")]
-    private static partial Regex Https();
 }

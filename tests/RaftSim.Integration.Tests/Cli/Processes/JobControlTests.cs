@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -7,10 +6,11 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests servers as jobs of an interactive shell in a terminal.</summary>
 /// <remarks>The stress mode <c>pauses</c> does not apply: the shell takes the terminal from a job that SIGSTOP stops.</remarks>
 [TestGroup(TestGroup.Bursty)]
-public sealed partial class JobControlTests : IDisposable
+public sealed class JobControlTests : IDisposable
 {
     private const string Cluster = "cluster --servers 1 --ephemeral --base-port 0 --election-timeout 300ms";
     private const string Server = "server --name s1 --ephemeral --http 127.0.0.1:0 --rpc 127.0.0.1:0";
+    private const string KeyHelp = "stop all";
     private const string CtrlC = "\u0003";
     private const string CtrlZ = "\u001a";
 
@@ -23,9 +23,9 @@ public sealed partial class JobControlTests : IDisposable
     {
         await using ChildServer shell = await StartShellAsync();
         await TypeAsync(shell, $"{WithParent(Cluster)} &\n");
-        string address = await AddressAsync(shell);
+        string address = await shell.Out.WaitForUrlAsync();
         await AssertRunningAsync(shell, address);
-        Assert.DoesNotContain("stop all", shell.Out.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain(KeyHelp, shell.Out.Text, StringComparison.Ordinal);
 
         await TypeAsync(shell, "fg\n");
         await shell.Out.WaitForAsync($"{new Uri(address).Authority}  ");
@@ -41,6 +41,7 @@ public sealed partial class JobControlTests : IDisposable
         await shell.Out.WaitForAsync($"{new Uri(address).Authority}  ");
         await TypeAsync(shell, "c");
         await shell.Out.WaitForAsync("was reconnected");
+        Assert.Contains(KeyHelp, shell.Out.Text, StringComparison.Ordinal);
     }
 
     [FactOn(Systems.Linux)]
@@ -48,7 +49,7 @@ public sealed partial class JobControlTests : IDisposable
     {
         await using ChildServer shell = await StartShellAsync();
         await TypeAsync(shell, $"{WithParent(Server)}\n");
-        string address = await AddressAsync(shell);
+        string address = await shell.Out.WaitForUrlAsync();
 
         await TypeAsync(shell, CtrlZ);
         await shell.Out.WaitForAsync("Stopped");
@@ -62,15 +63,18 @@ public sealed partial class JobControlTests : IDisposable
     {
         await using ChildServer shell = await StartShellAsync();
         await TypeAsync(shell, $"old=$(stty -g); dotnet \"$PROGRAM\" {Cluster}; test $old = $(stty -g); echo differs=$?\n");
-        await shell.Out.WaitForAsync($"{new Uri(await AddressAsync(shell)).Authority}  ");
+        string address = await shell.Out.WaitForUrlAsync();
+        await shell.Out.WaitForAsync($"{new Uri(address).Authority}  ");
 
-        // The last letter of the arrow to the right is the key that cuts a server off.
-        await TypeAsync(shell, "p\eOC");
-        await shell.Out.WaitForAsync("was paused");
+        // The last letter of the arrow to the right is the key that would reconnect the server.
+        await TypeAsync(shell, "c\eOC");
+        await shell.Out.WaitForAsync("was cut off");
+        await TypeAsync(shell, "k");
+        string next = await shell.Out.WaitForAsync(static line => Regex.IsMatch(line, "was (killed|reconnected)"));
+        Assert.Contains("was killed", next, StringComparison.Ordinal);
         await TypeAsync(shell, CtrlC);
 
         Assert.EndsWith("differs=0", await shell.Out.WaitForAsync("differs="), StringComparison.Ordinal);
-        Assert.DoesNotContain("The key c", shell.Out.Text, StringComparison.Ordinal);
     }
 
     // Like "dotnet run", the parent stops if its child provokes a signal for the job.
@@ -82,13 +86,9 @@ public sealed partial class JobControlTests : IDisposable
         await shell.In.FlushAsync();
     }
 
-    private static async Task<string> AddressAsync(ChildServer shell) =>
-        HttpAddress().Match(await shell.Out.WaitForAsync("http://")).Value;
-
     private static async Task AssertRunningAsync(ChildServer shell, string address)
     {
-        using HttpClient client = new() { Timeout = Wait.Timeout };
-        Assert.Equal(HttpStatusCode.OK, (await client.GetAsync($"{address}/ui/")).StatusCode);
+        await TestWeb.RequireAsync("GET", $"{address}/ui/");
         await TypeAsync(shell, "jobs | tr '[:lower:]' '[:upper:]'\n");
         Assert.Contains("RUNNING", await shell.Out.WaitForAsync("SH -C"), StringComparison.Ordinal);
     }
@@ -103,7 +103,4 @@ public sealed partial class JobControlTests : IDisposable
         await shell.Out.WaitForAsync("ready=0");
         return shell;
     }
-
-    [GeneratedRegex(@"http://127\.0\.0\.1:[0-9]+")]
-    private static partial Regex HttpAddress();
 }

@@ -24,7 +24,7 @@ public sealed class NoTempDirectoryTests : IDisposable
         await using ChildServer server = Start(
             "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage,
             "--rpc-hold-timeout", "60s", "--request-timeout", "70s");
-        string address = (await server.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
+        string address = await server.Out.WaitForUrlAsync();
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
         await using ChildServer inspection = Start("operator", "snapshot", "inspect", "a.snap");
@@ -39,10 +39,8 @@ public sealed class NoTempDirectoryTests : IDisposable
                 Archives.TarOf("""{"Version":1,"ID":"1","Size":134217728,"StateMachine":"Large"}"""u8.ToArray(), state));
         }
 
-        await using InProcess restore =
-            InProcess.Start(_directory.Path, "operator", "snapshot", "restore", "a.snap", "-address", address);
-        Assert.Equal(1, await restore.Exit);
-        string error = restore.Error.Text;
+        (_, string error) =
+            await InProcess.EndAsync(1, _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);
         aboutLarge = aboutLarge.Replace("VARIABLE", _variable, StringComparison.Ordinal);
         Assert.Contains($"500 (failed to restore from snapshot: {aboutLarge}", error.Split('\n')[^2], StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_directory.Path, "raftsim-*", SearchOption.AllDirectories));

@@ -1,4 +1,3 @@
-using System.Net;
 using RaftSim.Cli;
 using RaftSim.Cli.Output;
 using RaftSim.Integration.Tests.Hosting;
@@ -24,23 +23,13 @@ public sealed class ProcessEnvironmentTests : IDisposable
         await using InProcess server = InProcess.StartWith(
             _directory.Path, terminal => terminal with { Out = output, Error = output },
             $"server --name s1 --ephemeral --http 127.0.0.1:{port} --rpc 127.0.0.1:0 --log-level debug".Split(' '));
-        using PeriodicTimer again = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        using HttpClient client = new();
-        while (!await IsWrittenAsync())
-        {
-            await again.WaitForNextTickAsync(timeout.Token);
-        }
+        await Wait.UntilAsync(
+            () => Record.ExceptionAsync(
+                () => TestWeb.RequireAsync("PUT", $"http://127.0.0.1:{port}/v1/var/a", """{"Items":{"k":"v"}}""")),
+            static failure => failure is null);
 
         Assert.Equal(0, await server.InterruptAsync());
         ended.SetResult();
-
-        async Task<bool> IsWrittenAsync()
-        {
-            using StringContent body = new("""{"Items":{"k":"v"}}""");
-            Task<HttpResponseMessage> put = client.PutAsync($"http://127.0.0.1:{port}/v1/var/a", body, timeout.Token);
-            return await Task.WhenAny(put) is { IsCompletedSuccessfully: true } && (await put).StatusCode == HttpStatusCode.OK;
-        }
     }
 
     [Fact]

@@ -20,21 +20,19 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("server", "--read-lease [true|false]", "[default: false]")]
     public async Task Help_shows_settings_and_their_defaults(string command, string setting, string byDefault)
     {
-        await using InProcess run = InProcess.Start(_directory.Path, command, "--help");
+        (string help, _) = await InProcess.EndAsync(0, _directory.Path, null, command, "--help");
 
-        Assert.Equal(0, await run.EndAsync());
-        Assert.Contains(setting, run.Out.Text, StringComparison.Ordinal);
-        Assert.Contains(byDefault, run.Out.Text, StringComparison.Ordinal);
-        Assert.Contains("Autopilot loop:", run.Out.Text, StringComparison.Ordinal);
+        Assert.Contains(setting, help, StringComparison.Ordinal);
+        Assert.Contains(byDefault, help, StringComparison.Ordinal);
+        Assert.Contains("Autopilot loop:", help, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Without_arguments_it_shows_help()
     {
-        await using InProcess run = InProcess.Start(_directory.Path);
+        (string help, _) = await InProcess.EndAsync(0, _directory.Path, null);
 
-        Assert.Equal(0, await run.EndAsync());
-        Assert.Contains("cluster", run.Out.Text, StringComparison.Ordinal);
+        Assert.Contains("cluster", help, StringComparison.Ordinal);
     }
 
     [Theory]

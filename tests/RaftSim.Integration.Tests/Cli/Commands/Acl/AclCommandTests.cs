@@ -26,9 +26,8 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         await _host.StartAsync();
-        _api = OperatorWebHost.Create(_host, "127.0.0.1:0", static builder =>
+        _api = await TestWeb.ServeAsync(_host, static builder =>
             builder.Services.Configure<OperatorApiOptions>(static options => options.Access.Enabled = true));
-        await _api.StartAsync();
     }
 
     public async Task DisposeAsync()
@@ -211,8 +210,7 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     [InlineData("token self", "No token present in the environment or set via the CLI flag")]
     public async Task A_missing_precondition_is_named(string command, string end)
     {
-        await using WebApplication open = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0");
-        await open.StartAsync();
+        await using WebApplication open = await TestWeb.ServeAsync(new FakeOperator());
         string line = await InProcess.FailAsync(_directory.Path, null, $"acl {command} -address {open.Urls.Single()}".Split(' '));
         Assert.EndsWith(end, line, StringComparison.Ordinal);
     }

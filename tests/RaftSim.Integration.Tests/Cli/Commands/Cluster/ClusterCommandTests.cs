@@ -17,13 +17,8 @@ public sealed partial class ClusterCommandTests : IDisposable
     ];
 
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new();
 
-    public void Dispose()
-    {
-        _client.Dispose();
-        _directory.Dispose();
-    }
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
@@ -111,12 +106,9 @@ public sealed partial class ClusterCommandTests : IDisposable
         ]);
         string address = (await AddressesAsync(run))[0];
         await run.Out.WaitForAsync("demoted s5.global");
-        JsonNode state = new JsonObject();
-        await UntilAsync(async _ =>
-        {
-            state = JsonNode.Parse(await GetAsync(address, "/v1/operator/autopilot/state"))!;
-            return state["Voters"] is JsonArray { Count: 2 };
-        });
+        JsonNode state = await Wait.UntilAsync(
+            async () => JsonNode.Parse((await TestWeb.SendAsync("GET", address + "/v1/operator/autopilot/state")).Text)!,
+            static state => state["Voters"] is JsonArray { Count: 2 });
 
         Assert.Single(state["ReadReplicas"]!.AsArray());
         Assert.Equal(["a", "b"], state["RedundancyZones"]!.AsObject().Select(zone => zone.Key));
@@ -139,9 +131,7 @@ public sealed partial class ClusterCommandTests : IDisposable
         {
             string first = (await AddressesAsync(run))[0];
             await run.Out.WaitForAsync("leads in term");
-            using StringContent add = new("{\"Action\":\"add\"}");
-            HttpResponseMessage reply = await _client.PostAsync(first + "/ui/lab", add).DefaultTimeout();
-            JsonNode lab = JsonNode.Parse(await reply.Content.ReadAsStringAsync())!;
+            JsonNode lab = JsonNode.Parse(await TestWeb.RequireAsync("POST", first + "/ui/lab", """{"Action":"add"}"""))!;
             addresses = [.. lab["Servers"]!.AsArray().Select(server => $"http://{server!["Http"]}")];
             Assert.Equal(2, addresses.Length);
             Assert.EndsWith($"s2  was added: {addresses[1]}", await run.Out.WaitForAsync("was added"), StringComparison.Ordinal);
@@ -184,21 +174,11 @@ public sealed partial class ClusterCommandTests : IDisposable
             .Select(match => match.Value)];
     }
 
-    private async Task<string> GetAsync(string address, string path) =>
-        await (await _client.GetAsync(address + path).DefaultTimeout()).Content.ReadAsStringAsync();
+    private static Task<string> GetAsync(string address, string path) => TestWeb.RequireAsync("GET", address + path);
 
-    private Task WaitForHealthAsync(string address) => UntilAsync(async timeout =>
-        (await _client.GetAsync(address + "/v1/operator/autopilot/health", timeout)).StatusCode == HttpStatusCode.OK);
-
-    private static async Task UntilAsync(Func<CancellationToken, Task<bool>> isSo)
-    {
-        using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (!await isSo(timeout.Token))
-        {
-            await states.WaitForNextTickAsync(timeout.Token);
-        }
-    }
+    private static Task WaitForHealthAsync(string address) => Wait.UntilAsync(
+        () => TestWeb.SendAsync("GET", address + "/v1/operator/autopilot/health"),
+        static health => health.Status is HttpStatusCode.OK);
 
     [GeneratedRegex("http://127\\.0\\.0\\.1:[0-9]+")]
     private static partial Regex HttpAddress();

@@ -46,10 +46,7 @@ public sealed class ReleaseTests : IDisposable
         }
 
         await using ChildServer copy = ChildServer.Start(
-            Path.Combine(_directory.Path, "raftsim.dll"),
-            _directory.Path,
-            new Dictionary<string, string>(StringComparer.Ordinal),
-            "simulate", "--seed", "1", "--duration", "1s");
+            Path.Combine(_directory.Path, "raftsim.dll"), _directory.Path, null, ["simulate", "--seed", "1", "--duration", "1s"]);
 
         Assert.StartsWith(
             "replay: raftsim simulate --seed 1 ", await copy.Out.WaitForAsync("replay: "), StringComparison.Ordinal);

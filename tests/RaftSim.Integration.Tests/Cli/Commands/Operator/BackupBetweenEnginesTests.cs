@@ -28,9 +28,7 @@ public sealed class BackupBetweenEnginesTests : IDisposable
             await RunAsync(api, "var put app/db host=db1");
             if (isLoneSurvivor)
             {
-                // A follower applies a write later than the leader acknowledges it.
-                LogIndex written = old.Servers.Max(static server => server.Status.Commit);
-                await Wait.UntilAsync(() => old.Servers[0].Status.Applied >= written);
+                await old.StabilizeAsync();
                 await Task.WhenAll(old.Servers.Skip(1).Select(static server => server.KillAsync())).DefaultTimeout();
                 await Wait.UntilAsync(() => old.Servers[0].Status.Leader.IsNone);
             }
@@ -69,7 +67,12 @@ public sealed class BackupBetweenEnginesTests : IDisposable
     private async Task<string> RunAsync(WebApplication api, string command)
     {
         Dictionary<string, string> variables = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = api.Urls.Single() };
-        return (await InProcess.EndAsync(
-            0, _directory.Path, terminal => terminal with { Environment = variables }, command.Split(' '))).Out;
+
+        // On dotnext, the leader may change during a write. Each of these commands may be repeated then.
+        (int exit, string output, string error) = await Wait.UntilAsync(
+            () => InProcess.RunAsync(_directory.Path, terminal => terminal with { Environment = variables }, command.Split(' ')),
+            static run => !run.Error.Contains("outcome unknown", StringComparison.Ordinal));
+        Assert.True(exit == 0, error);
+        return output;
     }
 }

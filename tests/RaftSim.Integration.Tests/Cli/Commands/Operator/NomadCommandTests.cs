@@ -1,17 +1,11 @@
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests commands that print the same output as Nomad's, so that existing scripts keep working.</summary>
-public sealed class NomadCommandTests : IDisposable
+public sealed class NomadCommandTests
 {
-    private readonly TempDirectory _directory = new();
-
-    public void Dispose() => _directory.Dispose();
-
     [Theory]
     [InlineData("operator raft list-peers", """
         Node       ID                                    Address         State     Voter  RaftProtocol
@@ -59,24 +53,24 @@ public sealed class NomadCommandTests : IDisposable
         """)]
     public async Task A_command_prints_the_same_as_in_Nomad(string command, string expected)
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 2 });
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { Servers = 2 });
         (string output, string error) = await InProcess.EndAsync(
-            0, _directory.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]);
+            0, ".", null, [.. command.Split(' '), "-address", api.Urls.Single()]);
         Assert.Equal((expected, ""), (output, error));
     }
 
     [Fact]
     public async Task Health_is_printed_as_text_and_as_JSON()
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator());
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator());
         string[] command = ["operator", "autopilot", "health", "-address", api.Urls.Single()];
-        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, command);
+        (string output, _) = await InProcess.EndAsync(0, ".", null, command);
         Assert.StartsWith(
             "Healthy: true\nFailureTolerance: 0\nLeader: e349749b-3303-3ddf-959c-000000000001\n"
             + "Voters:  \n\te349749b-3303-3ddf-959c-000000000001\nServers: \nID ",
             output, StringComparison.Ordinal);
         Assert.Contains("2017-03-06 22:07:51 +0000 UTC", output, StringComparison.Ordinal);
-        (output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. command, "-json"]);
+        (output, _) = await InProcess.EndAsync(0, ".", null, [.. command, "-json"]);
         Assert.StartsWith("{\"Healthy\":true,\"FailureTolerance\":0,\"Servers\":[{", output, StringComparison.Ordinal);
     }
 
@@ -99,25 +93,17 @@ public sealed class NomadCommandTests : IDisposable
         "error: --last-contact-threshold \"5\": must be a duration such as 200ms, 10s or 1m30s")]
     public async Task A_failure_is_one_line(string command, string line)
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator());
-        Assert.Equal(line, await InProcess.FailAsync(
-            _directory.Path, null, [.. command.Split(' '), "-address", api.Urls.Single()]));
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator());
+        Assert.Equal(line, await InProcess.FailAsync(".", null, [.. command.Split(' '), "-address", api.Urls.Single()]));
     }
 
     [Fact]
     public async Task Members_are_listed_without_a_leader()
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator { HasLeader = false });
-        (string output, string error) = await InProcess.EndAsync(
-            1, _directory.Path, null, "server", "members", "-address", api.Urls.Single());
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { HasLeader = false });
+        (string output, string error) =
+            await InProcess.EndAsync(1, ".", null, "server", "members", "-address", api.Urls.Single());
         Assert.Contains("s1.global  127.0.0.1  4647  alive   false ", output, StringComparison.Ordinal);
         Assert.Equal("Error determining leaders: Unexpected response code: 500 (No cluster leader)\n", error);
-    }
-
-    private static async Task<WebApplication> ServeAsync(FakeOperator cluster)
-    {
-        WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
-        await api.StartAsync();
-        return api;
     }
 }

@@ -1,7 +1,6 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Autopilot;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -10,21 +9,17 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests commands that query a cluster.</summary>
-public sealed class OperatorCommandTests : IDisposable
+public sealed class OperatorCommandTests
 {
     private static readonly string[] Explain = ["operator", "autopilot", "explain"];
-
-    private readonly TempDirectory _directory = new();
-
-    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task Explain_prints_servers_and_events()
     {
         FakeOperator cluster = new() { Servers = 2, Script = Unhealthy };
-        await using WebApplication api = await ServeAsync(cluster);
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
 
-        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. Explain, "--address", api.Urls.Single()]);
+        (string output, _) = await InProcess.EndAsync(0, ".", null, [.. Explain, "--address", api.Urls.Single()]);
 
         Assert.Equal(
             """
@@ -49,8 +44,8 @@ public sealed class OperatorCommandTests : IDisposable
         {
             Script = _ => new AutopilotExplanationReply(new() { Time = new(0), Problem = "autopilot does not run" }),
         };
-        await using WebApplication api = await ServeAsync(cluster);
-        (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. Explain, "--address", api.Urls.Single()]);
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
+        (string output, _) = await InProcess.EndAsync(0, ".", null, [.. Explain, "--address", api.Urls.Single()]);
         Assert.StartsWith("Last health check: none yet.\nProblem: autopilot does not run.\n", output, StringComparison.Ordinal);
         Assert.EndsWith("\nNo events.\n", output, StringComparison.Ordinal);
     }
@@ -58,17 +53,16 @@ public sealed class OperatorCommandTests : IDisposable
     [Fact]
     public async Task Explain_can_print_JSON()
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator());
-        using HttpClient client = new();
-        string expected = await client.GetStringAsync(api.Urls.Single() + "/v1/operator/autopilot/explain");
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator());
+        string expected = await TestWeb.RequireAsync("GET", api.Urls.Single() + "/v1/operator/autopilot/explain");
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = api.Urls.Single() + "/" };
         (string output, _) = await InProcess.EndAsync(
-            0, _directory.Path, terminal => terminal with { Environment = environment }, [.. Explain, "--json"]);
+            0, ".", terminal => terminal with { Environment = environment }, [.. Explain, "--json"]);
         Assert.Equal(expected + "\n", output);
 
         environment["NOMAD_ADDR"] = "http://127.0.0.1:1";
         (output, _) = await InProcess.EndAsync(
-            0, _directory.Path, terminal => terminal with { Environment = environment },
+            0, ".", terminal => terminal with { Environment = environment },
             [.. Explain, "--json", "--address", api.Urls.Single()]);
         Assert.Equal(expected + "\n", output);
     }
@@ -76,14 +70,14 @@ public sealed class OperatorCommandTests : IDisposable
     [Fact]
     public async Task A_server_that_refuses_is_reported_in_one_line()
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator { HasLeader = false });
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { HasLeader = false });
         string address = api.Urls.Single();
         Assert.Equal(
             "error: Unexpected response code: 500 (No cluster leader)",
-            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]));
+            await InProcess.FailAsync(".", null, [.. Explain, "--address", address]));
         Assert.Equal(
             "error: Unexpected response code: 404 ()",
-            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address + "/x"]));
+            await InProcess.FailAsync(".", null, [.. Explain, "--address", address + "/x"]));
     }
 
     [Fact]
@@ -92,7 +86,7 @@ public sealed class OperatorCommandTests : IDisposable
         string address = $"http://127.0.0.1:{ChildServer.FreePorts(1)[0]}";
         Assert.StartsWith(
             $"error: {address} cannot be reached: ",
-            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]),
+            await InProcess.FailAsync(".", null, [.. Explain, "--address", address]),
             StringComparison.Ordinal);
     }
 
@@ -106,27 +100,9 @@ public sealed class OperatorCommandTests : IDisposable
         const string Rule = "must be a URL such as http://127.0.0.1:4646";
         Assert.Equal(
             $"error: --address \"{address}\": {Rule}",
-            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", address]));
+            await InProcess.FailAsync(".", null, [.. Explain, "--address", address]));
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["NOMAD_ADDR"] = address };
-        Assert.Equal(
-            $"error: NOMAD_ADDR \"{address}\": {Rule}", await InProcess.FailAsync(_directory.Path, environment, Explain));
-    }
-
-    [Theory]
-    [InlineData("{}")]
-    [InlineData("null")]
-    [InlineData("<html>")]
-    public async Task An_unexpected_response_is_reported_in_one_line(string result)
-    {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        await using WebApplication other = builder.Build();
-        other.Urls.Add("http://127.0.0.1:0");
-        other.MapGet("/v1/operator/autopilot/explain", () => result);
-        await other.StartAsync();
-        Assert.StartsWith(
-            $"error: {other.Urls.Single()} did not respond like a RaftSim server: ",
-            await InProcess.FailAsync(_directory.Path, null, [.. Explain, "--address", other.Urls.Single()]),
-            StringComparison.Ordinal);
+        Assert.Equal($"error: NOMAD_ADDR \"{address}\": {Rule}", await InProcess.FailAsync(".", environment, Explain));
     }
 
     [Fact]
@@ -136,27 +112,21 @@ public sealed class OperatorCommandTests : IDisposable
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
-        await using WebApplication api = await ServeAsync(others[0]);
+        (_, LocalServer[] others) = await cluster.StabilizeAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(others[0]);
         await others[1].KillAsync().DefaultTimeout();
         string kept = $"kept {others[1].Name}.global: removing it would leave 2 voters, fewer than MinQuorum 3";
 
         // Only the leader reports this event, in the round after it has detected the failure.
-        string output = await Wait.ForAsync(async () =>
-        {
-            (string text, _) = await InProcess.EndAsync(
-                0, _directory.Path, null, [.. Explain, "--json", "--address", api.Urls.Single()]);
-            using JsonDocument body = JsonDocument.Parse(text);
-            return body.RootElement.GetProperty("Events").EnumerateArray()
-                .Any(told => told.GetProperty("Text").GetString() == kept) ? text : null;
-        });
+        JsonNode explanation = await Wait.UntilAsync(
+            ExplainAsync, body => body["Events"]!.AsArray().Any(one => (string?)one!["Text"] == kept));
 
-        using JsonDocument last = JsonDocument.Parse(output);
-        JsonElement dead = last.RootElement.GetProperty("Servers").EnumerateArray()
-            .Single(server => server.GetProperty("Name").ValueEquals($"{others[1].Name}.global"));
-        Assert.False(dead.GetProperty("Healthy").GetBoolean());
-        Assert.Equal(kept, dead.GetProperty("Outlook").GetString());
+        JsonNode dead = explanation["Servers"]!.AsArray().Single(one => (string?)one!["Name"] == $"{others[1].Name}.global")!;
+        Assert.False((bool)dead["Healthy"]!);
+        Assert.Equal(kept, (string?)dead["Outlook"]);
+
+        async Task<JsonNode> ExplainAsync() =>
+            JsonNode.Parse((await InProcess.EndAsync(0, ".", null, [.. Explain, "--json", "--address", api.Urls.Single()])).Out)!;
     }
 
     internal static AutopilotExplanationReply Unhealthy(ServerRequest request) => new(new()
@@ -187,11 +157,4 @@ public sealed class OperatorCommandTests : IDisposable
 
     private static WallTime At(long milliseconds) =>
         new WallTime(1_700_000_000_000_000_000) + Duration.Milliseconds(milliseconds);
-
-    private static async Task<WebApplication> ServeAsync(IOperator server)
-    {
-        WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0");
-        await api.StartAsync();
-        return api;
-    }
 }

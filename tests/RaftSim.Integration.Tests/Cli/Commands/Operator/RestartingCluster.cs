@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -42,8 +41,8 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
 {
     public const string Command = "echo $1 >> restarts";
 
-    private readonly WebApplication _app = Build();
     private readonly Lock _gate = new();
+    private WebApplication _app = null!;
     private int _restarts;
     private long _ticks;
 
@@ -71,13 +70,7 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
 
     public async Task StartAsync(int count)
     {
-        for (int i = 0; i < count; i++)
-        {
-            _app.Urls.Add("http://127.0.0.1:0");
-        }
-
-        _app.Run(RespondAsync);
-        await _app.StartAsync();
+        _app = await TestWeb.ServeAsync(RespondAsync, ports: count);
         Servers = [.. _app.Urls.Select(static (url, i) => new RestartingServer($"s{i + 1}", new Uri(url).Port))];
     }
 
@@ -91,13 +84,6 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     }
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
-
-    private static WebApplication Build()
-    {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        return builder.Build();
-    }
 
     private Task RespondAsync(HttpContext context)
     {

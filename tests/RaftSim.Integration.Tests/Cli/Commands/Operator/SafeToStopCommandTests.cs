@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -22,8 +21,8 @@ public sealed class SafeToStopCommandTests
         await cluster.StabilizeAsync();
         await cluster.AddServerAsync();
         LocalServer standby = await cluster.AddServerAsync();
-        await TestBed.HealthAsync(standby, static state => state is { Healthy: true, Servers.Count: 5 });
-        await using WebApplication api = await ServeAsync(standby);
+        await cluster.StabilizeAsync(voters: 3);
+        await using WebApplication api = await TestWeb.ServeAsync(standby);
 
         Assert.Equal(
             "Safe to stop s3, s4, s5: 2 of 3 voters would be available, and the quorum is 2\n",
@@ -43,7 +42,7 @@ public sealed class SafeToStopCommandTests
     [InlineData(false, "s2", "Not safe to stop s2: No cluster leader")]
     public async Task A_failure_is_one_line(bool hasLeader, string arguments, string message)
     {
-        await using WebApplication api = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = hasLeader });
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { Servers = 3, HasLeader = hasLeader });
 
         string error = await RunAsync(api, 1, arguments);
 
@@ -80,8 +79,8 @@ public sealed class SafeToStopCommandTests
     public async Task A_futile_wait_ends_early()
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1);
-        await using WebApplication single = await ServeAsync((await cluster.StabilizeAsync()).Leader);
-        await using WebApplication leaderless = await ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
+        await using WebApplication single = await TestWeb.ServeAsync((await cluster.StabilizeAsync()).Leader);
+        await using WebApplication leaderless = await TestWeb.ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
 
         string[] errors =
             await Task.WhenAll(RunAsync(single, 1, "-wait 1h s1"), RunAsync(leaderless, 1, "-wait 1h -pre-stop s2"));
@@ -94,29 +93,28 @@ public sealed class SafeToStopCommandTests
     [ClassData(typeof(Engines))]
     public async Task A_server_that_was_never_admitted_may_stop(string engine)
     {
-        RaftServerOptions options = new() { Name = "s4", Address = new("s4:1"), Engine = Engines.Of(engine) };
-        TestBed.Configure(options);
-        options.RpcHoldTimeout = Duration.Milliseconds(100);
-        options.Join.Add(new("s1:1"));
-        options.Transport = received => new LoopbackHub().Connect(options.Address, received);
-        await using ServerHost server = new(options);
+        await using ServerHost server = TestBed.Single(configure: options =>
+        {
+            options.Name = "s4";
+            options.Address = new("s4:1");
+            options.Engine = Engines.Of(engine);
+            options.RpcHoldTimeout = Duration.Milliseconds(100);
+            options.Join.Add(new("s1:1"));
+        });
         await server.StartAsync(CancellationToken.None);
-        await using WebApplication api = await ServeAsync(server);
+        await using WebApplication api = await TestWeb.ServeAsync(server);
 
         Assert.Equal("Stopping s4 makes nothing worse: it has no vote, and knows no leader\n", await RunAsync(api, 0, "s4"));
         await RunAsync(api, 1, "s1");
     }
 
-    private static async Task<WebApplication> ServeAsync(IOperator server)
+    // Every attempt must be refused, but the voters are counted only between elections.
+    private static async Task RequireRefusalAsync(WebApplication api, string servers, string reason)
     {
-        WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0");
-        await api.StartAsync();
-        return api;
+        string refusal = await Wait.UntilAsync(
+            () => RunAsync(api, 1, servers), static error => error.Contains("would be available", StringComparison.Ordinal));
+        Assert.Contains(reason, refusal, StringComparison.Ordinal);
     }
-
-    // Every attempt must be refused, but an election gives another reason.
-    private static Task<string> RequireRefusalAsync(WebApplication api, string servers, string reason) =>
-        Wait.UntilAsync(() => RunAsync(api, 1, servers), error => error.Contains(reason, StringComparison.Ordinal));
 
     private static async Task<string> RunAsync(WebApplication api, int exit, string arguments)
     {

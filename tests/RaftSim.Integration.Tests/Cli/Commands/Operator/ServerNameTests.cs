@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Raft;
 using RaftSim.Server;
@@ -23,11 +22,7 @@ public sealed class ServerNameTests : IAsyncLifetime
         _ => null,
     }).OfType<string>();
 
-    public async Task InitializeAsync()
-    {
-        _api = OperatorWebHost.Create(_cluster, "127.0.0.1:0");
-        await _api.StartAsync();
-    }
+    public async Task InitializeAsync() => _api = await TestWeb.ServeAsync(_cluster);
 
     public async Task DisposeAsync() => await _api.DisposeAsync();
 
@@ -124,11 +119,6 @@ public sealed class ServerNameTests : IAsyncLifetime
     private Task<(string Out, string Error)> RunAsync(int exit, string command) =>
         InProcess.EndAsync(exit, ".", null, [.. command.Split(' '), "-address", _api.Urls.Single()]);
 
-    private async Task<int> SendAsync(string method, string path)
-    {
-        using HttpClient client = new();
-        using HttpRequestMessage request = new(new(method), $"{_api.Urls.Single()}/v1/{path}");
-        using HttpResponseMessage reply = await client.SendAsync(request);
-        return (int)reply.StatusCode;
-    }
+    private async Task<int> SendAsync(string method, string path) =>
+        (int)(await TestWeb.SendAsync(method, $"{_api.Urls.Single()}/v1/{path}")).Status;
 }

@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Server;
@@ -17,7 +16,7 @@ public sealed class SnapshotCommandTests : IDisposable
     public async Task A_state_is_saved_inspected_and_restored()
     {
         FakeOperator cluster = new();
-        await using WebApplication api = await ServeAsync(cluster);
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
         string address = api.Urls.Single();
         Assert.Equal("State file written to a.snap\n", await RunAsync("save", "a.snap", "-address", address));
         Assert.Equal(["a.snap"], Directory.EnumerateFiles(_directory.Path).Select(Path.GetFileName));
@@ -44,7 +43,7 @@ public sealed class SnapshotCommandTests : IDisposable
     public async Task The_default_file_name_is_the_same_as_in_Nomad()
     {
         FakeOperator cluster = new() { HasLeader = false };
-        await using WebApplication api = await ServeAsync(cluster);
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
         Assert.Matches(
             "^State file written to nomad-state-20[0-9]{5,6}-[0-9]+[.]snap\n$",
             await RunAsync("save", "-stale", "-address", api.Urls.Single()));
@@ -54,7 +53,7 @@ public sealed class SnapshotCommandTests : IDisposable
     public async Task A_failed_save_changes_no_file()
     {
         FakeOperator cluster = new() { HasLeader = false };
-        await using WebApplication api = await ServeAsync(cluster);
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
         string file = Path.Combine(_directory.Path, "a.snap");
         Assert.Equal(
             "Failed to get snapshot file: Unexpected response code: 500 (No cluster leader)",
@@ -82,11 +81,4 @@ public sealed class SnapshotCommandTests : IDisposable
 
     private Task<string> FailAsync(params string[] command) =>
         InProcess.FailAsync(_directory.Path, null, ["operator", "snapshot", .. command]);
-
-    private static async Task<WebApplication> ServeAsync(FakeOperator cluster)
-    {
-        WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
-        await api.StartAsync();
-        return api;
-    }
 }

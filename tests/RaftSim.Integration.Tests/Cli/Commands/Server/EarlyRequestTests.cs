@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -14,29 +15,27 @@ public sealed class EarlyRequestTests
     {
         using TempDirectory directory = new();
         int[] ports = Enumerable.Repeat(2, 100).Select(ChildServer.FreePorts).First(static two => two[1] == two[0] + 1);
-        using HttpClient http = new() { Timeout = Wait.Timeout };
         await using InProcess program = InProcess.Start(
             directory.Path, string.Format(null, command, ports[0], ports[1]).Split(' '));
 
-        HttpResponseMessage? first = null;
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (first is null)
+        (HttpStatusCode Status, string Text)? first =
+            await Wait.UntilAsync(TrySendAsync, static response => response is not null);
+
+        Assert.True(first?.Status is HttpStatusCode.OK, $"{first}");
+
+        async Task<(HttpStatusCode, string)?> TrySendAsync()
         {
-            timeout.Token.ThrowIfCancellationRequested();
             Assert.False(program.Exit.IsCompleted, program.Error.Text);
             try
             {
-                first = await http.GetAsync(new Uri($"http://127.0.0.1:{ports[0]}/v1/operator/raft/configuration"));
+                return await TestWeb.SendAsync("GET", $"http://127.0.0.1:{ports[0]}/v1/agent/self");
             }
             catch (HttpRequestException e) when (e.InnerException is SocketException)
             {
-                // The port is not open yet.
+                // The port is not open yet. The server starts right after it opens, so the next attempt must not wait.
+                TestReport.Current.Signal();
+                return null;
             }
-        }
-
-        using (first)
-        {
-            Assert.DoesNotContain("is not running", await first.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }
     }
 }

@@ -6,6 +6,8 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Tests that a data directory belongs to one engine, and how an engine is selected.</summary>
 public sealed class EngineTests : IDisposable
 {
+    private const string OfDotNext = "belongs to the engine dotnext, not to the built-in one";
+
     private readonly TempDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
@@ -35,12 +37,18 @@ public sealed class EngineTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--engine builtin", null)]
-    [InlineData("--engine builtin", "dotnext")]
-    [InlineData("", "builtin")]
-    public async Task A_directory_of_dotnext_is_rejected_by_the_built_in_engine(string option, string? variable)
+    [InlineData(Engines.DotNext, "--engine builtin", null, OfDotNext)]
+    [InlineData(Engines.DotNext, "--engine builtin", "dotnext", OfDotNext)]
+    [InlineData(Engines.DotNext, "", "builtin", OfDotNext)]
+    [InlineData(Engines.Builtin, "--engine dotnext", null, "belongs to the built-in engine, not to the engine dotnext")]
+    public async Task A_directory_of_the_other_engine_is_rejected(string owner, string option, string? variable, string reason)
     {
-        string data = await MakeAsync(Engines.DotNext);
+        await using (LocalCluster cluster = await TestBed.StartAsync(1, _directory.Path, new LoopbackHub(), engine: owner))
+        {
+            await cluster.StabilizeAsync();
+        }
+
+        string data = Path.Combine(_directory.Path, "s1");
         string before = StoredDirectory.Fingerprint(data);
 
         string line = await InProcess.FailAsync(
@@ -48,23 +56,7 @@ public sealed class EngineTests : IDisposable
             variable is null ? null : new Dictionary<string, string>(StringComparer.Ordinal) { ["RAFTSIM_ENGINE"] = variable },
             [.. $"server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 {option}".TrimEnd().Split(' '), "--data-dir", data]);
 
-        Assert.Contains("belongs to the engine dotnext, not to the built-in one", line, StringComparison.Ordinal);
-        Assert.Equal(before, StoredDirectory.Fingerprint(data));
-    }
-
-    // The same holds for a directory of the built-in engine.
-    [Fact]
-    public async Task A_directory_of_the_built_in_engine_is_rejected_by_dotnext()
-    {
-        string data = await MakeAsync(Engines.Builtin);
-        string before = StoredDirectory.Fingerprint(data);
-
-        string line = await InProcess.FailAsync(
-            _directory.Path, null, "server", "--engine", "dotnext", "--name", "s1", "--http", "127.0.0.1:0", "--rpc",
-            "127.0.0.1:0",
-            "--data-dir", data);
-
-        Assert.Contains("belongs to the built-in engine, not to the engine dotnext", line, StringComparison.Ordinal);
+        Assert.Contains(reason, line, StringComparison.Ordinal);
         Assert.Equal(before, StoredDirectory.Fingerprint(data));
     }
 
@@ -83,15 +75,7 @@ public sealed class EngineTests : IDisposable
     private async Task StartAsync(string engine, string[] command)
     {
         await using InProcess run = InProcess.Start(_directory.Path, command);
-        Assert.Equal($"Engine: {engine}", (await run.Out.WaitForAsync("Engine: ")).TrimEnd('\n'));
+        Assert.Equal($"Engine: {engine}", await run.Out.WaitForAsync("Engine: "));
         Assert.Equal(0, await run.InterruptAsync());
-    }
-
-    // Returns the directory of a stopped server, which was the only one in its cluster.
-    private async Task<string> MakeAsync(string engine)
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(1, _directory.Path, new LoopbackHub(), engine: engine);
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
-        return Path.Combine(_directory.Path, cluster.Servers[0].Name);
     }
 }

@@ -1,55 +1,39 @@
+using System.Net;
+using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests servers in separate processes that join a running cluster and leave it.</summary>
 [TestGroup(TestGroup.Bursty)]
-public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
+public sealed class JoinProcessTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new();
-    private readonly List<ChildServer> _servers = [];
-    private string _engine = Engines.Builtin;
 
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    // The test framework calls only this method. Without it, every test would leave its processes running.
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (ChildServer server in _servers)
-        {
-            await server.DisposeAsync();
-        }
-
-        _client.Dispose();
-        _directory.Dispose();
-    }
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Servers_join_and_leave_while_the_others_run(string engine)
     {
-        _engine = engine;
-        Running first = await StartAsync("s1", "--cleanup-dead-servers", "false");
-        Running second = await StartAsync("s2", "--join", first.Raft);
-        await AwaitVotersAsync(first, "s1, s2");
-        Running third = await StartAsync("s3", "--join", second.Raft);
-        await AwaitVotersAsync(third, "s1, s2, s3");
+        await using Running first = await StartAsync(engine, "s1", "--cleanup-dead-servers", "false");
+        await using Running second = await StartAsync(engine, "s2", "--join", first.Raft);
+        await WaitForVotersAsync(first, "s1, s2");
+        await using Running third = await StartAsync(engine, "s3", "--join", second.Raft);
+        await WaitForVotersAsync(third, "s1, s2, s3");
 
         Assert.Equal("", await PutAsync(third, "leave"));
-        await AwaitVotersAsync(first, "s1, s2");
+        await WaitForVotersAsync(first, "s1, s2");
         Assert.Equal(0, await third.Server.EndAsync());
 
-        Running fourth = await StartAsync("s4", "--join", "none");
+        await using Running fourth = await StartAsync(engine, "s4", "--join", "none");
         Assert.StartsWith(
             """{"error":"","num_joined":1,""", await PutAsync(second, $"join?address={fourth.Raft}"), StringComparison.Ordinal);
-        await AwaitVotersAsync(first, "s1, s2, s4");
+        await WaitForVotersAsync(first, "s1, s2, s4");
 
         await fourth.Server.KillAsync();
         Assert.Equal("", await PutAsync(second, "force-leave?node=s4.global"));
-        await AwaitVotersAsync(first, "s1, s2");
+        await WaitForVotersAsync(first, "s1, s2");
         Assert.Equal("", await PutAsync(second, "force-leave?node=s4.global"));
     }
 
@@ -63,44 +47,41 @@ public sealed class JoinProcessTests : IAsyncLifetime, IAsyncDisposable
         await server.Out.WaitForAsync("s1 forms the cluster");
     }
 
-    private async Task<Running> StartAsync(string name, params string[] more)
+    private async Task<Running> StartAsync(string engine, string name, params string[] more)
     {
         ChildServer server = ChildServer.Start(_directory.Path,
         [
-            "server", "--engine", _engine, "--name", name, "--data-dir", Path.Combine(_directory.Path, name),
+            "server", "--engine", engine, "--name", name, "--data-dir", Path.Combine(_directory.Path, name),
             "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--rpc-hold-timeout", "60s",
             "--request-timeout", "70s", .. ChildServer.Timings, .. more,
         ]);
-        _servers.Add(server);
-
-        // The columns are name, HTTP, Raft and data.
-        string[] row = (await server.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        return new Running(server, row[1], row[2]);
+        try
+        {
+            // The columns are name, HTTP, Raft and data.
+            string[] row = (await server.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            return new Running(server, row[1], row[2]);
+        }
+        catch
+        {
+            await server.DisposeAsync();
+            throw;
+        }
     }
 
     // Waits for the line that the server prints after each new configuration.
-    private static async Task AwaitVotersAsync(Running server, string voters)
+    private static Task<string> WaitForVotersAsync(Running server, string voters) => server.Server.Out.WaitForAsync(
+        line => Regex.IsMatch(line, $" configuration .*: {voters}$"), $"a configuration with {voters}");
+
+    private static async Task<string> PutAsync(Running server, string path)
     {
-        string line;
-        do
-        {
-            line = await server.Server.Out.WaitForAsync(" configuration ");
-        }
-        while (!line.EndsWith($": {voters}", StringComparison.Ordinal));
+        (HttpStatusCode status, string text) = await Wait.UntilAsync(
+            () => TestWeb.SendAsync("PUT", $"{server.Http}/v1/agent/{path}"), static reply => ChildServer.HasLeader(reply.Text));
+        Assert.True(status is HttpStatusCode.OK, text);
+        return text;
     }
 
-    private async Task<string> PutAsync(Running server, string path)
+    private sealed record Running(ChildServer Server, string Http, string Raft) : IAsyncDisposable
     {
-        (bool isSuccess, string body) = await Wait.UntilAsync(
-            async () =>
-            {
-                using HttpResponseMessage reply = await _client.PutAsync(new Uri($"{server.Http}/v1/agent/{path}"), null);
-                return (reply.IsSuccessStatusCode, Body: await reply.Content.ReadAsStringAsync());
-            },
-            static reply => ChildServer.HasLeader(reply.Body));
-        Assert.True(isSuccess, body);
-        return body;
+        public ValueTask DisposeAsync() => Server.DisposeAsync();
     }
-
-    private sealed record Running(ChildServer Server, string Http, string Raft);
 }

@@ -83,7 +83,7 @@ public sealed class ProcessTests
                     }
                 }
             });
-            await await Task.WhenAny(several.Task, writing);
+            await Task.WhenAny(several.Task, writing).Unwrap().DefaultTimeout();
 
             // The server that the writer uses dies first. Otherwise it might have time to report the death of the leader.
             await Task.WhenAll(All.OrderBy(server => server != through).Select(server => cluster[server].KillAsync()));

@@ -87,10 +87,6 @@ public sealed class SimulateHtmlTests : IDisposable
         return JsonDocument.Parse(page[start..page.IndexOf("</script>", start, StringComparison.Ordinal)]).RootElement;
     }
 
-    private async Task<string> SucceedAsync(string command)
-    {
-        await using InProcess run = InProcess.Start(_directory.Path, command.Split(' '));
-        Assert.Equal(0, await run.EndAsync());
-        return run.Out.Text;
-    }
+    private async Task<string> SucceedAsync(string command) =>
+        (await InProcess.EndAsync(0, _directory.Path, null, command.Split(' '))).Out;
 }

@@ -101,7 +101,7 @@ public sealed class SimulateProgressTests : IDisposable
 
         SimulationResult Fail()
         {
-            hangs.Wait(Wait.Timeout);
+            Assert.True(hangs.Wait(Wait.Timeout));
             return failure;
         }
 
@@ -122,13 +122,7 @@ public sealed class SimulateProgressTests : IDisposable
             terminal => terminal with { Time = new JumpingTime(TimeSpan.FromSeconds(2)) },
             "simulate", "--seed", "8", "--servers", "3", "--duration", "8760h", "--trace", "trace", "--html", "page.html");
 
-        Regex hasRunLong = new("^seed 8: [0-9]+[hm][0-9]");
-        string line;
-        do
-        {
-            line = await run.Error.WaitForAsync("seed 8: ");
-        }
-        while (!hasRunLong.IsMatch(line));
+        await run.Error.WaitForAsync(static line => Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]"));
 
         Assert.Equal(1, await run.InterruptAsync());
         Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
@@ -187,7 +181,7 @@ public sealed class SimulateProgressTests : IDisposable
 
     private static SimulationResult Block(SimWorld world, ManualResetEventSlim told)
     {
-        told.Wait(Wait.Timeout);
+        Assert.True(told.Wait(Wait.Timeout));
         return world.Result;
     }
 
@@ -198,14 +192,4 @@ public sealed class SimulateProgressTests : IDisposable
         CurrentDirectory = _directory.Path,
         Time = new JumpingTime(leap),
     };
-
-    // A clock that jumps ahead at each reading, up to an end.
-    private sealed class JumpingTime(TimeSpan leap, TimeSpan? end = null) : TimeProvider
-    {
-        private long _now;
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Math.Min(Interlocked.Add(ref _now, leap.Ticks), end?.Ticks ?? long.MaxValue);
-    }
 }

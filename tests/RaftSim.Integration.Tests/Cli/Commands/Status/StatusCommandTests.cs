@@ -20,40 +20,33 @@ public sealed class StatusCommandTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != leader)];
-        await using WebApplication api = OperatorWebHost.Create(others[0], "127.0.0.1:0");
-        await api.StartAsync();
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(others[0]);
 
-        await UntilAsync(0, "3 of 3 healthy, 2 needed: failure tolerance 1", $"\nEngine     {engine}\n");
-        await using (InProcess json = InProcess.Start(".", "status", "-json", "-address", api.Urls.Single()))
-        {
-            await json.EndAsync();
-            Assert.Equal(engine, (string?)JsonNode.Parse(json.Out.Text)!["Engine"]);
-        }
+        await WaitForStatusAsync(0, "3 of 3 healthy, 2 needed: failure tolerance 1", $"\nEngine     {engine}\n");
+        (_, string json, _) = await InProcess.RunAsync(".", null, "status", "-json", "-address", api.Urls.Single());
+        Assert.Equal(engine, (string?)JsonNode.Parse(json)!["Engine"]);
 
         await others[1].KillAsync();
-        await UntilAsync(
+        await WaitForStatusAsync(
             2,
             "Degraded: 1 of 3 servers not healthy (1 failed)",
             $"kept {others[1].Name}: removing it would leave 2 voters",
             $"raftsim server force-leave {others[1].Name} -address={api.Urls.Single()}\n");
         await leader.KillAsync();
-        await UntilAsync(3, $"No leader: {others[0].Name} reaches 1 of 3 voters, and an election needs 2");
+        await WaitForStatusAsync(3, $"No leader: {others[0].Name} reaches 1 of 3 voters, and an election needs 2");
 
-        Task UntilAsync(int exit, params string[] parts) => Wait.ForAsync(async () =>
-        {
-            await using InProcess run = InProcess.Start(".", "status", "-address", api.Urls.Single());
-            return await run.Exit == exit && parts.All(part => run.Out.Text.Contains(part, StringComparison.Ordinal)) ? "" : null;
-        });
+        Task WaitForStatusAsync(int exit, params string[] parts) => Wait.UntilAsync(
+            () => InProcess.RunAsync(".", null, "status", "-address", api.Urls.Single()),
+            run => run.Exit == exit && parts.All(part => run.Out.Contains(part, StringComparison.Ordinal)),
+            $"exit code {exit} and: {string.Join(", ", parts)}");
     }
 
     [Fact]
     public async Task Without_a_leader_nothing_waits_for_one()
     {
         FakeOperator cluster = new() { Servers = 3, HasLeader = false };
-        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(cluster);
         (string json, string error) = await InProcess.EndAsync(
             3, ".", null, "status", "-json", "-timeout=1m", "-address", api.Urls.Single());
         Assert.Equal(("no-leader", ""), ((string?)JsonNode.Parse(json)!["Verdict"], error));
@@ -64,10 +57,9 @@ public sealed class StatusCommandTests
     [Fact]
     public async Task A_missing_permission_is_named()
     {
-        await using WebApplication api = OperatorWebHost.Create(
-            new FakeOperator { Servers = 3 }, "127.0.0.1:0",
+        await using WebApplication api = await TestWeb.ServeAsync(
+            new FakeOperator { Servers = 3 },
             static builder => builder.Services.Configure<OperatorApiOptions>(static options => options.Access.Enabled = true));
-        await api.StartAsync();
         (string text, string error) = await InProcess.EndAsync(
             1, ".", null, "status", "-timeout=1m", $"-address={api.Urls.Single()}");
         Assert.StartsWith(

@@ -204,12 +204,12 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         await RecoverAsync(_addresses[..survivors]);
 
         await RequireClusterAsync(_addresses[..survivors]);
-        for (int i = 0; i < survivors; i++)
-        {
-            await new RaftClient(_servers[i]).WaitForIndexAsync(new((ulong)Last + 2)).DefaultTimeout();
-        }
 
-        await FlushLogsAsync();
+        // Members become durable with the next batch, and a server that stops does not wait for that.
+        await Wait.UntilAsync(
+            () => _servers[0].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)),
+            static reply => reply is SetAutopilotConfigReply { Applied: true });
+        await _servers.StabilizeAsync();
         await DisposeAsync();
         for (int i = 0; i < survivors; i++)
         {
@@ -340,28 +340,14 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
     {
         _servers = [.. addresses.Select((address, i) => Open($"s{i + 1}", new(address)))];
         await Task.WhenAll(_servers.Select(static server => server.StartAsync())).DefaultTimeout();
-        AutopilotConfigReply settings = Assert.IsType<AutopilotConfigReply>(await Wait.UntilAsync(
-            () => _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is not ErrorReply));
+        await _servers.StabilizeAsync();
+        AutopilotConfigReply settings = await Wait.ForAsync(
+            async () => await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
         Assert.Equal((ulong)_before["AutopilotIfAllApplied"]!["ModifyIndex"]!, settings.ModifyIndex.Value);
         Assert.Equal(
             addresses.Select(static address => $"{address} Voter"),
             _servers[0].Status.Configuration.Servers.ToArray().Select(static one => $"{one.Address} {one.Suffrage}")
                 .Order(StringComparer.Ordinal));
-    }
-
-    // A server that stops does not wait for its queued batches. They are durable once a later entry is.
-    private async Task FlushLogsAsync()
-    {
-        LogIndex last = _servers.Max(static server => server.Status.LastIndex);
-        await Wait.UntilAsync(
-            () => _servers[0].RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)),
-            static reply => reply is not ErrorReply);
-        foreach (ServerHost server in _servers)
-        {
-            await Wait.UntilAsync(
-                () => server.RequestAsync(new GetAgentRequest()),
-                reply => Assert.IsType<AgentReply>(reply).Status.DurableIndex > last);
-        }
     }
 
     private ServerHost Open(string name, ServerAddress address)
@@ -375,6 +361,6 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
             Transport = received => _hub.Connect(address, received),
         };
         TestBed.Configure(options);
-        return new ServerHost(options, new VariableStore());
+        return TestReport.Current.Add(new ServerHost(options, new VariableStore()));
     }
 }

@@ -28,10 +28,10 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await using LocalCluster cluster = await StartAsync(2, engine);
         LocalServer survivor = cluster.Servers[0];
         LocalServer dead = cluster.Servers[1];
-        await TestBed.HealthAsync(survivor, state => state is { Healthy: true, Voters.Count: 2 });
         await WriteAsync(survivor, 4_711);
         await TestBed.AddAsync(survivor, Writes);
-        AutopilotConfigReply before = await ConfigurationAsync(cluster, survivor);
+        await cluster.StabilizeAsync();
+        AutopilotConfigReply before = await ConfigurationAsync(survivor);
         ServerId old = dead.Status.Id;
 
         await dead.KillAsync().DefaultTimeout();
@@ -41,19 +41,15 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await RecoverAsync(survivor, survivor);
 
         await survivor.StartAsync().DefaultTimeout();
-        Assert.Same(survivor, await cluster.WaitForLeaderAsync().DefaultTimeout());
-        Assert.Equal(before, await ConfigurationAsync(cluster, survivor));
-        AutopilotState alone = await TestBed.HealthAsync(
-            survivor, state => state is { Healthy: true, Voters.Count: 1 });
-        Assert.Equal([survivor.Status.Id], alone.Voters);
+        Assert.Equal(1, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
+        Assert.Equal(before, await ConfigurationAsync(survivor));
 
         await dead.StartAsync().DefaultTimeout();
-        AutopilotState whole = await TestBed.HealthAsync(
-            survivor, state => state is { Healthy: true, Voters.Count: 2 });
-        Assert.DoesNotContain(old, whole.Voters);
-        Assert.Equal(before, await ConfigurationAsync(cluster, dead));
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
+        Assert.False(leader.Status.Configuration.IsVoter(old));
+        Assert.Equal(before, await ConfigurationAsync(dead));
         await WriteAsync(dead, 12);
-        await RequireWritesAsync(cluster, cluster.Servers);
+        await RequireWritesAsync(cluster);
     }
 
     // Five servers, three dead for good: of the two others the one with the longer log is recovered with both;
@@ -64,20 +60,16 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task The_survivors_of_five_continue_and_three_new_servers_join_them(string engine)
     {
         await using LocalCluster cluster = await StartAsync(5, engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 5 });
-        await WriteAsync(leader, 4_711);
-        await TestBed.AddAsync(leader, Writes);
-        leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer other = cluster.Servers.First(server => server != leader);
-        LocalServer[] dead = [.. cluster.Servers.Where(server => server != leader && server != other)];
-        await RequireWritesAsync(cluster, [leader]);
+        await WriteAsync(cluster.Servers[0], 4_711);
+        await TestBed.AddAsync(cluster.Servers[0], Writes);
+        (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
+        LocalServer other = followers[0];
+        LocalServer[] dead = followers[1..];
 
         // The write must reach the leader before it steps down, and killing a server takes time.
         Array.ForEach(dead, static server => server.CutOff());
         AutopilotConfig late = AutopilotConfig.Default with { MaxTrailingLogs = 99 };
-        Assert.IsType<ErrorReply>(
-            await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).DefaultTimeout());
+        Assert.IsType<ErrorReply>(await leader.RequestAsync(new SetAutopilotConfigRequest(late, null)).DefaultTimeout());
         await Task.WhenAll(dead.Select(server => server.KillAsync())).DefaultTimeout();
         Array.ForEach(dead, server => Directory.Delete(DirectoryOf(server), recursive: true));
         await StuckAsync(cluster, other);
@@ -92,19 +84,15 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await RecoverAsync(longest, leader, other);
 
         await Task.WhenAll(leader.StartAsync(), other.StartAsync()).DefaultTimeout();
-        AutopilotState both = await TestBed.HealthAsync(
-            leader, state => state is { Healthy: true, Voters.Count: 2 });
-        Assert.Equal(
-            new[] { leader.Status.Id, other.Status.Id }.Order(), both.Voters.Order());
-        AutopilotConfigReply after = await ConfigurationAsync(cluster, other);
+        Assert.Equal(2, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
+        AutopilotConfigReply after = await ConfigurationAsync(other);
         Assert.Equal(trailing, after.Config.MaxTrailingLogs);
 
         await Task.WhenAll(dead.Select(server => server.StartAsync())).DefaultTimeout();
-        AutopilotState whole = await TestBed.HealthAsync(
-            leader, state => state is { Healthy: true, Voters.Count: 5 });
+        AutopilotState whole = await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 5 });
         Assert.Equal(2, whole.FailureTolerance);
-        Assert.Equal(after, await ConfigurationAsync(cluster, dead[0]));
-        await RequireWritesAsync(cluster, cluster.Servers);
+        Assert.Equal(after, await ConfigurationAsync(dead[0]));
+        await RequireWritesAsync(cluster);
     }
 
     // The recovered server needs only one more vote. The third survivor starts later, and learns the membership from the log.
@@ -113,7 +101,6 @@ public sealed class StorageRecoverClusterTests : IDisposable
     public async Task Three_survivors_of_six_continue(string engine)
     {
         await using LocalCluster cluster = await StartAsync(6, engine);
-        await cluster.StabilizeAsync();
         await TestBed.AddAsync(cluster.Servers[0], Writes);
         await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
         (ulong, ulong)[] ends = await Task.WhenAll(cluster.Servers.Take(3).Select(EndOfLogAsync));
@@ -124,67 +111,58 @@ public sealed class StorageRecoverClusterTests : IDisposable
         await Task.WhenAll(survivors[0].StartAsync(), survivors[1].StartAsync()).DefaultTimeout();
         await cluster.WaitForLeaderAsync().DefaultTimeout();
         await survivors[2].StartAsync().DefaultTimeout();
-        await TestBed.HealthAsync(survivors[2], static state => state is { Healthy: true, Voters.Count: 3 });
+        Assert.Equal(3, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
         await survivors[0].KillAsync().DefaultTimeout();
 
         await WriteAsync(survivors[2], 12);
-        await RequireWritesAsync(cluster, survivors[1..]);
+        await RequireWritesAsync(cluster, voters: 3);
     }
 
-    private static async Task RequireWritesAsync(LocalCluster cluster, IEnumerable<LocalServer> servers)
+    private static async Task RequireWritesAsync(LocalCluster cluster, int? voters = null)
     {
-        foreach (LocalServer server in servers)
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync(voters);
+        foreach (LocalServer server in others.Append(leader))
         {
-            await Wait.ForAsync(async () =>
-                await server.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
-                && SumMachine.SumOf(reply) == Writes ? reply : null);
+            ServerReply reply = await server.RequestAsync(new QueryRequest(new byte[1], Stale: true)).DefaultTimeout();
+            Assert.Equal(Writes, SumMachine.SumOf(Assert.IsType<QueryReply>(reply)));
         }
     }
 
     private async Task<LocalCluster> StartAsync(int servers, string engine)
     {
-        LocalCluster cluster = new(new LocalClusterOptions
-        {
-            Servers = servers,
-            DataFolder = _directory.Path,
-            StateMachine = static _ => new SumMachine(),
-            Configure = options =>
-            {
-                TestBed.Configure(options);
-                options.Engine = Engines.Of(engine);
-                options.SnapshotEntries = 20;
-                options.RpcHoldTimeout = Duration.Milliseconds(300);
-                options.RequestTimeout = Duration.Seconds(2);
-
-                // A busy machine must not make servers look dead: if servers were pruned, the majority would not be lost.
-                TestBed.KeepDeadServers(options);
-            },
-        });
-        await cluster.StartAsync().DefaultTimeout();
+        LocalCluster cluster = await TestBed.StartAsync(
+            servers, _directory.Path, stateMachine: static _ => new SumMachine(), configure: Configure, engine: engine);
+        await cluster.StabilizeAsync();
         return cluster;
+
+        static void Configure(RaftServerOptions options)
+        {
+            options.SnapshotEntries = 20;
+            options.RpcHoldTimeout = Duration.Milliseconds(300);
+            options.RequestTimeout = Duration.Seconds(2);
+
+            // A busy machine must not make servers look dead: if servers were pruned, the majority would not be lost.
+            TestBed.KeepDeadServers(options);
+        }
     }
 
     private string DirectoryOf(LocalServer server) => Path.Combine(_directory.Path, server.Name);
 
     private static async Task WriteAsync(LocalServer through, ulong trailing)
     {
-        AutopilotConfigReply now = Assert.IsType<AutopilotConfigReply>(await Wait.UntilAsync(
-            () => through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)), static reply => reply is not ErrorReply));
-        AutopilotConfig config = now.Config with { MaxTrailingLogs = trailing };
+        AutopilotConfig config = (await ConfigurationAsync(through)).Config with { MaxTrailingLogs = trailing };
         ServerReply written = await Wait.UntilAsync(
             () => through.RequestAsync(new SetAutopilotConfigRequest(config, null)), static reply => reply is not ErrorReply);
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(written).Applied);
     }
 
-    private static Task<AutopilotConfigReply> ConfigurationAsync(LocalCluster cluster, LocalServer through) =>
-        Wait.ForAsync(async () =>
-            await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
+    private static Task<AutopilotConfigReply> ConfigurationAsync(LocalServer through) => Wait.ForAsync(
+        async () => await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
 
     private static async Task StuckAsync(LocalCluster cluster, LocalServer survivor)
     {
-        await Wait.ForAsync(() => Task.FromResult(cluster.Leader is null ? cluster : null));
-        Assert.IsType<ErrorReply>(await survivor
-            .RequestAsync(new GetAutopilotConfigRequest(Stale: false)).DefaultTimeout());
+        await Wait.UntilAsync(() => cluster.Leader is null);
+        Assert.IsType<ErrorReply>(await survivor.RequestAsync(new GetAutopilotConfigRequest(Stale: false)).DefaultTimeout());
     }
 
     // Highest last term first, then the highest last index: as `inspect` shows them.

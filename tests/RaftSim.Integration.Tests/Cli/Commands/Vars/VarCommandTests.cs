@@ -9,14 +9,9 @@ public sealed class VarCommandTests : IDisposable
     private const string Value = "é\e[31m\r\0\u2028";
 
     private readonly TempDirectory _directory = new();
-    private readonly HttpClient _client = new();
     private string _address = "";
 
-    public void Dispose()
-    {
-        _client.Dispose();
-        _directory.Dispose();
-    }
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     [Vetted]
@@ -61,8 +56,8 @@ public sealed class VarCommandTests : IDisposable
         await second.Error.WaitForAsync("is locked; waiting");
         await RunAsync(0, "lock", "-early-return", "job", "exit 1");
 
-        await ActAsync("lead");
-        await ActAsync("kill");
+        await TestWeb.LeadWithFirstAsync(_address);
+        await TestWeb.RequireAsync("POST", $"{_address}/ui/lab", """{"Action":"kill","Server":"s1"}""");
 
         Assert.Equal("before", await RunAsync(0, "get", "-item=k", "a"));
         await RunAsync(0, "put", "-force", "a", "k=after");
@@ -77,16 +72,8 @@ public sealed class VarCommandTests : IDisposable
     {
         InProcess cluster = InProcess.Start(
             _directory.Path, ["cluster", "--ephemeral", "--engine", engine, .. ClusterCommandTests.Timings]);
-        _address = (await cluster.Out.WaitForAsync("http://")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
+        _address = await cluster.Out.WaitForUrlAsync();
         return cluster;
-    }
-
-    // Leadership may be with s1 already, and then stays there.
-    private async Task ActAsync(string action)
-    {
-        using StringContent body = new($$"""{"Action":"{{action}}","Server":"s1"}""");
-        using HttpResponseMessage reply = await _client.PostAsync(new Uri(_address + "/ui/lab"), body);
-        Assert.True(reply.IsSuccessStatusCode || action is "lead");
     }
 
     private string[] Line(params string[] words) => ["var", words[0], "-address", _address, .. words[1..]];

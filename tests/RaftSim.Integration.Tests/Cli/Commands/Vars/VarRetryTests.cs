@@ -1,5 +1,3 @@
-using RaftSim.Integration.Tests.Hosting;
-
 namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests the <c>var</c> commands against the replies of a cluster that is changing its leader.</summary>
@@ -39,14 +37,14 @@ public sealed class VarRetryTests
         string restored = Stored.Replace('9', '4');
         await using ScriptedServer server = await ScriptedServer.StartAsync(
             Missing, "200 " + Stored, "500 No cluster leader", "500 s1 is not running", "200 " + Stored, "200 " + restored,
-                Missing);
+            Missing);
         await using InProcess watch = InProcess.Start(Path.GetTempPath(), "var", "watch", server.Option, "a");
 
         await watch.Out.WaitForAsync("\"ModifyIndex\":9");
         await watch.Out.WaitForAsync("\"ModifyIndex\":4");
         Assert.Equal("null", await watch.Out.WaitForAsync(""));
 
-        Assert.Equal(0, await watch.InterruptAsync().DefaultTimeout());
+        Assert.Equal(0, await watch.InterruptAsync());
         Assert.Equal(3, watch.Out.Text.Count(static letter => letter == '\n'));
         Assert.Matches("\nWaiting for the cluster: .*s1 is not running.*\nWatching again\n", watch.Error.Text);
     }

@@ -1,8 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Cli;
 using RaftSim.Cli.Advisor;
-using RaftSim.DotNext;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Simulation;
@@ -190,14 +188,10 @@ public sealed class ClusterReadingTests
     [InlineData("dotnext", "With dotnext, an election after a crash takes")]
     public async Task A_RaftSim_server_reports_its_timing_and_its_engine(string engine, string assumed)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
-        {
-            options.Engine = engine is "dotnext" ? new DotNextEngine() : null;
-            options.ReconciliationEnabled = false;
-        });
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            configure: static options => options.ReconciliationEnabled = false, engine: engine);
         (LocalServer leader, _) = await cluster.StabilizeAsync();
-        await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(leader);
 
         WhatIfCluster read = await FakeNomad.ReadAsync(api.Urls.Single());
 

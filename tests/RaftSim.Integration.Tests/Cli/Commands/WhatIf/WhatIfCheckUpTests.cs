@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
@@ -96,9 +95,7 @@ public sealed class WhatIfCheckUpTests : IDisposable
     public async Task A_running_cluster_gets_a_check_up_without_a_scenario()
     {
         await using LocalCluster cluster = await TestBed.StartAsync();
-        await using WebApplication api =
-            OperatorWebHost.Create(await cluster.WaitForLeaderAsync().DefaultTimeout(), "127.0.0.1:0");
-        await api.StartAsync();
+        await using WebApplication api = await TestWeb.ServeAsync((await cluster.StabilizeAsync()).Leader);
         string text =
             await _shell.RunAsync($"what-if --from {api.Urls.Single()} --seed 1 --duration 15s --save q.txt --no-advice");
         Assert.StartsWith("Found\n  ", text, StringComparison.Ordinal);

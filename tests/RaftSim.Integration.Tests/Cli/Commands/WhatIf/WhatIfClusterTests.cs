@@ -1,7 +1,4 @@
-using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
-using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
@@ -20,24 +17,21 @@ public sealed class WhatIfClusterTests : IDisposable
         + "\"MaxTrailingLogs\":250,\"MinQuorum\":3,\"EnableRedundancyZones\":false,\"DisableUpgradeMigration\":false,"
         + "\"EnableCustomUpgrades\":false,\"CreateIndex\":4,\"ModifyIndex\":4}";
 
-    private readonly TempDirectory _directory = new();
+    private readonly WhatIfShell _shell = new();
 
-    public void Dispose() => _directory.Dispose();
+    public void Dispose() => _shell.Dispose();
 
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_and_not_changed()
     {
-        ConcurrentQueue<string> asked = [];
-        await using WebApplication nomad = await ServeAsync(asked, Members("alive"));
-        (string text, _) = await InProcess.EndAsync(
-            0, _directory.Path, null,
-            "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seeds", "1..2", "--save", "q.txt");
+        await using ScriptedServer nomad = await ServeAsync(Members("alive"));
+        string text = await _shell.RunAsync($"what-if --from {nomad.Url} --stop nomad-b --seeds 1..2 --save q.txt");
         Assert.Contains("nomad-b stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps nomad-b: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
-        Assert.Equal(5, asked.Distinct(StringComparer.Ordinal).Count());
-        AssertEach(asked, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
-        string saved = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "q.txt"));
+        Assert.Equal(5, nomad.Requests.Select(PathOf).Distinct(StringComparer.Ordinal).Count());
+        AssertEach(nomad.Requests, static request => Assert.StartsWith("GET /v1/", request, StringComparison.Ordinal));
+        string saved = await _shell.ReadAsync("q.txt");
         Assert.Contains("\nversion 1.9.3+ent nomad-d\n", saved, StringComparison.Ordinal);
         Assert.Contains("\nreplica nomad-d\n", saved, StringComparison.Ordinal);
     }
@@ -46,9 +40,8 @@ public sealed class WhatIfClusterTests : IDisposable
     [Fact]
     public async Task A_server_that_has_failed_is_down_in_the_report()
     {
-        await using WebApplication nomad = await ServeAsync([], Members("failed"));
-        (string text, _) = await InProcess.EndAsync(
-            0, _directory.Path, null, "what-if", "--from", nomad.Urls.Single(), "--stop", "nomad-b", "--seed", "1");
+        await using ScriptedServer nomad = await ServeAsync(Members("failed"));
+        string text = await _shell.RunAsync($"what-if --from {nomad.Url} --stop nomad-b --seed 1");
         Assert.Contains("There is no leader.", text, StringComparison.Ordinal);
     }
 
@@ -59,11 +52,8 @@ public sealed class WhatIfClusterTests : IDisposable
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub { EncodesMessages = true },
             configure: options => options.InitialAutopilot = options.InitialAutopilot with { MinQuorum = 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await using WebApplication api = OperatorWebHost.Create(leader, "127.0.0.1:0");
-        await api.StartAsync();
-        (string text, _) = await InProcess.EndAsync(
-            0, _directory.Path, null, "what-if", "--from", api.Urls.Single(), "--stop", "s3", "--seed", "1");
+        await using WebApplication api = await TestWeb.ServeAsync((await cluster.StabilizeAsync()).Leader);
+        string text = await _shell.RunAsync($"what-if --from {api.Urls.Single()} --stop s3 --seed 1");
         Assert.Contains("s3 stops.", text, StringComparison.Ordinal);
         Assert.Contains(
             "Autopilot keeps s3: removing it would leave 2 voters, fewer than MinQuorum 3.", text, StringComparison.Ordinal);
@@ -77,12 +67,8 @@ public sealed class WhatIfClusterTests : IDisposable
     [InlineData(200, "[1]", "did not respond like Nomad's API: ")]
     public async Task An_address_that_is_not_a_cluster_is_reported_in_one_line(int status, string body, string told)
     {
-        await using WebApplication other = await StartAsync(app => app.Run(context =>
-        {
-            context.Response.StatusCode = status;
-            return context.Response.WriteAsync(body);
-        }));
-        string line = await InProcess.FailAsync(_directory.Path, null, "what-if", "--from", other.Urls.Single());
+        await using ScriptedServer other = await ScriptedServer.StartAsync(_ => $"{status} {body}");
+        string line = await InProcess.FailAsync(_shell.Folder, null, "what-if", "--from", other.Url);
         Assert.Contains(told, line, StringComparison.Ordinal);
     }
 
@@ -106,28 +92,13 @@ public sealed class WhatIfClusterTests : IDisposable
 
     private static string IdOf(char letter) => $"c3f1a1de-0b0c-4a53-8b3b-6f6f6d4b8a0{letter - 'a'}";
 
-    private static Task<WebApplication> ServeAsync(
-        ConcurrentQueue<string> asked, string members) => StartAsync(app => app.Run(context =>
-    {
-        asked.Enqueue($"{context.Request.Method} {context.Request.Path}");
-        string? body = context.Request.Path.Value switch
-        {
-            "/v1/operator/raft/configuration" => _raft,
-            "/v1/agent/members" => members,
-            "/v1/operator/autopilot/configuration" => Settings,
-            _ => null,
-        };
-        context.Response.StatusCode = body is null ? 404 : 200;
-        return context.Response.WriteAsync(body ?? "");
-    }));
+    private static string PathOf(string request) => request.Split(' ', '?')[1];
 
-    private static async Task<WebApplication> StartAsync(Action<WebApplication> configure)
+    private static Task<ScriptedServer> ServeAsync(string members) => ScriptedServer.StartAsync(request => PathOf(request) switch
     {
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        WebApplication server = builder.Build();
-        server.Urls.Add("http://127.0.0.1:0");
-        configure(server);
-        await server.StartAsync();
-        return server;
-    }
+        "/v1/operator/raft/configuration" => $"200 {_raft}",
+        "/v1/agent/members" => $"200 {members}",
+        "/v1/operator/autopilot/configuration" => $"200 {Settings}",
+        _ => "404 ",
+    });
 }

@@ -43,12 +43,12 @@ public sealed class WhatIfInterruptionTests
     {
         using CancellationTokenSource interruption = new();
         await using InterruptingWriter output = new(line, interruption);
+
+        // A progress line is due at every reading.
+        JumpingTime time = new(TimeSpan.FromMinutes(1));
         await InProcess.EndAsync(
             1, ".",
-            terminal => terminal with
-            {
-                Out = output, Error = output, CatchInterruption = () => interruption.Token, Time = new JumpingTime(),
-            },
+            terminal => terminal with { Out = output, Error = output, CatchInterruption = () => interruption.Token, Time = time },
             command.Split(' '));
         return output.ToString();
     }
@@ -65,13 +65,5 @@ public sealed class WhatIfInterruptionTests
                 interruption.Cancel();
             }
         }
-    }
-
-    // Advances so fast that a progress line is due at every reading.
-    private sealed class JumpingTime : TimeProvider
-    {
-        private long _minutes;
-
-        public override long GetTimestamp() => Interlocked.Increment(ref _minutes) * 60 * TimestampFrequency;
     }
 }
