@@ -1,24 +1,34 @@
 using System.Collections.Concurrent;
-using RaftSim.Raft;
+using Microsoft.Extensions.Logging;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Servers in memory that a test starts one by one, each with options of its own, as operators do.</summary>
-internal sealed class ManualCluster(string engine) : IAsyncDisposable
+/// <summary>Servers that a test starts one by one, each with options of its own, as operators do.</summary>
+/// <param name="directory">Has a data directory for each name. Without it, the servers run in memory.</param>
+/// <param name="stateMachine">Creates the state machine of each server.</param>
+internal sealed class ManualCluster(string? directory = null, Func<IStateMachine>? stateMachine = null) : IAsyncDisposable
 {
-    private readonly List<ServerHost> _hosts = [];
-    private readonly ConcurrentQueue<(ServerHost Host, ServerEvent Event)> _events = new();
-    private readonly SemaphoreSlim _raised = new(0);
+    private readonly ConcurrentQueue<ServerHost> _hosts = [];
 
     /// <summary>The network of the servers that do not use TCP.</summary>
     public LoopbackHub Hub { get; } = new();
 
+    /// <summary>The engine of the servers that start from now on.</summary>
+    public string Engine { get; set; } = Engines.Builtin;
+
+    public ILoggerFactory? Loggers { get; init; }
+
     /// <summary>Starts a server at an address of the hub, or on TCP without an address.</summary>
     public async Task<ServerHost> StartAsync(string name, string? address, Action<RaftServerOptions>? configure = null)
     {
-        RaftServerOptions options = new() { Name = name, Engine = Engines.Of(engine) };
+        RaftServerOptions options = new()
+        {
+            Name = name,
+            Engine = Engines.Of(Engine),
+            DataFolder = directory is null ? null : Path.Combine(directory, name),
+        };
         TestBed.Configure(options);
         if (address is not null)
         {
@@ -27,51 +37,13 @@ internal sealed class ManualCluster(string engine) : IAsyncDisposable
         }
 
         configure?.Invoke(options);
-        ServerHost host = new(options);
-        _hosts.Add(host);
-        _ = host.Subscribe(raised =>
-        {
-            _events.Enqueue((host, raised));
-            _raised.Release();
-        });
+        ServerHost host = TestReport.Current.Add(new ServerHost(options, stateMachine?.Invoke(), loggers: Loggers));
+        _hosts.Enqueue(host);
         await host.StartAsync().DefaultTimeout();
         return host;
     }
 
-    /// <summary>Waits for an event of a server whose text contains the words, and returns that text.</summary>
-    public Task<string> EventTextAsync(ServerHost host, string words) => EventTextAsync(one => one == host, words);
+    public Task StopAllAsync() => Task.WhenAll(_hosts.Select(static host => host.StopAsync())).DefaultTimeout();
 
-    /// <summary>Does the same for any of some servers.</summary>
-    public async Task<string> EventTextAsync(Func<ServerHost, bool> counts, string words)
-    {
-        string? found = null;
-        await UntilAsync(() => Task.FromResult((found = _events.Where(seen => counts(seen.Host)).Select(seen => seen.Event.Text)
-            .FirstOrDefault(text => text.Contains(words, StringComparison.Ordinal))) is not null));
-        return found!;
-    }
-
-    /// <summary>Waits until a server knows the given number of voters, itself included.</summary>
-    public Task VotersAsync(ServerHost host, int count) => UntilAsync(async () =>
-        await host.RequestAsync(new GetRaftConfigurationRequest(Stale: false)) is RaftConfigurationReply reply
-        && reply.Servers.Count(server => server.Suffrage == Suffrage.Voter) == count
-        && reply.Servers.Any(server => server.Id == host.Status.Id && server.Suffrage == Suffrage.Voter));
-
-    /// <summary>Checks a condition after every event, and as often as autopilot computes a state.</summary>
-    public async Task UntilAsync(Func<Task<bool>> holds)
-    {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (!await holds())
-        {
-            Assert.False(
-                timeout.IsCancellationRequested,
-                string.Join('\n', _events.Select(seen => $"{seen.Host.Name}: {seen.Event.Text}")));
-            await _raised.WaitAsync(TestBed.StateInterval, CancellationToken.None);
-        }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await Task.WhenAll(_hosts.Select(host => host.DisposeAsync().AsTask()));
-        _raised.Dispose();
-    }
+    public async ValueTask DisposeAsync() => await StopAllAsync();
 }

@@ -1,4 +1,8 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -45,6 +49,18 @@ internal static class TestBed
     /// <summary>For tests that queue so many requests that the last one could time out on a slow machine.</summary>
     public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
 
+    /// <summary>Connects a server to a hub, at NAME:1. A function may change each message that it receives.</summary>
+    public static void Connect(RaftServerOptions options, LoopbackHub hub, Func<ServerMessage, ServerMessage>? change = null)
+    {
+        ServerAddress address = options.Address = new($"{options.Name}:1");
+        options.Transport = received => hub.Connect(
+            address, change is null ? received : envelope => received(envelope with { Message = change(envelope.Message) }));
+    }
+
+    /// <summary>Returns a change for <see cref="Connect"/> that makes all peers look like servers of an older release.</summary>
+    public static Func<ServerMessage, ServerMessage> AtCommandLevel(int level) => message =>
+        message.Body is Announcement announcement ? ServerMessage.Of(announcement with { CommandLevel = level }) : message;
+
     /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
     public static async Task<LocalCluster> StartAsync(
         int servers = 3,
@@ -52,13 +68,15 @@ internal static class TestBed
         LoopbackHub? hub = null,
         Func<string, IStateMachine>? stateMachine = null,
         Action<RaftServerOptions>? configure = null,
-        string engine = Engines.Builtin)
+        string engine = Engines.Builtin,
+        ILoggerFactory? loggers = null)
     {
         LocalCluster cluster = new(new LocalClusterOptions
         {
             Servers = servers,
             DataFolder = directory,
             StateMachine = stateMachine,
+            Loggers = loggers,
             Configure = options =>
             {
                 Configure(options);
@@ -66,9 +84,7 @@ internal static class TestBed
                 configure?.Invoke(options);
                 if (hub is not null)
                 {
-                    ServerAddress address = new($"{options.Name}:1");
-                    options.Address = address;
-                    options.Transport = received => hub.Connect(address, received);
+                    Connect(options, hub);
                 }
             },
         });
@@ -87,14 +103,43 @@ internal static class TestBed
         return TestReport.Current.Add(new ServerHost(options, stateMachine));
     }
 
+    /// <summary>Starts a <see cref="Single"/> server.</summary>
+    public static async Task<ServerHost> StartSingleAsync(
+        IStateMachine? stateMachine = null, Action<RaftServerOptions>? configure = null)
+    {
+        ServerHost server = Single(stateMachine, configure);
+        await server.StartAsync().DefaultTimeout();
+        return server;
+    }
+
+    /// <summary>Starts an application that has a server.</summary>
+    public static Task StartHostAsync(IHost host)
+    {
+        TestReport.Current.Add(host.Services.GetRequiredService<ServerHost>());
+        return host.StartAsync().DefaultTimeout();
+    }
+
+    /// <summary>Opens a session that adds no entries of its own to the log unless it is disposed.</summary>
+    public static Task<ClientSession> OpenSessionAsync(IOperator through) =>
+        ClientSession.OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).DefaultTimeout();
+
+    /// <summary>Repeats a request, which an election may fail, until it has a reply of a type.</summary>
+    /// <typeparam name="T">The type of the reply.</typeparam>
+    public static async Task<T> ReplyAsync<T>(IOperator through, ServerRequest request)
+        where T : ServerReply =>
+        (T)await Wait.UntilAsync(() => through.RequestAsync(request), static reply => reply is T, typeof(T).Name);
+
+    /// <summary>Reads the sum of a <see cref="SumMachine"/>.</summary>
+    public static async Task<long> SumAsync(IOperator through, bool stale = false) =>
+        SumMachine.SumOf(await ReplyAsync<QueryReply>(through, new QueryRequest(new byte[1], stale)));
+
     /// <summary>
     /// Adds 1 to a <see cref="SumMachine"/> several times, each exactly once whichever server leads, and returns the index of the
     /// last command. The session stays open, so that no entry follows.
     /// </summary>
     public static async Task<LogIndex> AddAsync(IOperator through, int times)
     {
-        ClientSession session = await ClientSession
-            .OpenAsync([through], new() { KeepsAlive = false, Time = RunningTime.Clock }).DefaultTimeout();
+        ClientSession session = await OpenSessionAsync(through);
         LogIndex last = LogIndex.Zero;
         for (int i = 0; i < times; i++)
         {
@@ -113,6 +158,14 @@ internal static class TestBed
     public static Task LeadAsync(LocalCluster cluster, LocalServer server) => Wait.UntilAsync(async () =>
         await server.RequestAsync(new TransferLeadershipRequest(server.Status.Id.Value, null)) is TransferLeadershipReply
         && cluster.Leader == server);
+
+    /// <summary>Runs the health check of a server, which reports a failure with the given status.</summary>
+    public static Task<HealthCheckResult> CheckHealthAsync(
+        ServerHost server, TimeSpan? timeout, HealthStatus failure = HealthStatus.Unhealthy)
+    {
+        RaftHealthCheck check = new(server, timeout);
+        return check.CheckHealthAsync(new() { Registration = new("raft", check, failure, []) });
+    }
 
     /// <summary>Requests the health until it meets the condition.</summary>
     public static Task<AutopilotState> HealthAsync(

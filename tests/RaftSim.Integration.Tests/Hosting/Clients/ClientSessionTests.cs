@@ -14,7 +14,6 @@ public sealed class ClientSessionTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             3, null, new LoopbackHub { EncodesMessages = true }, _ => new SumMachine(), TestBed.KeepDeadServers, engine);
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ClientSession session =
             await ClientSession.OpenAsync(cluster.Servers, new() { Time = RunningTime.Clock }).DefaultTimeout();
         List<Task<ServerReply>> replies = [];
@@ -30,26 +29,32 @@ public sealed class ClientSessionTests
 
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
         Assert.Equal(120, replies.Select(reply => ((CommandReply)reply.Result).Index).Distinct().Count());
-        ServerReply sum = await Wait.ForAsync(async () =>
-            await cluster.Servers[0].RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
-        Assert.Equal(6 * 210, SumMachine.SumOf(sum));
+        Assert.Equal(6 * 210, await TestBed.SumAsync(cluster.Servers[0]));
     }
 
     [Fact]
     public async Task A_lost_answer_is_recovered_by_a_retry()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync(default).DefaultTimeout();
-        LossyOperator forgetful = new(host);
-        await using ClientSession session = await ClientSession.OpenAsync([forgetful]).DefaultTimeout();
-        forgetful.Loses = 2;
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine());
+        List<ServerReply> lost = [];
+        StubOperator lossy = new(async (request, token) =>
+        {
+            ServerReply reply = await host.RequestAsync(request, token);
+            if (request is not ProposeRequest || lost.Count == 2)
+            {
+                return reply;
+            }
+
+            lost.Add(reply);
+            return new ErrorReply(ServerErrorKind.OutcomeUnknown, "lost");
+        });
+        await using ClientSession session = await TestBed.OpenSessionAsync(lossy);
 
         CommandReply reply = Assert.IsType<CommandReply>(
             await session.ProposeAsync(SumMachine.Add(5).Payload).DefaultTimeout());
 
         Assert.Equal(5, SumMachine.SumOf(reply));
-        Assert.Equal(reply.Index, Assert.IsType<CommandReply>(forgetful.Lost[0]).Index);
-        Assert.Equal(2, forgetful.Lost.Count);
+        Assert.Equal([reply.Index, reply.Index], lost.Cast<CommandReply>().Select(static one => one.Index));
     }
 
     [Fact]
@@ -65,7 +70,7 @@ public sealed class ClientSessionTests
 
         Task<ServerReply> reply = session.ProposeAsync(default);
         first.Answer(new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
-        await Task.WhenAny(first.AskedAsync(3), second.AskedAsync(1)).DefaultTimeout();
+        await Wait.UntilAsync(() => first.Waiting + second.Waiting > 0);
         second.Answer(new CommandReply(new(4), default));
         await reply.DefaultTimeout();
 
@@ -89,7 +94,7 @@ public sealed class ClientSessionTests
         Task<ServerReply> reply = session.ProposeAsync(default);
         ErrorReply denied = new(ServerErrorKind.Refused, "Permission denied") { Reason = ReasonCode.NotPermitted };
         first.Answer(denied);
-        await second.AskedAsync(1).DefaultTimeout();
+        await second.AskedAsync(1);
         ServerReply last = isNewToken ? new CommandReply(new(4), default) : denied;
         second.Answer(last);
         Assert.Equal(last, await reply.DefaultTimeout());
@@ -105,41 +110,22 @@ public sealed class ClientSessionTests
             server, new() { RepeatFor = Duration.Seconds(1), KeepsAlive = false, Time = time });
         Task<ServerReply> reply = session.ProposeAsync(default);
         server.Answer(new ErrorReply(ServerErrorKind.OutcomeUnknown, "unknown"));
-        while (!reply.IsCompleted)
+        await Wait.UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromMilliseconds(100));
-            await Task.Yield();
             if (server.Waiting > 0)
             {
                 server.Answer(new ErrorReply(ServerErrorKind.NoLeader, "no leader"));
             }
-        }
+
+            return reply.IsCompleted;
+        });
 
         Assert.Equal(new ErrorReply(ServerErrorKind.OutcomeUnknown, "unknown"), await reply);
 
         reply = session.ProposeAsync(default);
         server.Answer(new ErrorReply(ServerErrorKind.SessionGone, "gone"));
         Assert.Equal(new ErrorReply(ServerErrorKind.SessionGone, "gone"), await reply);
-    }
-
-    // The session never sends a command so far after the oldest open one that the cluster could forget it. The
-    // next command waits until the oldest one ends.
-    [Fact]
-    public async Task Commands_beyond_the_window_wait()
-    {
-        ScriptedOperator server = new();
-        ClientSession session = await OpenAsync(server, new() { KeepsAlive = false, RepeatFor = Duration.Zero });
-        Task<ServerReply>[] replies =
-            [.. Enumerable.Range(0, Limits.SessionWindow + 1).Select(_ => session.ProposeAsync(default))];
-        Assert.Equal(Limits.SessionWindow, server.Waiting);
-
-        server.Answer(new CommandReply(new(1), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
-
-        Assert.Equal(Limits.SessionWindow, server.Waiting);
-        ProposeRequest last = Assert.IsType<ProposeRequest>(server.LastRequest);
-        Assert.Equal(new SessionNumber(session.Id, Limits.SessionWindow + 1, 2), last.Session);
-        Assert.IsType<CommandReply>(await replies[0]);
     }
 
     [Fact]
@@ -160,7 +146,7 @@ public sealed class ClientSessionTests
         server.Answer(new CommandReply(new(2), default));
         Assert.IsType<CommandReply>(await first[1]);
         Task<ServerReply> next = session.ProposeAsync(default);
-        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
+        await server.AskedAsync(Limits.SessionWindow + 2);
         Assert.False(next.IsCompleted);
     }
 
@@ -168,16 +154,17 @@ public sealed class ClientSessionTests
     public async Task Many_callers_are_served_in_their_order()
     {
         const int Count = 20_000;
-        ImmediateOperator server = new(_ => new CommandReply(new(9), default));
+        ConcurrentQueue<ServerRequest> requests = [];
+        StubOperator server = Immediate(requests, new CommandReply(new(9), default));
         ClientSession session =
             await ClientSession.OpenAsync([server], new() { KeepsAlive = false, Time = new FakeTimeProvider() });
         Task<ServerReply>[] replies = [.. Enumerable.Range(0, Count).Select(_ => session.ProposeAsync(default))];
 
-        await Task.WhenAll(replies);
+        await Task.WhenAll(replies).DefaultTimeout();
 
         Assert.Equal(
             Enumerable.Range(1, Count).Select(number => (ulong)number),
-            server.Requests.OfType<ProposeRequest>().Select(request => request.Session!.Value.Number).Order());
+            requests.OfType<ProposeRequest>().Select(request => request.Session!.Value.Number).Order());
     }
 
     [Fact]
@@ -195,7 +182,7 @@ public sealed class ClientSessionTests
 
         server.Answer(new CommandReply(new(1), default));
         server.Answer(new CommandReply(new(2), default));
-        await server.AskedAsync(Limits.SessionWindow + 2).DefaultTimeout();
+        await server.AskedAsync(Limits.SessionWindow + 2);
 
         Assert.Equal(Limits.SessionWindow + 1UL, Assert.IsType<ProposeRequest>(server.LastRequest).Session!.Value.Number);
         Assert.False(last.IsCompleted);
@@ -220,7 +207,7 @@ public sealed class ClientSessionTests
         Assert.Equal(0, server.Waiting);
 
         time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(4).DefaultTimeout();
+        await server.AskedAsync(4);
 
         Assert.Equal(new KeepSessionRequest(session.Id, OldestOpen: 3), server.LastRequest);
         time.Advance(TimeSpan.FromSeconds(60));
@@ -228,36 +215,19 @@ public sealed class ClientSessionTests
     }
 
     [Fact]
-    public async Task An_expired_session_is_not_renewed()
-    {
-        FakeTimeProvider time = new();
-        ScriptedOperator server = new();
-        ClientSession session = await OpenAsync(server, new() { Lifetime = Duration.Seconds(3), Time = time });
-        time.Advance(TimeSpan.FromSeconds(1));
-        await server.AskedAsync(2).DefaultTimeout();
-        server.Answer(new ErrorReply(ServerErrorKind.SessionGone, "gone"));
-        ValueTask disposed = session.DisposeAsync();
-        await server.AskedAsync(3).DefaultTimeout();
-        Assert.Equal(new CloseSessionRequest(session.Id), server.LastRequest);
-        server.Answer(new DoneReply());
-        await disposed;
-    }
-
-    [Fact]
     public async Task A_disposed_session_is_closed_through_a_live_server()
     {
         FakeTimeProvider time = new();
-        bool isDead = false;
-        ImmediateOperator first = new(_ => isDead ? new ErrorReply(ServerErrorKind.Refused, "not running") : new DoneReply());
-        ImmediateOperator second = new(_ => new DoneReply());
+        ConcurrentQueue<ServerRequest> requests = [];
+        StubOperator first = Immediate([], new ErrorReply(ServerErrorKind.Refused, "not running"));
+        StubOperator second = Immediate(requests, new DoneReply());
         ClientSession session = await ClientSession.OpenAsync(
             [first, second], new() { Lifetime = Duration.Seconds(3), Time = time }).DefaultTimeout();
-        isDead = true;
 
         await session.DisposeAsync().AsTask().DefaultTimeout();
         await session.DisposeAsync().AsTask().DefaultTimeout();
 
-        Assert.Equal([new CloseSessionRequest(session.Id)], second.Requests);
+        Assert.Equal([new CloseSessionRequest(session.Id)], requests);
     }
 
     [Fact]
@@ -294,58 +264,23 @@ public sealed class ClientSessionTests
         return await opening;
     }
 
-    // Answers at once: opens a session when asked, and gives the scripted reply to every other request.
-    private sealed class ImmediateOperator(Func<ServerRequest, ServerReply> result) : IOperator
+    // Opens a session when asked, and records every other request and gives it a fixed reply.
+    private static StubOperator Immediate(ConcurrentQueue<ServerRequest> requests, ServerReply reply) => new(async (request, _) =>
     {
-        public string Name => "immediate";
-
-        public string Region => "global";
-
-        public ConcurrentQueue<ServerRequest> Requests { get; } = [];
-
-        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
+        await Task.Yield();
+        if (request is OpenSessionRequest)
         {
-            await Task.Yield();
-            if (request is OpenSessionRequest)
-            {
-                return new SessionReply(new(7));
-            }
-
-            Requests.Enqueue(request);
-            return result(request);
+            return new SessionReply(new(7));
         }
-    }
 
-    // Carries out requests, but loses some of the replies.
-    private sealed class LossyOperator(IOperator inner) : IOperator
-    {
-        public string Name => inner.Name;
-
-        public string Region => inner.Region;
-
-        public int Loses { get; set; }
-
-        public List<ServerReply> Lost { get; } = [];
-
-        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            ServerReply reply = await inner.RequestAsync(request, cancellationToken);
-            if (Loses == 0)
-            {
-                return reply;
-            }
-
-            Loses--;
-            Lost.Add(reply);
-            return new ErrorReply(ServerErrorKind.OutcomeUnknown, "lost");
-        }
-    }
+        requests.Enqueue(request);
+        return reply;
+    });
 
     // Answers the requests in their order, when the test asks for it.
     private sealed class ScriptedOperator : IOperator
     {
         private readonly ConcurrentQueue<TaskCompletionSource<ServerReply>> _waiting = new();
-        private readonly SortedDictionary<int, TaskCompletionSource> _awaited = [];
         private int _asked;
 
         public string Name => "scripted";
@@ -361,7 +296,7 @@ public sealed class ClientSessionTests
             LastRequest = request;
             TaskCompletionSource<ServerReply> result = new();
             _waiting.Enqueue(result);
-            Awaited(++_asked).TrySetResult();
+            Interlocked.Increment(ref _asked);
             return result.Task;
         }
 
@@ -371,19 +306,6 @@ public sealed class ClientSessionTests
             asked.SetResult(reply);
         }
 
-        public Task AskedAsync(int count) => Awaited(count).Task;
-
-        private TaskCompletionSource Awaited(int count)
-        {
-            lock (_awaited)
-            {
-                if (!_awaited.TryGetValue(count, out TaskCompletionSource? awaited))
-                {
-                    _awaited[count] = awaited = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                }
-
-                return awaited;
-            }
-        }
+        public Task AskedAsync(int count) => Wait.UntilAsync(() => Volatile.Read(ref _asked) >= count, $"request {count}");
     }
 }

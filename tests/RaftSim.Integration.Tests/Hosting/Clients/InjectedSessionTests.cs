@@ -19,7 +19,7 @@ public sealed partial class InjectedSessionTests
         using IHost host = builder.Build();
         ClientSession session = host.Services.GetRequiredService<ClientSession>();
         RaftClient raft = host.Services.GetRequiredService<RaftClient>();
-        await host.StartAsync();
+        await TestBed.StartHostAsync(host);
 
         int[] sums = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => session.ApplyAsync<int, int>(1, SumJson.Default)));
         (int sum, LogIndex read) = await raft.QueryWithIndexAsync<int, int>(0, SumJson.Default);

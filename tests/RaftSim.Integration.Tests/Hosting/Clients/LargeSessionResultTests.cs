@@ -20,22 +20,14 @@ public sealed class LargeSessionResultTests
     public async Task Servers_of_two_releases_decide_alike()
     {
         LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => LongResults(), configure: options =>
-        {
-            options.Address = new($"{options.Name}:1");
-            options.Transport = received => hub.Connect(options.Address, envelope => received(
-                envelope.Message.Body is Announcement announcement
-                    ? envelope with { Message = ServerMessage.Of(announcement with { CommandLevel = 1 }) }
-                    : envelope));
-        });
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => LongResults(), configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(1)));
         Assert.Equal(["applied", "applied", "forgotten"], await ProposeAsync(cluster, 2, 3, 1));
     }
 
     private static async Task<List<string>> ProposeAsync(LocalCluster cluster, params ulong[] numbers)
     {
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await TestBed.HealthAsync(
-            leader, state => state.Servers.Any() && state.Servers.All(server => server.Server.Version.Length > 0));
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         await using ClientSession session = await ClientSession.OpenAsync([leader]);
         List<string> outcomes = [];
         foreach (ulong number in numbers)

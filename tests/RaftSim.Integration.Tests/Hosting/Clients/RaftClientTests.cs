@@ -26,7 +26,7 @@ public sealed class RaftClientTests
             TestBed.Configure(options);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
         RaftClient raft = host.Services.GetRequiredService<RaftClient>();
 
         Assert.Equal(20, SumOf(await raft.ApplyAsync(SumMachine.Add(20).Payload).DefaultTimeout()));
@@ -45,8 +45,7 @@ public sealed class RaftClientTests
     [Vetted]
     public async Task The_client_works_over_gRPC()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().DefaultTimeout();
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine());
         GrpcPort port = await GrpcPort.StartAsync(host);
         await using (port)
         {
@@ -66,11 +65,11 @@ public sealed class RaftClientTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.RpcHoldTimeout = Duration.Milliseconds(100));
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         RaftClient raft = new(leader);
         await raft.ApplyAsync(SumMachine.Add(7).Payload).DefaultTimeout();
-        await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()));
-        await Wait.ForAsync(() => Task.FromResult(leader.Status.Leader.IsNone ? leader : null));
+        await Task.WhenAll(others.Select(server => server.KillAsync()));
+        await Wait.UntilAsync(() => leader.Status.Leader.IsNone);
 
         RaftRequestException failure = await FailureOfAsync(raft.ApplyAsync(SumMachine.Add(1).Payload));
 
@@ -94,15 +93,13 @@ public sealed class RaftClientTests
 
         LocalServer follower = cluster.Servers.First(server => server != leader);
         RaftRequestException failure = await FailureOfAsync(new RaftClient(follower).QueryAsync(_question));
-        Assert.Equal(
-            "a response of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
+        Assert.Equal("a response of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
     }
 
     [Fact]
     public async Task A_command_that_is_too_large_is_not_sent()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().DefaultTimeout();
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine());
         RaftClient raft = new(host);
         await using ClientSession session = await raft.OpenSessionAsync().DefaultTimeout();
         byte[] large = new byte[Limits.CommandBytesMax + 1];
@@ -129,7 +126,7 @@ public sealed class RaftClientTests
     [InlineData(ServerErrorKind.SessionGone, RaftRequestError.SessionExpired, false)]
     public async Task Errors_have_a_reason(ServerErrorKind kind, RaftRequestError error, bool isTransient)
     {
-        RaftClient raft = new(new FailingOperator(new ErrorReply(kind, "why")));
+        RaftClient raft = new(new StubOperator((_, _) => Task.FromResult<ServerReply>(new ErrorReply(kind, "why"))));
 
         RaftRequestException failure = await FailureOfAsync(raft.ApplyAsync(default));
 
@@ -140,16 +137,6 @@ public sealed class RaftClientTests
         Assert.ThrowsAsync<RaftRequestException>(() => request.DefaultTimeout());
 
     private static long SumOf(ReadOnlyMemory<byte> result) => BitConverter.ToInt64(result.Span);
-
-    private sealed class FailingOperator(ErrorReply error) : IOperator
-    {
-        public string Name => "s1";
-
-        public string Region => "global";
-
-        public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>
-            Task.FromResult<ServerReply>(error);
-    }
 
     private static StubStateMachine OversizedResults() =>
         new() { OnQuery = static (_, result) => result.Write(new byte[Limits.MessageBytesMax]) };

@@ -21,7 +21,7 @@ public sealed class TypedClientTests
             Assert.Equal(engine, options.EngineName);
         });
         using IHost host = builder.Build();
-        await host.StartAsync();
+        await TestBed.StartHostAsync(host);
         IRaftClient<Cashbook> book = host.Services.GetRequiredService<IRaftClient<Cashbook>>();
         IClientSession<Cashbook> shared = host.Services.GetRequiredService<IClientSession<Cashbook>>();
 

@@ -76,12 +76,16 @@ public sealed class WatchTests
     public async Task Waiting_ends_only_with_its_token()
     {
         await using ServerHost host =
-            TestBed.Single(new EventMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
-        await host.StartAsync().DefaultTimeout();
+            await TestBed.StartSingleAsync(new EventMachine(), options => options.RequestTimeout = Duration.Milliseconds(10));
         foreach (bool isWatch in new[] { false, true })
         {
             using CancellationTokenSource stop = new();
-            RaftClient raft = new(new ThirdRequestCancels(host, stop));
+            int requests = 0;
+            RaftClient raft = new(new StubOperator(async (request, token) =>
+            {
+                await (++requests == 3 ? stop.CancelAsync() : Task.CompletedTask);
+                return await host.RequestAsync(request, token);
+            }));
             Task waiting = isWatch
                 ? raft.WatchAsync(new(1_000), stop.Token).ToArrayAsync().AsTask()
                 : raft.WaitForIndexAsync(new(1_000), stop.Token);
@@ -93,14 +97,13 @@ public sealed class WatchTests
     [Fact]
     public async Task Waiting_readers_do_not_starve_writes()
     {
-        await using ServerHost host = TestBed.Single(new EventMachine(), TestBed.NoRequestTimeout);
-        await host.StartAsync().DefaultTimeout();
+        await using ServerHost host = await TestBed.StartSingleAsync(new EventMachine(), TestBed.NoRequestTimeout);
         RaftClient raft = new(host);
         LogIndex far = new(20);
         Task all = Task.WhenAll(Enumerable.Range(0, Limits.PendingRequestsMax).Select(_ => raft.WaitForIndexAsync(far)));
         Assert.Equal(RaftRequestError.Busy, await ErrorOfAsync(raft.WaitForIndexAsync(far)));
         await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => raft.ApplyAsync(EventMachine.PublishCommand())));
-        await all;
+        await all.DefaultTimeout();
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
@@ -128,23 +131,4 @@ public sealed class WatchTests
 
     private static Task<LocalCluster> StartAsync(string engine, int servers, string? directory = null) =>
         TestBed.StartAsync(servers, directory, stateMachine: static _ => new EventMachine(), engine: engine);
-
-    private sealed class ThirdRequestCancels(IOperator server, CancellationTokenSource stop) : IOperator
-    {
-        private int _requests;
-
-        public string Name => server.Name;
-
-        public string Region => server.Region;
-
-        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            if (++_requests == 3)
-            {
-                await stop.CancelAsync();
-            }
-
-            return await server.RequestAsync(request, cancellationToken);
-        }
-    }
 }

@@ -15,16 +15,15 @@ public sealed class AccessClusterTests
     public async Task Tokens_are_valid_on_every_server(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer follower = cluster.Servers.First(server => server != leader);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await using ApiServer first = await ServeAsync(leader);
-        await using ApiServer second = await ServeAsync(follower);
+        await using ApiServer second = await ServeAsync(others[0]);
         Assert.Equal(403, (await second.SendAsync("GET", Configuration)).Status);
 
         // The secret comes from a file that ends with a line break.
         string secret = Guid.NewGuid().ToString();
-        await Wait.ForAsync(async () => await second.SendAsync(
-            "POST", "/v1/acl/bootstrap", $$"""{"BootstrapSecret":"{{secret}}\r\n"}""") is { Status: 200 } reply ? reply : null);
+        string bootstrap = $$"""{"BootstrapSecret":"{{secret}}\r\n"}""";
+        await Wait.UntilAsync(() => second.SendAsync("POST", "/v1/acl/bootstrap", bootstrap), reply => reply.Status == 200);
         (string Name, string Value) manager = ("X-Nomad-Token", secret);
         Reply again = await first.SendAsync("POST", "/v1/acl/bootstrap");
         Assert.Equal((400, "ACL bootstrap already done"), (again.Status, again.Text));
@@ -39,7 +38,7 @@ public sealed class AccessClusterTests
         string accessor = TextOf(token, "AccessorID");
         foreach (ApiServer api in new[] { first, second })
         {
-            await UntilAsync(cluster, api, board, 200);
+            await UntilAsync(api, board, 200);
             Assert.Equal(403, (await api.SendAsync("PUT", Configuration, "{}", board)).Status);
             Assert.Equal(403, (await api.SendAsync("GET", "/v1/acl/tokens", null, board)).Status);
             Assert.Equal(accessor, TextOf(await api.SendAsync("GET", "/v1/acl/token/self", null, board), "AccessorID"));
@@ -53,15 +52,14 @@ public sealed class AccessClusterTests
         Assert.DoesNotContain(board.Value, all.Text, StringComparison.Ordinal);
 
         Assert.Equal(200, (await second.SendAsync("DELETE", "/v1/acl/token/" + accessor, null, manager)).Status);
-        await UntilAsync(cluster, first, board, 403);
-        await UntilAsync(cluster, second, board, 403);
+        await UntilAsync(first, board, 403);
+        await UntilAsync(second, board, 403);
     }
 
     [Fact]
     public async Task Creating_a_token_deletes_the_expired_ones()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync();
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine());
         await using ApiServer api = await ApiServer.StartAsync(host, options => options.Access.Enabled = true);
         (string Name, string Value) manager =
             ("X-Nomad-Token", TextOf(await api.SendAsync("POST", "/v1/acl/bootstrap"), "SecretID"));
@@ -80,9 +78,8 @@ public sealed class AccessClusterTests
         ApiServer.StartAsync(server, options => options.Access.Enabled = true);
 
     // A follower learns of a change a little later.
-    private static Task<Reply> UntilAsync(LocalCluster cluster, ApiServer api, (string Name, string Value) token, int status) =>
-        Wait.ForAsync(async () =>
-            await api.SendAsync("GET", Configuration, null, token) is { } reply && reply.Status == status ? reply : null);
+    private static Task<Reply> UntilAsync(ApiServer api, (string Name, string Value) token, int status) =>
+        Wait.UntilAsync(() => api.SendAsync("GET", Configuration, null, token), reply => reply.Status == status);
 
     private static string TextOf(Reply reply, string name)
     {

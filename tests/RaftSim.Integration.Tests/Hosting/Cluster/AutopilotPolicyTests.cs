@@ -26,7 +26,7 @@ public sealed class AutopilotPolicyTests
         start = TimeProvider.System.GetTimestamp();
         LocalServer second = await cluster.AddServerAsync();
 
-        Assert.Equal(3, await SumAsync(cluster, second));
+        Assert.Equal(3, await TestBed.SumAsync(second));
         await TestBed.HealthAsync(first, static state => state.Voters.Count == 2);
         Assert.InRange(TimeProvider.System.GetElapsedTime(start), stable.ToTimeSpan(), TimeSpan.MaxValue);
     }
@@ -52,7 +52,7 @@ public sealed class AutopilotPolicyTests
         // The third server has come later, so the replica has been stable for longer.
         AutopilotState state = await TestBed.HealthAsync(first, static state => state.Voters.Count >= 2);
         Assert.Equal(["s1", "s3"], VotersOf(cluster, state));
-        Assert.Equal(70, await SumAsync(cluster, replica));
+        Assert.Equal(70, await TestBed.SumAsync(replica));
         Assert.NotEqual(default, replica.Status.Snapshot);
     }
 
@@ -63,7 +63,7 @@ public sealed class AutopilotPolicyTests
         await using LocalCluster cluster = await StartAsync(engine, 4, static options =>
             options.RedundancyZone = options.Name is "s1" or "s4" ? "a" : options.Name);
         await cluster.StabilizeAsync();
-        await ConfigureAsync(cluster, static config => config with { EnableRedundancyZones = true });
+        await ConfigureAsync(cluster.Servers[0], static config => config with { EnableRedundancyZones = true });
         AutopilotState zoned = await TestBed.HealthAsync(cluster.Servers[1], static state => state.Voters.Count == 3);
         LocalServer[] zone = [.. cluster.Servers.Where(static server => server.Name is "s1" or "s4")];
         LocalServer voter = Assert.Single(zone, server => zoned.Voters.Contains(server.Status.Id));
@@ -73,10 +73,9 @@ public sealed class AutopilotPolicyTests
 
         await voter.KillAsync();
 
-        await TestBed.HealthAsync(
-            spare, static state => state is { Healthy: true, FailureTolerance: 1, Servers.Count: 3 });
+        await TestBed.HealthAsync(spare, static state => state is { Healthy: true, FailureTolerance: 1, Servers.Count: 3 });
         await TestBed.LeadAsync(cluster, spare);
-        Assert.Equal(5, await SumAsync(cluster, spare));
+        Assert.Equal(5, await TestBed.SumAsync(spare));
     }
 
     [Theory]
@@ -98,7 +97,7 @@ public sealed class AutopilotPolicyTests
 
         await TestBed.HealthAsync(last, state => VotersOf(cluster, state) is ["s4", "s5", "s6"] && state.Healthy);
         await Task.WhenAll(cluster.Servers.Take(3).Select(static server => server.KillAsync()));
-        Assert.Equal(5, await SumAsync(cluster, last));
+        Assert.Equal(5, await TestBed.SumAsync(last));
     }
 
     [Theory]
@@ -113,13 +112,9 @@ public sealed class AutopilotPolicyTests
         await Task.WhenAll(others[0].KillAsync(), others[1].KillAsync());
 
         await TestBed.HealthAsync(leader, static state => state.Servers.Count == 4);
-        await Wait.ForAsync(async () =>
-            await leader.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply
-            && reply.Explanation.Events.Any(static one => one.Text.Contains("MinQuorum", StringComparison.Ordinal))
-                ? reply
-                : null);
+        await Wait.ForEventAsync(static one => one.Event.Code.Reason == ReasonCode.MinQuorum);
         Assert.Equal(4, (await TestBed.HealthAsync(leader, static _ => true)).Voters.Count);
-        await ConfigureAsync(cluster, static config => config with { MinQuorum = 3 });
+        await ConfigureAsync(leader, static config => config with { MinQuorum = 3 });
         await TestBed.HealthAsync(leader, static state => state is { Healthy: true, Servers.Count: 3 });
     }
 
@@ -145,7 +140,7 @@ public sealed class AutopilotPolicyTests
             await TestBed.AddAsync(left[0], times: 1);
         }
 
-        Assert.Equal(2, await SumAsync(cluster, left[0]));
+        Assert.Equal(2, await TestBed.SumAsync(left[0]));
     }
 
     private static Task<LocalCluster> StartAsync(string engine, int servers, Action<RaftServerOptions> configure) =>
@@ -154,13 +149,9 @@ public sealed class AutopilotPolicyTests
     private static string[] VotersOf(LocalCluster cluster, AutopilotState state) =>
         [.. cluster.Servers.Where(server => state.Voters.Contains(server.Status.Id)).Select(static server => server.Name)];
 
-    private static async Task<long> SumAsync(LocalCluster cluster, LocalServer through) => SumMachine.SumOf(
-        await Wait.ForAsync(async () => await through.RequestAsync(new QueryRequest(new byte[1])) as QueryReply));
-
-    private static Task<SetAutopilotConfigReply> ConfigureAsync(
-        LocalCluster cluster, Func<AutopilotConfig, AutopilotConfig> change) => Wait.ForAsync(async () =>
-            cluster.Leader is { } leader
-            && await leader.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) is AutopilotConfigReply now
-                ? await leader.RequestAsync(new SetAutopilotConfigRequest(change(now.Config), null)) as SetAutopilotConfigReply
-                : null);
+    private static async Task ConfigureAsync(IOperator through, Func<AutopilotConfig, AutopilotConfig> change)
+    {
+        AutopilotConfigReply now = await TestBed.ReplyAsync<AutopilotConfigReply>(through, new GetAutopilotConfigRequest(false));
+        await TestBed.ReplyAsync<SetAutopilotConfigReply>(through, new SetAutopilotConfigRequest(change(now.Config), null));
+    }
 }

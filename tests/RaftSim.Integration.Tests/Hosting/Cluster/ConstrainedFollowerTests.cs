@@ -12,9 +12,8 @@ public sealed class ConstrainedFollowerTests
     public async Task A_restore_that_a_follower_cannot_hold_is_refused_by_name(string engine)
     {
         await using MemoryStream archive = new();
-        await using (ServerHost source = TestBed.Single(new BoundedMachine(100)))
+        await using (ServerHost source = await TestBed.StartSingleAsync(new BoundedMachine(100)))
         {
-            await source.StartAsync();
             await new RaftClient(source).ApplyAsync(new byte[100]).DefaultTimeout();
             await new RaftClient(source).SaveAsync(archive).DefaultTimeout();
         }
@@ -25,7 +24,6 @@ public sealed class ConstrainedFollowerTests
         foreach (LocalServer through in cluster.Servers)
         {
             await TestBed.LeadAsync(cluster, cluster.Servers[0]);
-            archive.Position = 0;
             RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(
                 () => new RaftClient(through).RestoreAsync(archive).DefaultTimeout());
             Assert.Contains("s3 cannot restore the state: no room for 100 bytes", refusal.Message, StringComparison.Ordinal);
@@ -54,10 +52,9 @@ public sealed class ConstrainedFollowerTests
 
     private static async Task RequireWriteAsync(LocalCluster cluster, int bytes)
     {
-        await using ClientSession session = await new RaftClient(cluster.Servers[0]).OpenSessionAsync();
-        LogIndex index = (await session.ApplyWithIndexAsync(new byte[bytes]).DefaultTimeout()).Index;
-        await Task.WhenAll(cluster.Servers.Select(server => new RaftClient(server).WaitForIndexAsync(index)))
-            .DefaultTimeout();
+        ClientSession session = await TestBed.OpenSessionAsync(cluster.Servers[0]);
+        await session.ApplyAsync(new byte[bytes]).DefaultTimeout();
+        await cluster.StabilizeAsync();
     }
 
     private sealed class BoundedMachine(int bytesMax) : SimpleStateMachine

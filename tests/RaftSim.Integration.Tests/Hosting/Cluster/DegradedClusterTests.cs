@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -62,7 +61,7 @@ public sealed class DegradedClusterTests : IDisposable
     public async Task A_session_uses_a_new_version_after_the_log_was_compacted(string engine)
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new VersionedMachine(2), compacts: true);
-        await using ClientSession session = await OpenSessionAsync(cluster);
+        await using ClientSession session = await TestBed.OpenSessionAsync(cluster.Servers[0]);
         await session.ApplyAsync(VersionedMachine.Add).DefaultTimeout();
         Assert.Equal(2, BitConverter.ToInt64((await session.ApplyAsync(VersionedMachine.Twice).DefaultTimeout()).Span));
     }
@@ -83,7 +82,7 @@ public sealed class DegradedClusterTests : IDisposable
     public async Task The_cluster_time_starts(string engine)
     {
         await using LocalCluster cluster = await DegradeAsync(engine, static _ => new AlarmMachine());
-        await using ClientSession session = await OpenSessionAsync(cluster);
+        await using ClientSession session = await TestBed.OpenSessionAsync(cluster.Servers[0]);
         Assert.NotEqual(0, AlarmMachine.Read(await session.ApplyAsync(AlarmMachine.Set(1)).DefaultTimeout()).Time);
     }
 
@@ -98,13 +97,9 @@ public sealed class DegradedClusterTests : IDisposable
         QueryReply saved = await AskAsync<QueryReply>(cluster, new QueryRequest(default));
         await AskAsync<CommandReply>(cluster, new ProposeRequest(new byte[2]));
 
-        archive.Position = 0;
         await client.RestoreAsync(archive).DefaultTimeout();
         Assert.Equal(saved.Result.ToArray(), (await AskAsync<QueryReply>(cluster, new QueryRequest(default))).Result.ToArray());
     }
-
-    private static Task<ClientSession> OpenSessionAsync(LocalCluster cluster) =>
-        ClientSession.OpenAsync([cluster.Servers[0]], new() { Time = RunningTime.Clock }).DefaultTimeout();
 
     // DotNext may hold an election at any time. A refusal is never retried.
     private static async Task<T> AskAsync<T>(LocalCluster cluster, ServerRequest request)
@@ -141,20 +136,9 @@ public sealed class DegradedClusterTests : IDisposable
     }
 
     // Appends entries that require no version, until every server has taken a snapshot.
-    private static async Task CompactAsync(LocalCluster cluster)
+    private static Task CompactAsync(LocalCluster cluster) => Wait.UntilAsync(async () =>
     {
-        ConcurrentDictionary<LocalServer, bool> done = new();
-        using IDisposable subscription = cluster.Subscribe((server, raised) =>
-        {
-            if (raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done })
-            {
-                done[server] = true;
-            }
-        });
-        await Wait.ForAsync(async () =>
-        {
-            await AskAsync<SessionReply>(cluster, new OpenSessionRequest(OpenSessionRequest.LifetimeDefault));
-            return done.Count == cluster.Servers.Count ? cluster : null;
-        });
-    }
+        await AskAsync<SessionReply>(cluster, new OpenSessionRequest(OpenSessionRequest.LifetimeDefault));
+        return cluster.Servers.All(static server => server.Status.Snapshot != default);
+    });
 }

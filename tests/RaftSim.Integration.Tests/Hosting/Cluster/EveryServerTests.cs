@@ -38,26 +38,25 @@ public sealed class EveryServerTests
         }
 
         long trueSince = RunningTime.Clock.GetTimestamp();
-        string wrong = "";
         try
         {
-            await Wait.ForAsync(async () =>
+            // The latest mismatch is part of the result, so that a timeout reports it.
+            string latest = "";
+            await Wait.UntilAsync(CheckAsync, _ => RunningTime.Clock.GetElapsedTime(trueSince) > _stablePeriod);
+
+            async Task<string> CheckAsync()
             {
                 foreach ((LocalServer server, ApiServer api) in asked)
                 {
                     if (await FindMismatchAsync(cluster, api) is { } mismatch)
                     {
-                        wrong = $"{server.Name}: {mismatch}";
+                        latest = $"{server.Name}: {mismatch}";
                         trueSince = RunningTime.Clock.GetTimestamp();
                     }
                 }
 
-                return RunningTime.Clock.GetElapsedTime(trueSince) > _stablePeriod ? wrong : null;
-            });
-        }
-        catch (OperationCanceledException)
-        {
-            Assert.Fail(wrong);
+                return latest;
+            }
         }
         finally
         {

@@ -11,9 +11,7 @@ public sealed class LeaderStopTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             stateMachine: _ => new SumMachine(), configure: options => options.ElectionTimeout = Duration.Seconds(10));
-        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
+        (LocalServer old, LocalServer[] others) = await cluster.StabilizeAsync();
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
         await old.StopAsync().DefaultTimeout();
@@ -21,7 +19,7 @@ public sealed class LeaderStopTests
         Assert.NotNull(cluster.Leader);
         Assert.NotSame(old, cluster.Leader);
         ServerReply[] replies = await Task.WhenAll(writes).DefaultTimeout();
-        Assert.Equal(Enumerable.Range(3, 40).Select(i => (long)i), replies.Select(SumMachine.SumOf).Order());
+        Assert.Equal(Enumerable.Range(1, 40).Select(i => (long)i), replies.Select(SumMachine.SumOf).Order());
     }
 
     // If the leader crashes, no caller has to wait for the request timeout, which is very long here, and every
@@ -38,9 +36,7 @@ public sealed class LeaderStopTests
                 options.RpcHoldTimeout = Duration.Seconds(60);
             },
             engine: engine);
-        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer[] others = [.. cluster.Servers.Where(server => server != old)];
-        await Task.WhenAll(others.Select(server => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
+        (LocalServer old, LocalServer[] others) = await cluster.StabilizeAsync();
 
         Task<ServerReply>[] writes = [.. Enumerable.Range(0, 40).Select(i => others[i % 2].RequestAsync(SumMachine.Add(1)))];
         await old.KillAsync().DefaultTimeout();
@@ -48,9 +44,9 @@ public sealed class LeaderStopTests
 
         int done = replies.Count(reply => reply is CommandReply);
         int unknown = replies.Count(reply => reply is ErrorReply { Kind: ServerErrorKind.OutcomeUnknown });
-        long sum = SumMachine.SumOf(await others[0].RequestAsync(SumMachine.Add(0)).DefaultTimeout());
+        long sum = await TestBed.SumAsync(others[0]);
         Assert.Equal(replies.Length, done + unknown);
-        Assert.InRange(sum, 2 + done, 2 + done + unknown);
+        Assert.InRange(sum, done, done + unknown);
     }
 
     // When the leader's process has ended, the others do not wait for the election timeout, which is very long here.
@@ -59,9 +55,7 @@ public sealed class LeaderStopTests
     {
         await using LocalCluster cluster =
             await TestBed.StartAsync(configure: options => options.ElectionTimeout = Duration.Seconds(600));
-        LocalServer old = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        await Task.WhenAll(cluster.Servers.Select(server => server.RequestAsync(new GetAutopilotConfigRequest(Stale: false))))
-            .DefaultTimeout();
+        (LocalServer old, _) = await cluster.StabilizeAsync();
 
         await old.KillAsync().DefaultTimeout();
 

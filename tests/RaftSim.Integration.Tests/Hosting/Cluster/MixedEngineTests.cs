@@ -8,12 +8,13 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 {
     private readonly TempDirectory _directory = new();
-    private readonly LoopbackHub _hub = new();
-    private readonly List<ServerHost> _servers = [];
+    private readonly ManualCluster _cluster;
+
+    public MixedEngineTests() => _cluster = new(_directory.Path);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
+    public Task DisposeAsync() => _cluster.DisposeAsync().AsTask();
 
     public void Dispose() => _directory.Dispose();
 
@@ -24,29 +25,29 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, Engines.Builtin, false)]
     public async Task A_server_of_the_other_engine_is_not_admitted(string engine, string other, bool joins)
     {
-        Running first = await StartAsync("s1", engine, static _ => { });
-        await RequireVotersAsync(first, 1);
+        ServerHost first = await StartAsync("s1", engine);
+        await RequireVotersAsync(first);
         if (!joins)
         {
-            await first.Host.StopAsync();
+            await first.StopAsync();
             first = await StartAsync("s1", engine, ListPeers);
-            await RequireVotersAsync(first, 1);
+            await RequireVotersAsync(first);
         }
 
         Action<RaftServerOptions> configure = joins ? Join : ListPeers;
-        Running second = await StartAsync("s2", other, configure);
+        ServerHost second = await StartAsync("s2", other, configure);
 
         string advice = $"start s2 with Engine (--engine) set to {engine}";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {advice}",
-            await first.Refusal.DefaultTimeout());
+            await RefusalAsync(first));
         Assert.Equal(
             $"{(joins ? "cannot join: " : "")}s1 at s1:1 runs the engine {engine}, and s2 runs the engine {other}: {advice}",
-            await second.Refusal.DefaultTimeout());
-        Assert.Single(first.Host.Status.Configuration.Servers.ToArray());
+            await RefusalAsync(second));
+        Assert.Single(first.Status.Configuration.Servers.ToArray());
 
-        await second.Host.StopAsync();
-        await RequireVotersAsync(await StartAsync("s2", engine, configure), 2);
+        await second.StopAsync();
+        await RequireVotersAsync(first, await StartAsync("s2", engine, configure));
     }
 
     [Theory]
@@ -54,18 +55,18 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, Engines.Builtin)]
     public async Task Servers_of_different_engines_form_no_cluster(string engine, string other)
     {
-        Running first = await StartAsync("s1", engine, ListPeers);
-        Running second = await StartAsync("s2", other, ListPeers);
+        ServerHost first = await StartAsync("s1", engine, ListPeers);
+        ServerHost second = await StartAsync("s2", other, ListPeers);
 
         const string Advice = "all servers of a cluster need the same Engine (--engine)";
         Assert.Equal(
             $"s2 at s2:1 runs the engine {other}, and s1 runs the engine {engine}: {Advice}",
-            await first.Refusal.DefaultTimeout());
-        Assert.EndsWith(Advice, await second.Refusal.DefaultTimeout(), StringComparison.Ordinal);
-        Assert.Empty(first.Host.Status.Configuration.Servers.ToArray());
+            await RefusalAsync(first));
+        Assert.EndsWith(Advice, await RefusalAsync(second), StringComparison.Ordinal);
+        Assert.Empty(first.Status.Configuration.Servers.ToArray());
 
-        await second.Host.StopAsync();
-        await RequireVotersAsync(await StartAsync("s2", engine, ListPeers), 2);
+        await second.StopAsync();
+        await RequireVotersAsync(first, await StartAsync("s2", engine, ListPeers));
     }
 
     // Release 0.4.0 announces no engine.
@@ -73,14 +74,12 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     public async Task Servers_that_announce_no_engine_are_admitted(string engine)
     {
-        Action<RaftServerOptions> dropEngine = options =>
-            options.Transport = received => _hub.Connect(options.Address, envelope => received(
-                envelope.Message.Body is Announcement announcement
-                    ? envelope with { Message = ServerMessage.Of(WithoutEngine(announcement)) }
-                    : envelope));
+        Action<RaftServerOptions> dropEngine = options => TestBed.Connect(options, _cluster.Hub, static message =>
+            message.Body is Announcement announcement ? ServerMessage.Of(WithoutEngine(announcement)) : message);
+        ServerHost first = await StartAsync("s1", engine, dropEngine);
+        await RequireVotersAsync(first);
 
-        await RequireVotersAsync(await StartAsync("s1", engine, dropEngine), 1);
-        await RequireVotersAsync(await StartAsync("s2", engine, dropEngine + Join), 2);
+        await RequireVotersAsync(first, await StartAsync("s2", engine, dropEngine + Join));
     }
 
     [Theory]
@@ -122,43 +121,14 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         options.Peers.Add(new("s2", new("s2:1")));
     }
 
-    private static async Task RequireVotersAsync(Running server, int count)
-    {
-        using PeriodicTimer states = new(TestBed.StateInterval);
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        while (await server.Host.RequestAsync(new GetAutopilotHealthRequest(), timeout.Token)
-            is not AutopilotHealthReply { State: { Healthy: true } state } || state.Voters.Count != count)
-        {
-            await states.WaitForNextTickAsync(timeout.Token);
-        }
-    }
+    private static Task<ServerHost> RequireVotersAsync(params ServerHost[] servers) => servers.StabilizeAsync(servers.Length);
 
-    private async Task<Running> StartAsync(string name, string engine, Action<RaftServerOptions> configure)
-    {
-        ServerAddress address = new($"{name}:1");
-        RaftServerOptions options = new()
-        {
-            Name = name,
-            Address = address,
-            DataFolder = Path.Combine(_directory.Path, name),
-            Engine = Engines.Of(engine),
-            Transport = received => _hub.Connect(address, received),
-        };
-        TestBed.Configure(options);
-        configure(options);
-        ServerHost host = new(options);
-        _servers.Add(host);
-        TaskCompletionSource<string> refusal = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        host.Subscribe(raised =>
-        {
-            if (raised.Code.Reason == ReasonCode.OtherProtocol)
-            {
-                refusal.TrySetResult(raised.Text);
-            }
-        });
-        await host.StartAsync().DefaultTimeout();
-        return new(host, refusal.Task);
-    }
+    private static async Task<string> RefusalAsync(ServerHost server) => (await Wait.ForEventAsync(
+        one => one.Server == server.Name && one.Event.Code.Reason == ReasonCode.OtherProtocol)).Event.Text;
 
-    private sealed record Running(ServerHost Host, Task<string> Refusal);
+    private Task<ServerHost> StartAsync(string name, string engine, Action<RaftServerOptions>? configure = null)
+    {
+        _cluster.Engine = engine;
+        return _cluster.StartAsync(name, $"{name}:1", configure);
+    }
 }

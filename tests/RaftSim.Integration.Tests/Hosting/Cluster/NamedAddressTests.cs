@@ -1,5 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -14,7 +17,7 @@ public sealed class NamedAddressTests
     [ClassData(typeof(Engines))]
     public async Task A_join_tries_every_record_of_a_name(string engine)
     {
-        await using ManualCluster servers = new(engine);
+        await using ManualCluster servers = new() { Engine = engine };
         IPAddress[] records = NextRecords();
         ServerHost member = await servers.StartAsync("s1", null, options => options.Bind = new(records[2], 0));
         int port = IPEndPoint.Parse(member.Address.Value).Port;
@@ -29,13 +32,13 @@ public sealed class NamedAddressTests
             options.Join.Add(new($"servers.example:{port}"));
             options.Tcp = tcp => tcp with { Resolve = _ => Task.FromResult(records) };
         });
-        await servers.VotersAsync(joiner, 2);
+        await new[] { member, joiner }.StabilizeAsync();
     }
 
     [FactOn(Systems.Linux)]
     public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
-        await using ManualCluster servers = new(Engines.Builtin);
+        await using ManualCluster servers = new();
         IPAddress[] records = NextRecords();
         ServerHost foreign = await servers.StartAsync("other", null, options =>
         {
@@ -50,7 +53,7 @@ public sealed class NamedAddressTests
             options.Peers.Add(new("s2", new($"s2.example:{port}")));
             options.Tcp = Resolving;
         })));
-        await Task.WhenAll(listed.Select(server => servers.VotersAsync(server, 2)));
+        await listed.StabilizeAsync();
 
         TcpTransportOptions Resolving(TcpTransportOptions tcp) =>
             tcp with { Resolve = name => Task.FromResult<IPAddress[]>([records[0], records[name[1] - '0']]) };
@@ -65,20 +68,23 @@ public sealed class NamedAddressTests
     [InlineData(Engines.DotNext, "321", false)]
     public async Task Servers_find_each_other_when_swapped_records_are_corrected(string engine, string stale, bool isRestart)
     {
-        await using NamedServers servers = new(engine, NextRecords());
+        ListeningLogger log = new();
+        using LoggerFactory loggers = new([log.AsProvider()]);
+        using TempDirectory directory = new();
+        await using ManualCluster servers = new(directory.Path) { Engine = engine, Loggers = loggers };
+        Zone zone = new(servers);
         if (isRestart)
         {
-            await servers.StartAllAsync();
-            await servers.RequireClusterAsync();
+            await (await zone.StartAllAsync()).StabilizeAsync();
             await servers.StopAllAsync();
         }
 
-        servers.Dns = number => Task.FromResult<IPAddress[]>([servers.Records[stale[number] - '1']]);
-        await servers.StartAllAsync();
-        await servers.Log.LineWithAsync("check DNS");
-        servers.Dns = number => Task.FromResult<IPAddress[]>([servers.Records[number]]);
+        zone.Override = number => Task.FromResult<IPAddress[]>([zone.Records[stale[number] - '1']]);
+        ServerHost[] hosts = await zone.StartAllAsync();
+        await log.LineWithAsync("check DNS");
+        zone.Override = static _ => null;
 
-        await servers.RequireClusterAsync();
+        await hosts.StabilizeAsync();
     }
 
     [TheoryOn(Systems.Linux)]
@@ -86,28 +92,31 @@ public sealed class NamedAddressTests
     [InlineData(Engines.DotNext, false)]
     public async Task A_restarted_server_is_reached_while_its_name_is_not_resolved(string engine, bool hangs)
     {
-        await using NamedServers servers = new(engine, NextRecords());
-        await servers.StartAllAsync();
-        await servers.RequireClusterAsync();
+        using TempDirectory directory = new();
+        await using ManualCluster servers = new(directory.Path) { Engine = engine };
+        Zone zone = new(servers);
+        ServerHost[] hosts = await zone.StartAllAsync();
+        await hosts.StabilizeAsync();
 
-        servers.Dns = number => (number, hangs) switch
+        zone.Override = number => (number, hangs) switch
         {
             (0, true) => new TaskCompletionSource<IPAddress[]>().Task,
             (0, false) => Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain)),
-            _ => Task.FromResult<IPAddress[]>([servers.Records[number]]),
+            _ => null,
         };
-        await servers.RestartAsync(0);
+        await hosts[0].StopAsync().DefaultTimeout();
+        hosts[0] = await zone.StartAsync(0);
 
-        await servers.RequireClusterAsync();
+        await hosts.StabilizeAsync();
     }
 
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task Lists_may_spell_an_address_differently(string engine)
     {
-        await using ManualCluster servers = new(engine);
+        await using ManualCluster servers = new() { Engine = engine };
         ServerHost[] listed = await Task.WhenAll(StartAsync("s1", "Alpha", "Beta"), StartAsync("s2", "alpha", "BETA"));
-        await Task.WhenAll(listed.Select(server => servers.VotersAsync(server, 2)));
+        await listed.StabilizeAsync();
 
         Task<ServerHost> StartAsync(string name, string first, string second) => servers.StartAsync(name, null, options =>
         {
@@ -123,6 +132,29 @@ public sealed class NamedAddressTests
     {
         byte network = (byte)Interlocked.Increment(ref _networks);
         return [.. Enumerable.Range(1, 3).Select(i => new IPAddress([127, 253, network, (byte)i]))];
+    }
+
+    // The DNS of three servers, s0 to s2, that know each other only by their host names.
+    private sealed class Zone(ManualCluster servers)
+    {
+        private readonly int _port = ChildServer.FreePorts(1)[0];
+
+        public IPAddress[] Records { get; } = NextRecords();
+
+        // Resolves the name of a server, or returns null for its correct record.
+        public Func<int, Task<IPAddress[]>?> Override { get; set; } = static _ => null;
+
+        public Task<ServerHost[]> StartAllAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(StartAsync));
+
+        public Task<ServerHost> StartAsync(int number) => servers.StartAsync($"s{number}", null, options =>
+        {
+            TestBed.KeepDeadServers(options);
+            options.Bind = new(Records[number], _port);
+            options.Tcp = tcp => tcp with { Resolve = name => ResolveAsync(name[1] - '0') };
+            Array.ForEach(["s0", "s1", "s2"], peer => options.Peers.Add(new(peer, new($"{peer}.example:{_port}"))));
+        });
+
+        private Task<IPAddress[]> ResolveAsync(int number) => Override(number) ?? Task.FromResult<IPAddress[]>([Records[number]]);
     }
 
     // Finds a host in any letter case, as DNS does.

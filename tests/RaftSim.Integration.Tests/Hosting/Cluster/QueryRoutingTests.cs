@@ -38,28 +38,20 @@ public sealed class QueryRoutingTests
     [Fact]
     public async Task A_follower_answers_before_it_knows_of_an_upgrade()
     {
+        LoopbackHub hub = new() { EncodesMessages = true };
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: name => NameMachine(name), configure: Changing(new() { EncodesMessages = true }, AnnouncedAsOlder));
+            stateMachine: name => NameMachine(name),
+            configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(2)));
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
     }
 
     /// <summary>Makes each server see the others as servers of the release before read indexes.</summary>
-    internal static Action<RaftServerOptions> AmongOlderServers(LoopbackHub hub) => Changing(hub, message =>
-        message.Body is ForwardedRequest { Request: QueryRequest query } forwarded
+    internal static Action<RaftServerOptions> AmongOlderServers(LoopbackHub hub) => options =>
+        TestBed.Connect(options, hub, static message => message.Body is ForwardedRequest { Request: QueryRequest query } forwarded
             ? ServerMessage.Of(forwarded with { Request = new QueryRequest(query.Query) })
-            : AnnouncedAsOlder(message));
-
-    private static Action<RaftServerOptions> Changing(LoopbackHub hub, Func<ServerMessage, ServerMessage> change) => options =>
-    {
-        options.Address = new($"{options.Name}:1");
-        options.Transport = received => hub.Connect(
-            options.Address, envelope => received(envelope with { Message = change(envelope.Message) }));
-    };
-
-    private static ServerMessage AnnouncedAsOlder(ServerMessage message) =>
-        message.Body is Announcement announcement ? ServerMessage.Of(announcement with { CommandLevel = 2 }) : message;
+            : TestBed.AtCommandLevel(2)(message));
 
     private static async Task<string> AskAsync(LocalServer server) =>
         Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).DefaultTimeout()).Span);

@@ -21,10 +21,10 @@ public sealed class StalledFollowerTests
             Servers, directory.Path, stateMachine: _ => new SumMachine(), configure: Configure, engine: engine);
 
         // After an election, the follower is unhealthy because of its last log term. The next leader is then tested.
-        (ServerId follower, ServerExplanation? why) = await Wait.UntilAsync(() => StallAsync(cluster), one => one.Why is not null);
+        (ServerId follower, ServerExplanation? why) =
+            await Wait.UntilAsync(() => StallAsync(cluster), one => one.Why is not null);
 
-        Assert.NotNull(why);
-        Assert.Equal(follower, why.Id);
+        Assert.Equal(follower, why!.Id);
         Assert.False(why.Health.Healthy);
         await cluster.StabilizeAsync();
     }
@@ -41,12 +41,12 @@ public sealed class StalledFollowerTests
 
         await TestBed.AddAsync(leader, 1);
         ServerExplanation? why = null;
-        await Wait.ForAsync(async () =>
+        await Wait.UntilAsync(async () =>
         {
             ServerReply reply = await leader.RequestAsync(new GetAutopilotExplanationRequest());
             why = (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(
                 server => server.HealthReason.EndsWith("although later entries are committed", StringComparison.Ordinal));
-            return why is not null || leader.Status.Term != term ? reply : null;
+            return why is not null || leader.Status.Term != term;
         });
         _network.Heal();
         return (others[0].Status.Id, why);

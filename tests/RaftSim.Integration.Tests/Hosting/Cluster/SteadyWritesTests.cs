@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -15,20 +15,35 @@ public sealed class SteadyWritesTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
             hub: new LoopbackHub(), stateMachine: _ => new SumMachine(), engine: engine);
-        ConcurrentQueue<(Term Term, string Text)> reports = [];
-        using IDisposable subscription = cluster.Subscribe((server, raised) =>
+
+        // Any server may lead with DotNext, so this takes the first attempt without an election.
+        (string[] before, string[] after, _) = await Wait.UntilAsync(WriteAsync, static attempt => attempt.IsSameTerm);
+
+        Assert.NotEmpty(before);
+        Assert.Equal(before, after);
+
+        async Task<(string[] Before, string[] After, bool IsSameTerm)> WriteAsync()
         {
-            if (raised.Kind == ServerEventKind.HealthChanged && cluster.Servers.All(one => one.Status.Term == server.Status.Term))
+            Term term = (await cluster.WaitForLeaderAsync()).Status.Term;
+            (LocalServer leader, _) = await cluster.StabilizeAsync();
+            string[] earlier = await HealthChangesAsync(leader);
+
+            // Autopilot must compute several states meanwhile, however fast the machine is.
+            long start = RunningTime.Clock.GetTimestamp();
+            do
             {
-                reports.Enqueue((server.Status.Term, raised.Text));
+                await TestBed.AddAsync(leader, times: 1_000);
             }
-        });
-        (LocalServer leader, _) = await cluster.StabilizeAsync();
+            while (RunningTime.Clock.GetElapsedTime(start) < 5 * TestBed.StateInterval);
 
-        await TestBed.AddAsync(leader, times: 1_000);
+            return (earlier, await HealthChangesAsync(leader), cluster.Servers.All(server => server.Status.Term == term));
+        }
+    }
 
-        // Once a leader has found the cluster healthy, it reports no further change of health.
-        Assert.Empty(reports.GroupBy(static report => report.Term).SelectMany(static term => term
-            .SkipWhile(static report => report.Text is not "the cluster is healthy: failure tolerance 1").Skip(1)));
+    private static async Task<string[]> HealthChangesAsync(LocalServer leader)
+    {
+        AutopilotExplanationReply reply =
+            await TestBed.ReplyAsync<AutopilotExplanationReply>(leader, new GetAutopilotExplanationRequest());
+        return [.. reply.Explanation.Events.Where(one => one.Kind == AutopilotEventKind.Health).Select(one => one.Text)];
     }
 }

@@ -57,9 +57,9 @@ public sealed class LostFilesTests : IDisposable
         Directory.Delete(Path.Combine(_directory.Path, victim.Name), recursive: true);
 
         Assert.StartsWith($"{victim.Name} {Lost}", await FailureAsync(victim), StringComparison.Ordinal);
-        LogIndex written = await TestBed.AddAsync(others[1], 1);
+        await TestBed.AddAsync(others[1], 1);
         await victim.StartAsync().DefaultTimeout();
-        await Wait.UntilAsync(() => victim.Status.Applied >= written);
+        await cluster.StabilizeAsync();
     }
 
     // A link to itself fails with ELOOP, which stands for any error that does not prove the file to be gone.

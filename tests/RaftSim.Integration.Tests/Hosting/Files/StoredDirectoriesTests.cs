@@ -30,11 +30,14 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     };
 
     private readonly TempDirectory _directory = new();
+    private readonly ManualCluster _cluster;
     private ServerHost[] _servers = [];
+
+    public StoredDirectoriesTests() => _cluster = new(_directory.Path, static () => new VariableStore());
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => Task.WhenAll(_servers.Select(static server => server.StopAsync()));
+    public Task DisposeAsync() => _cluster.DisposeAsync().AsTask();
 
     public void Dispose() => _directory.Dispose();
 
@@ -259,38 +262,17 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
 
     private async Task<AutopilotConfigReply> StartAsync(string engine, int servers)
     {
-        LoopbackHub hub = new();
-        _servers = [.. Enumerable.Range(0, servers).Select(i => Open(i, engine, hub))];
-        await Task.WhenAll(_servers.Select(static server => server.StartAsync())).DefaultTimeout();
+        _cluster.Engine = engine;
+        _servers = await Task.WhenAll(
+            _addresses.Take(servers).Select((at, i) => _cluster.StartAsync($"s{i + 1}", at, ListPeers)));
+        return await TestBed.ReplyAsync<AutopilotConfigReply>(_servers[0], new GetAutopilotConfigRequest(Stale: false));
 
-        // Each request waits for a leader for some seconds.
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        ServerReply reply;
-        do
+        static void ListPeers(RaftServerOptions options)
         {
-            reply = await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false), timeout.Token);
+            for (int i = 0; i < _addresses.Length; i++)
+            {
+                options.Peers.Add(new($"s{i + 1}", new(_addresses[i])));
+            }
         }
-        while (reply is ErrorReply { Kind: ServerErrorKind.NoLeader });
-        return Assert.IsType<AutopilotConfigReply>(reply);
-    }
-
-    private ServerHost Open(int position, string engine, LoopbackHub hub)
-    {
-        ServerAddress address = new(_addresses[position]);
-        RaftServerOptions options = new()
-        {
-            Name = $"s{position + 1}",
-            Address = address,
-            DataFolder = Path.Combine(_directory.Path, $"s{position + 1}"),
-            Engine = Engines.Of(engine),
-            Transport = received => hub.Connect(address, received),
-        };
-        TestBed.Configure(options);
-        for (int i = 0; i < _addresses.Length; i++)
-        {
-            options.Peers.Add(new ListedPeer($"s{i + 1}", new ServerAddress(_addresses[i])));
-        }
-
-        return new ServerHost(options, new VariableStore());
     }
 }

@@ -30,7 +30,7 @@ public sealed class AddRaftServerTests
         await using WebApplication app = builder.Build();
         app.MapOperatorApi();
         app.MapGet("/sum", async (IOperator server) => $"{SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(20)))}");
-        await app.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(app);
         using HttpClient client = app.GetTestClient();
 
         string sum = await client.GetStringAsync("/sum").DefaultTimeout();
@@ -50,7 +50,7 @@ public sealed class AddRaftServerTests
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Services.AddSingleton<IDiskStateMachine>(machine).AddRaftServer(options => options.Name = "s1");
         using IHost host = builder.Build();
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
         await host.StopAsync().DefaultTimeout();
         Assert.True(machine.IsDisposed);
     }
@@ -91,7 +91,7 @@ public sealed class AddRaftServerTests
         using IHost host = builder.Build();
         TaskCompletionSource stopping = new();
         host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stopping.SetResult);
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
 
         await host.Services.GetRequiredService<IOperator>().RequestAsync(SumMachine.Add(1)).DefaultTimeout();
 

@@ -50,7 +50,7 @@ public sealed class ApplicationClockTests
         LoopbackHub hub = new();
         Dictionary<string, LoopbackTransport> transports = new(StringComparer.Ordinal);
         await using LocalCluster cluster = new(new() { Time = time, Configure = Configure });
-        await cluster.StartAsync();
+        await TestReport.Current.Add(cluster).StartAsync();
         LocalServer survivor = cluster.Servers[0];
 
         // A silent server that is not in the survivor's configuration has left, not failed.
@@ -68,11 +68,12 @@ public sealed class ApplicationClockTests
         await survivor.RequestAsync(new GetAgentRequest());
 
         // A leader that steps down trusts its own member list for another failure timeout.
-        while (survivor.Status.Role == RaftRole.Leader)
+        await Wait.UntilAsync(async () =>
         {
             time.Advance(TimeSpan.FromMilliseconds(100));
             await survivor.RequestAsync(new GetAgentRequest());
-        }
+            return survivor.Status.Role != RaftRole.Leader;
+        });
 
         time.Advance(TimeSpan.FromMinutes(1));
 
@@ -105,7 +106,7 @@ public sealed class ApplicationClockTests
             options.RpcHoldTimeout = options.RequestTimeout;
         });
         IHost host = builder.Build();
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
         return host;
     }
 

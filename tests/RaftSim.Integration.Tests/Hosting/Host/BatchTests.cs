@@ -103,7 +103,7 @@ public sealed class BatchTests
             _ => Task.CompletedTask,
         });
 
-        await server.WhenStatusAsync(status => status.Commit >= before + 63, default).DefaultTimeout();
+        await Wait.UntilAsync(() => server.Status.Commit >= before + 63);
         apply.Open();
         AssertEach(await Task.WhenAll(held).DefaultTimeout(), reply => Assert.IsType<CommandReply>(reply));
     }
@@ -149,8 +149,7 @@ public sealed class BatchTests
             OnApply = (_, _) => apply.Pass(),
             OnQuery = (query, _) => mayAnswer.Wait(query.IsEmpty ? 0 : Timeout.Infinite),
         };
-        await using ServerHost server = TestBed.Single(machine, options => options.RequestTimeout = _hour);
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(machine, options => options.RequestTimeout = _hour);
         _ = server.RequestAsync(SumMachine.Add(1));
         await apply.WhenReachedAsync();
         Task<ServerReply> quick = server.RequestAsync(new QueryRequest(default));

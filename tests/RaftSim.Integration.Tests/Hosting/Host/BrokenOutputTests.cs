@@ -20,17 +20,8 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
     {
         _hangs = hangs;
         using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            StateMachine = _ => new SumMachine(),
-            Loggers = loggers,
-            Configure = options =>
-            {
-                TestBed.Configure(options);
-                options.Engine = Engines.Of(engine);
-            },
-        });
-        await cluster.StartAsync().DefaultTimeout();
+        await using LocalCluster cluster =
+            await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine, loggers: loggers);
         cluster.Servers.ToList().ForEach(server => server.Host!.Subscribe(_ => Break()));
         (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
 
@@ -52,7 +43,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         courier.Post(() =>
         {
             hanging.SetResult();
-            _healed.Task.Wait(Wait.Timeout);
+            _healed.Task.Wait();
         });
         await hanging.Task.DefaultTimeout();
 
@@ -73,7 +64,7 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         await using ServerHost server = new(
             new() { Name = "s1", Ephemeral = isEphemeral, SystemTime = RunningTime.Clock }, loggers: loggers);
 
-        await server.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(server).StartAsync().DefaultTimeout();
 
         await _log.LineWithAsync("leads in term");
         Assert.Equal(warnings, _log.Lines.Count(static line => line is ['W', ..] && line.Contains("set DataFolder")));

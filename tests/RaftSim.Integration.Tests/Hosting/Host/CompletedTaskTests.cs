@@ -101,8 +101,8 @@ public sealed class CompletedTaskTests
     [Fact]
     public async Task A_server_stops_although_its_request_timeout_exceeds_the_range_of_timers()
     {
-        ServerHost host = TestBed.Single(configure: static options => options.RequestTimeout = Duration.Seconds(86_400 * 100));
-        await host.StartAsync().DefaultTimeout();
+        ServerHost host =
+            await TestBed.StartSingleAsync(configure: static options => options.RequestTimeout = Duration.Seconds(86_400 * 100));
 
         await host.StopAsync().DefaultTimeout();
 

@@ -227,19 +227,6 @@ public sealed class ConfigurationTests
     }
 
     [Theory]
-    [InlineData("")]
-    [InlineData(null)]
-    [Extended]
-    public async Task A_server_without_a_name_reports_that(string? name)
-    {
-        await using ServerHost host = new(new RaftServerOptions { Name = name! });
-
-        ServerFailedException wrong = await Assert.ThrowsAsync<ServerFailedException>(() => host.StartAsync());
-
-        Assert.StartsWith(name is null ? "Name null: must be " : "Name \"\": must be ", wrong.Message, StringComparison.Ordinal);
-    }
-
-    [Theory]
     [InlineData("Raft:Join", "Raft:Join:0")]
     [InlineData("Raft:Join:0", "Raft:Join")]
     public void Of_a_list_and_a_text_the_stronger_source_counts(string weaker, string stronger)

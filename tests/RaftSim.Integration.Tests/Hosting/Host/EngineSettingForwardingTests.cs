@@ -46,7 +46,7 @@ public sealed class EngineSettingForwardingTests : IDisposable
         LoopbackHub hub = new();
         options.Transport = received => hub.Connect(options.Address, received);
         await using ServerHost host = new(options);
-        await host.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(host).StartAsync().DefaultTimeout();
 
         object self = Field(Field(host, "_node"), "_self");
         object server = Value(self, "Options")!;

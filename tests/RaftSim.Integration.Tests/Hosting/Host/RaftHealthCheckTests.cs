@@ -15,7 +15,7 @@ public sealed class RaftHealthCheckTests
     public async Task A_server_that_serves_requests_is_healthy(string engine)
     {
         using IHost host = Program(options => options.Engine = Engines.Of(engine), timeout: Wait.Timeout);
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
 
         HealthReportEntry running = await CheckAsync(host);
         await host.StopAsync().DefaultTimeout();
@@ -31,7 +31,7 @@ public sealed class RaftHealthCheckTests
     {
         using IHost host = Program(
             options => options.Peers.Add(new("s2", new("127.0.0.1:1"))), timeout: TimeSpan.FromMilliseconds(100));
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
 
         HealthReportEntry alone = await CheckAsync(host);
 
@@ -43,8 +43,8 @@ public sealed class RaftHealthCheckTests
     public async Task A_server_that_lags_is_unhealthy_until_it_has_caught_up()
     {
         using Gate apply = new();
-        await using ServerHost server = TestBed.Single(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server =
+            await TestBed.StartSingleAsync(new StubStateMachine { OnApply = (_, _) => apply.Pass() });
         Task<ServerReply> command = server.RequestAsync(new ProposeRequest(default));
         await apply.WhenReachedAsync();
 
@@ -65,10 +65,9 @@ public sealed class RaftHealthCheckTests
     public async Task The_default_timeout_grows_with_the_election_timeout()
     {
         using Gate apply = new();
-        await using ServerHost server = TestBed.Single(
+        await using ServerHost server = await TestBed.StartSingleAsync(
             new StubStateMachine { OnApply = (_, _) => apply.Pass() },
             static options => options.ElectionTimeout = Duration.Seconds(3_600));
-        await server.StartAsync().DefaultTimeout();
         _ = server.RequestAsync(new ProposeRequest(default));
         await apply.WhenReachedAsync();
 
@@ -106,10 +105,8 @@ public sealed class RaftHealthCheckTests
         {
             options.Name = "s1";
             TestBed.Configure(options);
-            LoopbackHub hub = new();
-            options.Address = new("s1:1");
+            TestBed.Connect(options, new LoopbackHub());
             options.Peers.Add(new("s1", options.Address));
-            options.Transport = received => hub.Connect(options.Address, received);
             configure(options);
         });
         builder.Services.AddHealthChecks().AddRaft(timeout: timeout);
@@ -122,9 +119,6 @@ public sealed class RaftHealthCheckTests
         return (await checks.CheckHealthAsync().DefaultTimeout()).Entries["raft"];
     }
 
-    private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan? timeout)
-    {
-        RaftHealthCheck check = new(server, timeout);
-        return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Degraded, []) });
-    }
+    private static Task<HealthCheckResult> CheckAsync(ServerHost server, TimeSpan? timeout) =>
+        TestBed.CheckHealthAsync(server, timeout, HealthStatus.Degraded);
 }

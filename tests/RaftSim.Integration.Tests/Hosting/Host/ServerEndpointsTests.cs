@@ -48,7 +48,7 @@ public sealed class ServerEndpointsTests
     {
         await using ServerHost host = new(Options("s1=localhost:4647", "0.0.0.0:0", ""));
 
-        await host.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(host).StartAsync().DefaultTimeout();
 
         Assert.Equal(new("localhost:4647"), host.Address);
         Assert.IsType<CommandReply>(await host.RequestAsync(new ProposeRequest(default)).DefaultTimeout());

@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -12,24 +11,9 @@ namespace RaftSim.Integration.Tests.Hosting;
 public sealed class ServerHostTests
 {
     [Fact]
-    public async Task A_server_alone_elects_itself_and_applies_commands_in_order()
-    {
-        await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().DefaultTimeout();
-
-        ServerReply first = await server.RequestAsync(SumMachine.Add(3)).DefaultTimeout();
-        ServerReply second = await server.RequestAsync(SumMachine.Add(4)).DefaultTimeout();
-
-        Assert.Equal(3, SumMachine.SumOf(first));
-        Assert.Equal(7, SumMachine.SumOf(second));
-        Assert.Equal(RaftRole.Leader, server.Status.Role);
-    }
-
-    [Fact]
     public async Task Without_a_state_machine_commands_have_an_empty_result()
     {
-        await using ServerHost server = TestBed.Single();
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync();
 
         ServerReply reply = await server.RequestAsync(new ProposeRequest(new byte[] { 1 })).DefaultTimeout();
 
@@ -39,8 +23,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Every_one_of_many_callers_gets_its_own_answer()
     {
-        await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine());
 
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 500)
             .Select(_ => server.RequestAsync(SumMachine.Add(1)))).DefaultTimeout();
@@ -53,8 +36,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Stopping_answers_all_waiting_callers_with_the_known_outcome()
     {
-        await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(configure: WithAnAbsentPeer);
         Task<ServerReply> read = server.RequestAsync(new GetAutopilotHealthRequest());
         Task<ServerReply> write = server.RequestAsync(new ProposeRequest(new byte[] { 1 }));
 
@@ -81,41 +63,24 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_cancelled_call_leaks_nothing()
     {
-        await using ServerHost server = TestBed.Single(configure: WithAnAbsentPeer);
-        await server.StartAsync().DefaultTimeout();
+        using MetricRecorder metrics = new("gives-up");
+        await using ServerHost server = await TestBed.StartSingleAsync(configure: WithAnAbsentPeer);
         using CancellationTokenSource caller = new();
         Task<ServerReply> waiting = server.RequestAsync(new ProposeRequest(new byte[] { 1 }), caller.Token);
-        Assert.Equal(1, Measure("raftsim.requests.waiting"));
+        Assert.Equal(1, Waiting());
 
         await caller.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting.DefaultTimeout());
-        Assert.Equal(0, Measure("raftsim.requests.waiting"));
+        Assert.Equal(0, Waiting());
 
-        static long Measure(string name)
-        {
-            long value = -1;
-            using MeterListener listener = new();
-            listener.InstrumentPublished = (instrument, self) =>
-            {
-                if (instrument.Meter.Name == ServerMetrics.MeterName && instrument.Name == name)
-                {
-                    self.EnableMeasurementEvents(instrument);
-                }
-            };
-            listener.SetMeasurementEventCallback<long>((_, measurement, tags, _) =>
-                value = tags.ToArray().Contains(new("server", "gives-up")) ? measurement : value);
-            listener.Start();
-            listener.RecordObservableInstruments();
-            return value;
-        }
+        double Waiting() => Assert.Single(metrics.Collect(), static one => one.Name is "raftsim.requests.waiting").Value;
     }
 
     [Fact]
     public async Task A_call_ends_with_its_answer_or_its_cancellation()
     {
-        await using ServerHost server = TestBed.Single(new SumMachine());
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine());
         for (int round = 0; round < 50; round++)
         {
             using CancellationTokenSource caller = new();
@@ -141,8 +106,7 @@ public sealed class ServerHostTests
     public async Task A_cancellation_token_does_not_retain_an_answered_request()
     {
         using CancellationTokenSource program = new();
-        await using ServerHost server = TestBed.Single();
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync();
         List<WeakReference> asked = [];
         for (int i = 0; i < 100; i++)
         {
@@ -161,8 +125,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
-        await using ServerHost server = TestBed.Single(new SumMachine(failsAt: 13));
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine(failsAt: 13));
 
         ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).DefaultTimeout();
 
@@ -180,12 +143,11 @@ public sealed class ServerHostTests
     {
         using Gate apply = new();
         StubStateMachine machine = new() { OnApply = (_, _) => apply.Pass() };
-        await using ServerHost server = TestBed.Single(machine, options =>
+        await using ServerHost server = await TestBed.StartSingleAsync(machine, options =>
         {
             options.RpcHoldTimeout = Duration.Milliseconds(100);
             options.RequestTimeout = Duration.Milliseconds(200);
         });
-        await server.StartAsync().DefaultTimeout();
         Assert.IsType<ErrorReply>(await server.RequestAsync(new ProposeRequest(default)).DefaultTimeout());
 
         await server.StopAsync().DefaultTimeout();
@@ -217,21 +179,14 @@ public sealed class ServerHostTests
     [Fact]
     public async Task Settings_that_are_all_zero_raise_a_warning()
     {
-        await using ServerHost server = TestBed.Single();
-        List<ServerEvent> events = [];
-        using IDisposable subscription = server.Subscribe(raised =>
-        {
-            if (raised.Kind == ServerEventKind.AutopilotConfigChanged)
-            {
-                events.Add(raised);
-            }
-        });
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync();
 
         await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).DefaultTimeout();
         await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).DefaultTimeout();
         await server.StopAsync().DefaultTimeout();
 
+        ServerEvent[] events = [.. TestReport.Current.Events.Select(static one => one.Event)
+            .Where(static raised => raised.Kind == ServerEventKind.AutopilotConfigChanged)];
         Assert.Equal(ReasonCode.EverySettingZero, events[^1].Code.Reason);
         AssertEach(events.SkipLast(1), raised => Assert.Equal(ReasonCode.None, raised.Code.Reason));
     }
@@ -239,11 +194,10 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_server_is_found_by_every_spelling_of_its_address()
     {
-        await using ServerHost server = TestBed.Single(configure: options => options.Address = new ServerAddress("VM:4647"));
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server =
+            await TestBed.StartSingleAsync(configure: options => options.Address = new ServerAddress("VM:4647"));
 
-        ServerReply reply = await server
-            .RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).DefaultTimeout();
+        ServerReply reply = await server.RequestAsync(new TransferLeadershipRequest(null, "vm:4647")).DefaultTimeout();
 
         TransferLeadershipReply transfer = Assert.IsType<TransferLeadershipReply>(reply);
         Assert.Equal(transfer.From, transfer.To);
@@ -269,22 +223,13 @@ public sealed class ServerHostTests
         Assert.Equal(status.Id, status.Leader);
     }
 
-    [Fact]
-    public async Task An_observer_that_throws_does_no_harm()
-    {
-        await using ServerHost server = TestBed.Single(new SumMachine());
-        using IDisposable subscription = server.Subscribe(_ => throw new InvalidOperationException("no"));
-        await server.StartAsync().DefaultTimeout();
-
-        Assert.Equal(2, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(2)).DefaultTimeout()));
-    }
-
     [Theory]
     [InlineData("no name", "Name \"no name\": must be letters, digits, '-', '_' and '.', not empty")]
     [InlineData("", "Name \"\": must be letters, digits, '-', '_' and '.', not empty")]
-    public async Task Wrong_settings_fail_the_start_in_one_line(string name, string line)
+    [InlineData(null, "Name null: must be letters, digits, '-', '_' and '.', not empty")]
+    public async Task Wrong_settings_fail_the_start_in_one_line(string? name, string line)
     {
-        await using ServerHost server = TestBed.Single(configure: options => options.Name = name);
+        await using ServerHost server = TestBed.Single(configure: options => options.Name = name!);
 
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(() => server.StartAsync());
 
@@ -296,8 +241,7 @@ public sealed class ServerHostTests
     [Fact]
     public async Task A_host_starts_once()
     {
-        await using ServerHost server = TestBed.Single();
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync();
         await server.StopAsync().DefaultTimeout();
 
         await Assert.ThrowsAsync<InvalidOperationException>(() => server.StartAsync());

@@ -59,7 +59,7 @@ public sealed class ServerTagsTests
         using LoggerFactory loggers = new([log.AsProvider()]);
         await using ServerHost server = new(Bind("Meta:zone=a"), loggers: loggers);
 
-        await server.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(server).StartAsync().DefaultTimeout();
 
         await log.LineWithAsync("Warning: s1: autopilot ignores Raft:Meta:zone");
     }

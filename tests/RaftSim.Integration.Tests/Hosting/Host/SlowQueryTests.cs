@@ -26,7 +26,7 @@ public sealed class SlowQueryTests
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using ClientSession session = await ClientSession.OpenAsync([leader]).DefaultTimeout();
         await using MemoryStream archive = new();
-        Assert.Null(await OperatorSnapshot.SaveAsync(leader, false, archive, DateTimeOffset.UnixEpoch, default));
+        await new RaftClient(leader).SaveAsync(archive).DefaultTimeout();
         await session.ApplyAsync(default).DefaultTimeout();
         Task<long>[] slow =
             [.. cluster.Servers.SelectMany(server => Enumerable.Range(0, 8).Select(_ => AskAsync(server, _slow)))];
@@ -34,10 +34,7 @@ public sealed class SlowQueryTests
 
         await session.ApplyAsync(default).DefaultTimeout();
         await RequireEverywhereAsync(2);
-        await using MemoryStream state = new();
-        archive.Position = 0;
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
-        Assert.Null(await OperatorSnapshot.RestoreAsync(leader, meta, state, default));
+        await new RaftClient(leader).RestoreAsync(archive).DefaultTimeout();
         await RequireEverywhereAsync(0);
 
         Assert.DoesNotContain(slow, query => query.IsCompleted);
@@ -58,9 +55,8 @@ public sealed class SlowQueryTests
     {
         using Gate gate = new();
         await using ServerHost host =
-            TestBed.Single(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
-        await host.StartAsync().DefaultTimeout();
-        await host.WhenStatusAsync(static status => status.Applied.Value > 2, default).DefaultTimeout();
+            await TestBed.StartSingleAsync(InlineQueries(gate.Pass), options => options.RequestTimeout = Duration.Seconds(1));
+        await Wait.UntilAsync(() => host.Status.Applied.Value > 2);
         Task<ServerReply> first = host.RequestAsync(new QueryRequest(_slow));
         await gate.WhenReachedAsync(1);
 
@@ -79,8 +75,7 @@ public sealed class SlowQueryTests
     {
         using Gate gate = new();
         await using ServerHost host =
-            TestBed.Single(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
-        await host.StartAsync().DefaultTimeout();
+            await TestBed.StartSingleAsync(new Counter(gate.Pass), options => options.RequestTimeout = Duration.Seconds(90));
         await AskAsync(host, _inline);
         Task<ServerReply>[] queries = [.. Enumerable.Range(0, 260).Select(_ => host.RequestAsync(new QueryRequest(_slow)))];
         await AskAsync(host, _inline);

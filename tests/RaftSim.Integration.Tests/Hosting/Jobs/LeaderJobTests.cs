@@ -27,8 +27,7 @@ public sealed class LeaderJobTests
 
         async Task LoseAsync(Func<LocalServer, Task> fault, Action<LocalServer> heal)
         {
-            sum = SumMachine.SumOf(await Wait.ForAsync(
-                async () => await ServerOf(run).RequestAsync(SumMachine.Add(1)) as CommandReply));
+            sum = SumMachine.SumOf(await TestBed.ReplyAsync<CommandReply>(ServerOf(run), SumMachine.Add(1)));
 
             // On a busy machine, the job may have moved without a fault.
             while (!run.Tenure.IsCurrent)
@@ -62,12 +61,12 @@ public sealed class LeaderJobTests
             await old.Servers[0].StopAsync().DefaultTimeout();
             await old.Servers[0].StartAsync().DefaultTimeout();
             last = await NextAsync(static run => run.Sum == 50);
-            Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
+            await new RaftClient(old.Servers[0]).SaveAsync(archive).DefaultTimeout();
         }
 
         await using LocalCluster cluster = await StartAsync(engine, 1);
         Run empty = await NextAsync(static run => run.Sum == 0);
-        await RestoreAsync(cluster.Servers[0], archive);
+        await new RaftClient(cluster.Servers[0]).RestoreAsync(archive).DefaultTimeout();
         Run restored = await NextAsync(static run => run.Sum == 50);
         Assert.False(empty.Tenure.IsCurrent);
         Assert.InRange(last.Tenure.FencingNumber, empty.Tenure.FencingNumber + 1, restored.Tenure.FencingNumber - 1);
@@ -79,7 +78,8 @@ public sealed class LeaderJobTests
         ListeningLogger log = new();
         Channel<string> steps = Channel.CreateUnbounded<string>();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSingleton<ILoggerFactory>(new OneLogger(log)).AddSingleton(steps.Writer).AddSingleton(_runs.Writer);
+        builder.Logging.AddProvider(log.AsProvider());
+        builder.Services.AddSingleton(steps.Writer).AddSingleton(_runs.Writer);
         builder.Services.AddLeaderJob<FailsFirst>().AddLeaderJob<FailsFirst>().AddSingleton(new TaskCompletionSource<ulong>());
         builder.Services.AddLeaderJob(async (tenure, token) =>
         {
@@ -94,9 +94,9 @@ public sealed class LeaderJobTests
             options.ElectionTimeout = Duration.Seconds(60);
         });
         using IHost host = builder.Build();
-        await host.StartAsync().DefaultTimeout();
+        await TestBed.StartHostAsync(host);
         Run[] runs = [await NextAsync(), await NextAsync()];
-        ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task;
+        ulong failed = await host.Services.GetRequiredService<TaskCompletionSource<ulong>>().Task.DefaultTimeout();
         AssertEach(runs, static run => Assert.True(run.Tenure.IsCurrent));
         Assert.True(runs.Max(static run => run.Tenure.FencingNumber) > failed);
 
@@ -126,8 +126,8 @@ public sealed class LeaderJobTests
 
         // A restore ends all leadership sessions.
         await using MemoryStream archive = new();
-        Assert.Null(await OperatorSnapshot.SaveAsync(server, false, archive, DateTimeOffset.UnixEpoch, default));
-        await RestoreAsync(server, archive);
+        await new RaftClient(server).SaveAsync(archive).DefaultTimeout();
+        await new RaftClient(server).RestoreAsync(archive).DefaultTimeout();
         Tenure again = await brief.Reader.ReadAsync().AsTask().DefaultTimeout();
         await server.RequestAsync(SumMachine.Add(1));
         Assert.False(stubborn.Reader.TryPeek(out _));
@@ -148,14 +148,6 @@ public sealed class LeaderJobTests
         Assert.False(holder.Revalidate());
         holder.Extend(new MonoTime(2_000));
         Assert.True(holder.Token.IsCancellationRequested && !holder.Revalidate());
-    }
-
-    private static async Task RestoreAsync(IOperator server, MemoryStream archive)
-    {
-        await using MemoryStream state = new();
-        archive.Position = 0;
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
-        Assert.Null(await OperatorSnapshot.RestoreAsync(server, meta, state, default));
     }
 
     private static async Task RecordAsync(ChannelWriter<Run> runs, Tenure tenure, CancellationToken token)
@@ -187,7 +179,7 @@ public sealed class LeaderJobTests
                 TestBed.KeepDeadServers(options);
             },
         });
-        await cluster.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(cluster).StartAsync().DefaultTimeout();
         return cluster;
     }
 
@@ -201,15 +193,6 @@ public sealed class LeaderJobTests
             : RecordAsync(runs, tenure, cancellationToken);
 
         public void Dispose() => steps.TryWrite("disposed");
-    }
-
-    private sealed class OneLogger(ILogger logger) : ILoggerFactory
-    {
-        public ILogger CreateLogger(string categoryName) => logger;
-
-        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
-
-        public void Dispose() { }
     }
 
     private sealed class FrozenTimers : TimeProvider

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -15,12 +14,10 @@ public sealed class LocalClusterTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer follower = cluster.Servers.First(server => server != leader);
+        (_, LocalServer[] followers) = await cluster.StabilizeAsync();
+        ClientSession session = await TestBed.OpenSessionAsync(followers[0]);
 
-        ServerReply reply = await follower.RequestAsync(SumMachine.Add(5)).DefaultTimeout();
-
-        Assert.Equal(5, SumMachine.SumOf(reply));
+        Assert.Equal(5, SumMachine.SumOf(await session.ProposeAsync(SumMachine.Add(5).Payload).DefaultTimeout()));
     }
 
     [Theory]
@@ -29,16 +26,17 @@ public sealed class LocalClusterTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(),
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        (LocalServer first, _) = await cluster.StabilizeAsync();
         Term term = first.Status.Term;
-        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await TestBed.AddAsync(first, times: 1);
 
         await first.KillAsync().DefaultTimeout();
 
-        LocalServer second = await Wait.ForAsync(() => Task.FromResult(cluster.Leader));
+        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
         Assert.NotSame(first, second);
         Assert.True(second.Status.Term > term);
-        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await TestBed.AddAsync(second, times: 1);
+        Assert.Equal(2, await TestBed.SumAsync(second));
     }
 
     [Theory]
@@ -47,28 +45,24 @@ public sealed class LocalClusterTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub { EncodesMessages = true },
             stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        byte[] question = [1];
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         for (int i = 1; i <= 3; i++)
         {
-            LocalServer asked = cluster.Servers[i - 1];
-            CommandReply added = Assert.IsType<CommandReply>(
-                await leader.RequestAsync(SumMachine.Add(i)).DefaultTimeout());
-            QueryReply result = Assert.IsType<QueryReply>(
-                await asked.RequestAsync(new QueryRequest(question)).DefaultTimeout());
-            Assert.Equal(i * (i + 1) / 2, SumMachine.SumOf(result));
-            Assert.True(result.Index >= added.Index);
+            LogIndex added = await TestBed.AddAsync(leader, times: 1);
+            QueryReply result = await TestBed.ReplyAsync<QueryReply>(cluster.Servers[i - 1], new QueryRequest(new byte[1]));
+            Assert.Equal(i, SumMachine.SumOf(result));
+            Assert.True(result.Index >= added);
         }
 
-        ErrorReply failure = Assert.IsType<ErrorReply>(
-            await cluster.Servers[2].RequestAsync(new QueryRequest(default)).DefaultTimeout());
+        ErrorReply failure = Assert.IsType<ErrorReply>(await Wait.UntilAsync(
+            () => others[0].RequestAsync(new QueryRequest(default)),
+            static reply => reply is not ErrorReply { Kind: ServerErrorKind.NoLeader }));
         Assert.Equal(
             (ServerErrorKind.Refused, "the state machine failed the query: the query is empty"), (failure.Kind, failure.Text));
 
-        await Task.WhenAll(cluster.Servers.Where(server => server != leader).Select(server => server.KillAsync()))
-            .DefaultTimeout();
-        Assert.Equal(6, SumMachine.SumOf(Assert.IsType<QueryReply>(await leader
-            .RequestAsync(new QueryRequest(question, Stale: true)).DefaultTimeout())));
+        await cluster.StabilizeAsync();
+        await Task.WhenAll(others.Select(server => server.KillAsync())).DefaultTimeout();
+        Assert.Equal(3, await TestBed.SumAsync(leader, stale: true));
     }
 
     [Theory]
@@ -88,10 +82,9 @@ public sealed class LocalClusterTests
         });
 
         Assert.Equal(target.Status.Id, moved.To);
-        await Wait.UntilAsync(
-            () => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
-        await Wait.ForAsync(async () => await MoveAsync(target, target) is { } again
-            && (again.From, again.To, cluster.Leader) == (moved.To, moved.To, target) ? again : null);
+        await Wait.UntilAsync(() => elections.Leaders.Zip(elections.Leaders.Skip(1)).Contains((moved.From, moved.To)));
+        await Wait.UntilAsync(async () => await MoveAsync(target, target) is { } again
+            && (again.From, again.To, cluster.Leader) == (moved.To, moved.To, target));
 
         static async Task<TransferLeadershipReply?> MoveAsync(LocalServer through, LocalServer to) =>
             await through.RequestAsync(new TransferLeadershipRequest(to.Status.Id.Value, null)) as TransferLeadershipReply;
@@ -102,22 +95,19 @@ public sealed class LocalClusterTests
     public async Task A_killed_server_is_pruned_and_when_it_returns_it_is_promoted_again(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         AutopilotState whole = await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, whole.FailureTolerance);
         using LeaderHistory elections = new(cluster);
-        LocalServer victim = cluster.Servers.First(server => server != cluster.Leader);
+        LocalServer victim = others[0];
         ServerId id = victim.Status.Id;
 
         await victim.KillAsync().DefaultTimeout();
-        LocalServer witness = cluster.Servers.First(server => server.IsRunning);
-        AutopilotState pruned = await TestBed.HealthAsync(
-            witness, state => state is { Healthy: true, Servers.Count: 2 });
+        AutopilotState pruned = await TestBed.HealthAsync(leader, state => state is { Healthy: true, Servers.Count: 2 });
         Assert.Equal(0, pruned.FailureTolerance);
 
         await victim.StartAsync().DefaultTimeout();
-        AutopilotState healed = await TestBed.HealthAsync(
-            witness, state => state is { Healthy: true, Voters.Count: 3 });
+        AutopilotState healed = await TestBed.HealthAsync(leader, state => state is { Healthy: true, Voters.Count: 3 });
         Assert.Equal(1, healed.FailureTolerance);
         Assert.Contains(id, healed.Voters);
 
@@ -131,32 +121,30 @@ public sealed class LocalClusterTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(hub: new LoopbackHub(), engine: engine);
         LocalServer any = cluster.Servers[0];
-        AutopilotConfigReply written = await Wait.ForAsync(async () =>
-            await any.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
-        SetAutopilotConfigRequest set = new(written.Config with { MaxTrailingLogs = 4_711 }, null);
-        Assert.True(Assert.IsType<SetAutopilotConfigReply>(await any.RequestAsync(set)).Applied);
-        ServerReply before = await any.RequestAsync(new GetAutopilotConfigRequest(Stale: false));
+        GetAutopilotConfigRequest get = new(Stale: false);
+        AutopilotConfig initial = (await TestBed.ReplyAsync<AutopilotConfigReply>(any, get)).Config;
+        SetAutopilotConfigRequest set = new(initial with { MaxTrailingLogs = 4_711 }, null);
+        Assert.True((await TestBed.ReplyAsync<SetAutopilotConfigReply>(any, set)).Applied);
 
         // Every server must apply the change first, or it would treat it as new after the restart.
-        foreach (LocalServer server in cluster.Servers)
-        {
-            await Wait.ForAsync(async () =>
-                await server.RequestAsync(new GetAutopilotConfigRequest(Stale: true)) is AutopilotConfigReply known
-                    && known.Config == set.Config ? known : null);
-        }
+        await cluster.StabilizeAsync();
+        AutopilotConfigReply before = await TestBed.ReplyAsync<AutopilotConfigReply>(any, get);
 
         await Task.WhenAll(cluster.Servers.Select(server => server.KillAsync())).DefaultTimeout();
         Assert.Null(cluster.Leader);
-        ConcurrentQueue<ServerEventKind> told = new();
-        using IDisposable subscription = cluster.Subscribe((_, raised) => told.Enqueue(raised.Kind));
+        int earlier = TestReport.Current.Events.Count();
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
 
-        AutopilotConfigReply after = await Wait.ForAsync(async () =>
-            await cluster.Servers[1].RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
+        await cluster.StabilizeAsync();
+        AutopilotConfigReply after = await TestBed.ReplyAsync<AutopilotConfigReply>(cluster.Servers[1], get);
         Assert.Equal(before, after);
         Assert.Equal(4_711ul, after.Config.MaxTrailingLogs);
-        await Wait.UntilAsync(() => told.Contains(ServerEventKind.RoleChanged));
-        Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, told);
+
+        // A stop delivers the remaining events.
+        await cluster.DisposeAsync();
+        ServerEventKind[] raised = [.. TestReport.Current.Events.Skip(earlier).Select(static one => one.Event.Kind)];
+        Assert.Contains(ServerEventKind.RoleChanged, raised);
+        Assert.DoesNotContain(ServerEventKind.AutopilotConfigChanged, raised);
     }
 
     // A directory of another cluster, at the address of a server that is down, is refused: no server is removed for it, and
@@ -171,21 +159,13 @@ public sealed class LocalClusterTests
         LoopbackHub hub = new();
         await using (LocalCluster other = await TestBed.StartAsync(directory: foreign, hub: hub, engine: engine))
         {
-            await TestBed.HealthAsync(other.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
-
-            // A healthy built-in follower may have its log only in memory. The target of a transfer has it on disk.
-            if (engine is Engines.Builtin)
-            {
-                await TestBed.LeadAsync(other, other.Servers[1]);
-            }
+            await other.StabilizeAsync();
         }
 
         await using LocalCluster cluster = await TestBed.StartAsync(directory: own, hub: hub, engine: engine);
-        await TestBed.HealthAsync(cluster.Servers[0], state => state is { Healthy: true, Voters.Count: 3 });
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer victim = cluster.Servers.First(server => server != leader);
-        ConcurrentQueue<string> told = new();
-        using IDisposable subscription = cluster.Subscribe((_, raised) => told.Enqueue($"{raised.Kind}: {raised.Text}"));
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        LocalServer victim = others[0];
+        int earlier = TestReport.Current.Events.Count();
 
         await victim.KillAsync().DefaultTimeout();
         Directory.Delete(Path.Combine(own, victim.Name), recursive: true);
@@ -193,11 +173,10 @@ public sealed class LocalClusterTests
         await victim.StartAsync().DefaultTimeout();
 
         // The dead server is pruned as usual, while the foreign server keeps trying to join.
-        await TestBed.HealthAsync(leader, state => state.Servers.Count == 2
-            && told.Any(text => text.StartsWith("Refused", StringComparison.Ordinal)
-                && text.Contains("is not admitted", StringComparison.Ordinal)));
-        Assert.DoesNotContain(told, text => text.Contains("with another data directory", StringComparison.Ordinal));
-        Assert.DoesNotContain(told, text => text.Contains("added as a non-voter", StringComparison.Ordinal));
+        await Wait.ForEventAsync(one => one.Event.Code is (EventAction.AddServer, EventPhase.Refused, ReasonCode.OtherCluster));
+        await TestBed.HealthAsync(leader, static state => state.Servers.Count == 2);
+        Assert.DoesNotContain(TestReport.Current.Events.Skip(earlier), one => one.Event.Subject == victim.Status.Id
+            && one.Event.Code is (EventAction.AddServer or EventAction.ReplaceServer, EventPhase.Issued, _));
     }
 
     [Fact]

@@ -14,8 +14,8 @@ public sealed class LocalFaultTests
     public async Task An_unreachable_leader_is_replaced_and_follows_when_it_returns(string engine, bool isPaused)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), engine: engine);
-        LocalServer first = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal(1, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        (LocalServer first, _) = await cluster.StabilizeAsync();
+        await TestBed.AddAsync(first, times: 1);
 
         if (isPaused)
         {
@@ -27,9 +27,9 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(isPaused ? LocalServerState.Paused : LocalServerState.CutOff, first.State);
-        LocalServer second = await Wait.ForAsync(() => Task.FromResult(cluster.Leader));
+        LocalServer second = await cluster.WaitForLeaderAsync().DefaultTimeout();
         Assert.NotSame(first, second);
-        Assert.Equal(2, SumMachine.SumOf(await second.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await TestBed.AddAsync(second, times: 1);
 
         if (isPaused)
         {
@@ -41,8 +41,9 @@ public sealed class LocalFaultTests
         }
 
         Assert.Equal(LocalServerState.Running, first.State);
-        await TestBed.HealthAsync(second, state => state is { Healthy: true, Voters.Count: 3 });
-        Assert.Equal(3, SumMachine.SumOf(await first.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
+        await cluster.StabilizeAsync();
+        await TestBed.AddAsync(first, times: 1);
+        Assert.Equal(3, await TestBed.SumAsync(first));
     }
 
     [Fact]
@@ -92,9 +93,9 @@ public sealed class LocalFaultTests
 
         LocalServer founder = cluster.Servers[0];
         await founder.KillAsync().DefaultTimeout();
-        await TestBed.HealthAsync(added, state => state is { Healthy: true, Servers.Count: 3 });
+        await cluster.StabilizeAsync(voters: 3);
         await founder.StartAsync().DefaultTimeout();
-        await TestBed.HealthAsync(added, state => state is { Healthy: true, Voters.Count: 4 });
+        await cluster.StabilizeAsync(voters: 4);
     }
 
     [Theory]
@@ -110,7 +111,7 @@ public sealed class LocalFaultTests
 
         await using LocalCluster again =
             await TestBed.StartAsync(servers: 4, directory: directory.Path, hub: hub, engine: engine);
-        await TestBed.HealthAsync(again.Servers[3], state => state is { Healthy: true, Voters.Count: 4 });
+        await again.StabilizeAsync(voters: 4);
     }
 
     [Fact]
@@ -136,7 +137,7 @@ public sealed class LocalFaultTests
         LocalServer added = await cluster.AddServerAsync().DefaultTimeout();
         Assert.Equal("s4", added.Name);
         Assert.Same(added, cluster.Servers[3]);
-        await TestBed.HealthAsync(added, state => state is { Healthy: true, Voters.Count: 4 });
+        await cluster.StabilizeAsync(voters: 4);
         return added;
     }
 }

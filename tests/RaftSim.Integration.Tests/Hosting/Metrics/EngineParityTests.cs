@@ -51,23 +51,8 @@ public sealed partial class EngineParityTests : IDisposable
         using MetricRecorder gauge = new(prefix);
         ListeningLogger logger = new();
         using ILoggerFactory loggers = new LoggerFactory([logger.AsProvider()]);
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            DataFolder = Path.Combine(_directory.Path, engine),
-            StateMachine = static _ => new SumMachine(),
-            Loggers = loggers,
-            Configure = options =>
-            {
-                TestBed.Configure(options);
-                TestBed.KeepDeadServers(options);
-                options.Name = prefix + options.Name;
-                options.Engine = Engines.Of(engine);
-                options.SnapshotEntries = Writes / 2;
-                options.TrailingEntries = 4;
-                options.ClockDriftPpmMax = 1_000;
-            },
-        });
-        await cluster.StartAsync().DefaultTimeout();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, Path.Combine(_directory.Path, engine), null, static _ => new SumMachine(), Configure, engine, loggers);
         (LocalServer leader, _) = await cluster.StabilizeAsync();
         int syncs = gauge.Of("raftsim.disk.sync.duration").Count;
         await TestBed.AddAsync(leader, Writes);
@@ -78,8 +63,7 @@ public sealed partial class EngineParityTests : IDisposable
 
         SetAutopilotConfigRequest conflict =
             new(leader.Options.InitialAutopilot with { LastContactThreshold = Duration.Milliseconds(10) }, null);
-        await Wait.ForAsync(
-            async () => await leader.RequestAsync(conflict) is var reply and not ErrorReply ? reply : null);
+        await TestBed.ReplyAsync<SetAutopilotConfigReply>(leader, conflict);
         await logger.LineWithAsync("LastContactThreshold 10ms is not above HeartbeatInterval 50ms");
 
         MetricSample[] all = [.. gauge.Instruments.Select(static one => one.Name).Distinct().SelectMany(gauge.Of)];
@@ -92,6 +76,15 @@ public sealed partial class EngineParityTests : IDisposable
                     && !line.Contains(StarvedPool, StringComparison.Ordinal))
                 .Select(static line => Varying().Replace(line, "")).Distinct().Order()],
             syncs);
+
+        void Configure(RaftServerOptions options)
+        {
+            TestBed.KeepDeadServers(options);
+            options.Name = prefix + options.Name;
+            options.SnapshotEntries = Writes / 2;
+            options.TrailingEntries = 4;
+            options.ClockDriftPpmMax = 1_000;
+        }
     }
 
     private sealed record Observed(string[] Series, string[] Positive, string[] Warnings, int SyncsDuringWrites);

@@ -13,7 +13,7 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("stands-");
         await using LocalCluster cluster = await StartAsync("stands-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
         CommandReply reply = await AddAsync(leader);
 
         IReadOnlyList<MetricSample> shown = gauge.Collect();
@@ -76,16 +76,16 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("far-");
         await using LocalCluster cluster = await StartAsync("far-");
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer victim = cluster.Servers.First(server => server != leader);
-        LocalServer other = cluster.Servers.First(server => server != leader && server != victim);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        LocalServer victim = others[0];
+        LocalServer other = others[1];
         CommandReply added = await AddAsync(leader);
 
         // The gauges are read one by one, so they agree only once the match index cannot advance.
-        IReadOnlyList<MetricSample> level = await Wait.ForAsync(() => Task.FromResult(Followers() is var shown
-            && Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
+        IReadOnlyList<MetricSample> level = await Wait.UntilAsync(FollowersAsync, shown =>
+            Has(shown, "lag", victim, value => value == 0) && Has(shown, "lag", other, value => value == 0)
             && Has(shown, "match_index", other, value => value == leader.Status.LastIndex.Value)
-            && Has(shown, "match_index", victim, value => value >= added.Index.Value) ? shown : null));
+            && Has(shown, "match_index", victim, value => value >= added.Index.Value));
 
         AssertEach(level, measured => Assert.Equal(leader.Name, measured.Server));
         Assert.True(Has(level, "state", other, value => value == 1));
@@ -98,12 +98,11 @@ public sealed class MetricsTests
 
         await victim.KillAsync().DefaultTimeout();
         await AddAsync(leader);
-        await Wait.ForAsync(() => Task.FromResult(Followers() is var shown
-            && Has(shown, "lag", victim, value => value > 0)
-            && Has(shown, "lag", other, value => value == 0) ? shown : null));
+        await Wait.UntilAsync(FollowersAsync, shown =>
+            Has(shown, "lag", victim, value => value > 0) && Has(shown, "lag", other, value => value == 0));
 
-        IReadOnlyList<MetricSample> Followers() => [.. gauge.Collect()
-            .Where(measured => measured.Name.StartsWith("raftsim.follower.", StringComparison.Ordinal))];
+        Task<MetricSample[]> FollowersAsync() => Task.FromResult<MetricSample[]>(
+            [.. gauge.Collect().Where(measured => measured.Name.StartsWith("raftsim.follower.", StringComparison.Ordinal))]);
 
         static bool Is(MetricSample measured, LocalServer server) =>
             (string)measured.Tags["follower.id"]! == server.Status.Id.Value
@@ -120,12 +119,10 @@ public sealed class MetricsTests
     public async Task Every_entry_that_the_leader_accepted_has_one_commit_latency()
     {
         using MetricRecorder gauge = new("commits");
-        await using ServerHost server = TestBed.Single(new SumMachine(), options => options.Name = "commits");
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine(), options => options.Name = "commits");
         for (int i = 0; i < 10; i++)
         {
-            CommandReply reply = Assert.IsType<CommandReply>(
-                await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
+            CommandReply reply = Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
             Assert.InRange((ulong)gauge.Of("raftsim.commit.duration").Count,
                 reply.Index.Value - 1, server.Status.Commit.Value - 1);
         }
@@ -194,7 +191,7 @@ public sealed class MetricsTests
         RaftServerOptions options = new() { Name = "stops" };
         TestBed.Configure(options);
         await using ServerHost server = new(options, meters: services.GetRequiredService<IMeterFactory>());
-        await server.StartAsync().DefaultTimeout();
+        await TestReport.Current.Add(server).StartAsync().DefaultTimeout();
         Assert.NotEmpty(gauge.Collect());
 
         await server.StopAsync().DefaultTimeout();

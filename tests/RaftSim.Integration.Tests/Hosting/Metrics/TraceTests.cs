@@ -1,5 +1,5 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Threading.Channels;
 using RaftSim.Integration.Tests.Grpc;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -11,7 +11,7 @@ public sealed class TraceTests : IDisposable
 {
     private const string OwnName = "traced";
 
-    private readonly Channel<Activity> _ended = Channel.CreateUnbounded<Activity>();
+    private readonly ConcurrentQueue<Activity> _ended = [];
     private readonly ActivityListener _listener;
     private readonly Activity _caller = new("caller");
 
@@ -26,7 +26,7 @@ public sealed class TraceTests : IDisposable
                 options.TraceId == _caller.TraceId || options.Tags?.Contains(new("server", OwnName)) == true
                     ? ActivitySamplingResult.AllDataAndRecorded
                     : ActivitySamplingResult.None,
-            ActivityStopped = activity => _ended.Writer.TryWrite(activity),
+            ActivityStopped = _ended.Enqueue,
         };
         _caller.Start();
         ActivitySource.AddActivityListener(_listener);
@@ -49,7 +49,7 @@ public sealed class TraceTests : IDisposable
         // Whichever server leads, the others forward their commands.
         foreach (LocalServer server in cluster.Servers)
         {
-            await new RaftClient(server).ApplyAsync(SumMachine.Add(1).Payload).DefaultTimeout();
+            await TestBed.ReplyAsync<CommandReply>(server, SumMachine.Add(1));
         }
 
         (Activity asked, Activity forwarded, Activity commit) = await ForwardedAsync();
@@ -65,14 +65,13 @@ public sealed class TraceTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_command_that_waits_for_the_election_has_a_commit(string engine)
     {
-        await using ServerHost host = TestBed.Single(new SumMachine(), options =>
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine(), options =>
         {
             options.Engine = Engines.Of(engine);
             options.FormationDelay = Duration.Milliseconds(200);
             options.RpcHoldTimeout = Duration.Seconds(3_600);
             TestBed.NoRequestTimeout(options);
         });
-        await host.StartAsync().DefaultTimeout();
 
         CommandReply reply = Assert.IsType<CommandReply>(await host.RequestAsync(SumMachine.Add(1)).DefaultTimeout());
 
@@ -85,8 +84,7 @@ public sealed class TraceTests : IDisposable
     [Fact]
     public async Task A_failed_query_over_gRPC_shows_its_reason()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine());
-        await host.StartAsync().DefaultTimeout();
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine());
         await using GrpcPort port = await GrpcPort.StartAsync(host);
 
         await Assert.ThrowsAsync<RaftRequestException>(
@@ -102,8 +100,7 @@ public sealed class TraceTests : IDisposable
     [Fact]
     public async Task Status_is_read_without_a_trace_unless_a_caller_has_one()
     {
-        await using ServerHost host = TestBed.Single(new SumMachine(), options => options.Name = OwnName);
-        await host.StartAsync().DefaultTimeout();
+        await using ServerHost host = await TestBed.StartSingleAsync(new SumMachine(), options => options.Name = OwnName);
         Activity.Current = null;
         await host.RequestAsync(new GetAgentRequest()).DefaultTimeout();
         await host.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
@@ -118,33 +115,22 @@ public sealed class TraceTests : IDisposable
     // leader's answer arrives, so they end in any order.
     private async Task<(Activity Asked, Activity Forwarded, Activity Commit)> ForwardedAsync()
     {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        List<Activity> ended = [];
         IEnumerable<(Activity, Activity, Activity)> chains =
-            from asked in ended
-            join forwarded in ended on asked.SpanId equals forwarded.ParentSpanId
-            join commit in ended on forwarded.SpanId equals commit.ParentSpanId
+            from asked in _ended
+            join forwarded in _ended on asked.SpanId equals forwarded.ParentSpanId
+            join commit in _ended on forwarded.SpanId equals commit.ParentSpanId
             where (asked.OperationName, forwarded.OperationName, commit.OperationName)
                 is ("raft Propose", "raft Propose forwarded", "raft commit")
             select (asked, forwarded, commit);
-        while (!chains.Any())
-        {
-            ended.Add(await _ended.Reader.ReadAsync(timeout.Token));
-        }
-
+        await Wait.UntilAsync(() => chains.Any());
         return chains.First();
     }
 
-    private async Task<Dictionary<string, Activity>> EndedAsync(params string[] names)
+    // Waits for an activity, and returns all that have ended, by their names.
+    private async Task<Dictionary<string, Activity>> EndedAsync(string name)
     {
-        using CancellationTokenSource timeout = new(Wait.Timeout);
-        Dictionary<string, Activity> ended = new(StringComparer.Ordinal);
-        while (!names.All(ended.ContainsKey))
-        {
-            Activity activity = await _ended.Reader.ReadAsync(timeout.Token);
-            ended[activity.OperationName] = activity;
-        }
-
-        return ended;
+        await Wait.UntilAsync(() => _ended.Any(activity => activity.OperationName == name));
+        return _ended.DistinctBy(static activity => activity.OperationName)
+            .ToDictionary(static activity => activity.OperationName, StringComparer.Ordinal);
     }
 }

@@ -51,8 +51,8 @@ public sealed class LargeRestoreTests
         using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(
             directory.Path,
-            static body => body is StatsReply { FreeBytes: > 0 } stats
-                ? ServerMessage.Of(stats with { FreeBytes = 2_999 }) : null);
+            static message => message.Body is StatsReply { FreeBytes: > 0 } stats
+                ? ServerMessage.Of(stats with { FreeBytes = 2_999 }) : message);
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         ErrorReply refused = await Wait.ForAsync(async () => await BeginAsync(leader, 1_000) as ErrorReply);
         Assert.Matches(@"^s\d has 2.9 KiB of free disk space, but needs 2.9 KiB to restore a state of 1000 B$", refused.Text);
@@ -67,8 +67,7 @@ public sealed class LargeRestoreTests
     [Fact]
     public async Task An_older_server_keeps_the_limit_of_its_release()
     {
-        await using LocalCluster cluster = await StartAsync(null, static body => body is Announcement announcement
-            ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.Level }) : null);
+        await using LocalCluster cluster = await StartAsync(null, TestBed.AtCommandLevel(ClusterCommand.Level));
         await cluster.WaitForLeaderAsync().DefaultTimeout();
         foreach (LocalServer server in cluster.Servers)
         {
@@ -90,22 +89,13 @@ public sealed class LargeRestoreTests
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
         .DefaultTimeout();
 
-    private static Task<LocalCluster> StartAsync(string? directory, Func<object?, ServerMessage?> change)
+    private static Task<LocalCluster> StartAsync(string? directory, Func<ServerMessage, ServerMessage> change)
     {
         LoopbackHub hub = new();
         return TestBed.StartAsync(directory: directory, stateMachine: _ => new SumMachine(), configure: options =>
         {
             KeepLeader(options);
-            ServerAddress address = options.Address = new($"{options.Name}:1");
-            options.Transport = received => new RewritingTransport(hub.Connect(address, received), change);
+            TestBed.Connect(options, hub, change);
         });
-    }
-
-    private sealed class RewritingTransport(ITransport inner, Func<object?, ServerMessage?> change) : ITransport, IAsyncDisposable
-    {
-        public bool TrySend(in Envelope envelope) =>
-            inner.TrySend(envelope with { Message = change(envelope.Message.Body) ?? envelope.Message });
-
-        public ValueTask DisposeAsync() => ((IAsyncDisposable)inner).DisposeAsync();
     }
 }

@@ -9,17 +9,13 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests saving and restoring the state of clusters over HTTP, with real threads and messages.</summary>
 public sealed class RestoreTests
 {
-    private static readonly QueryRequest _question = new(new byte[] { 1 });
-    private static readonly QueryRequest _staleQuestion = new(new byte[] { 1 }, Stale: true);
-
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_restore_reaches_every_server(string engine)
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(engine, directory.Path);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer asked = cluster.Servers.First(server => server != leader);
+        LocalServer asked = (await cluster.StabilizeAsync()).Others[0];
         await using WebApplication api = await ServeAsync(asked);
         await AddAsync(asked, 5);
         await SetAsync(asked, minQuorum: 2);
@@ -29,19 +25,16 @@ public sealed class RestoreTests
         string members = await MembersAsync(asked);
 
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
+        Assert.Equal(5, await TestBed.SumAsync(asked));
         Assert.Equal(members, await MembersAsync(asked));
         await AddAsync(asked, 1);
         await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
-        foreach (LocalServer server in cluster.Servers)
-        {
-            await Wait.ForAsync(async () =>
-                await server.RequestAsync(_staleQuestion) is QueryReply reply && SumMachine.SumOf(reply) == 6 ? reply : null);
-        }
-
-        AutopilotConfigReply settings = await Wait.ForAsync(async () =>
-            await asked.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
+        await cluster.StabilizeAsync();
+        long[] sums = await Task.WhenAll(cluster.Servers.Select(static server => TestBed.SumAsync(server, stale: true)));
+        Assert.Equal([6, 6, 6], sums);
+        AutopilotConfigReply settings =
+            await TestBed.ReplyAsync<AutopilotConfigReply>(asked, new GetAutopilotConfigRequest(false));
         Assert.Equal(2UL, settings.Config.MinQuorum);
     }
 
@@ -80,7 +73,7 @@ public sealed class RestoreTests
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using WebApplication api = await ServeAsync(server);
         Assert.Equal("200 ", await RestoreAsync(api, archive));
-        Assert.Equal(7, SumMachine.SumOf(await server.RequestAsync(_question).DefaultTimeout()));
+        Assert.Equal(7, await TestBed.SumAsync(server));
     }
 
     [Theory]
@@ -88,8 +81,7 @@ public sealed class RestoreTests
     public async Task A_leader_that_dies_in_the_middle_leaves_the_old_state(string engine)
     {
         await using LocalCluster cluster = await StartAsync(engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer asked = cluster.Servers.First(server => server != leader);
+        LocalServer asked = (await cluster.StabilizeAsync()).Others[0];
         await AddAsync(asked, 5);
         SavedPartReply saved = Assert.IsType<SavedPartReply>(
             await asked.RequestAsync(new SaveSnapshotRequest(Stale: false)).DefaultTimeout());
@@ -98,17 +90,17 @@ public sealed class RestoreTests
         await new RaftClient(asked).SaveAsync(archive).DefaultTimeout();
         await AddAsync(asked, 100);
 
-        (LogIndex restore, leader) = await UntilVerifiedAsync(cluster, saved);
+        (LogIndex restore, LocalServer leader) = await UntilVerifiedAsync(cluster, saved);
         await leader.KillAsync().DefaultTimeout();
         asked = cluster.Servers.First(server => server != leader);
-        ErrorReply refused = await Wait.ForAsync(async () =>
-            await StepAsync(asked, new(RestoreVerb.Commit, restore, 1)) is ErrorReply { Kind: not ServerErrorKind.NoLeader } error
-                ? error : null);
+        ErrorReply refused = Assert.IsType<ErrorReply>(await Wait.UntilAsync(
+            () => StepAsync(asked, new(RestoreVerb.Commit, restore, 1)),
+            static reply => reply is not ErrorReply { Kind: ServerErrorKind.NoLeader }));
 
         Assert.StartsWith("the restore was aborted", refused.Text, StringComparison.Ordinal);
-        Assert.Equal(105, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
+        Assert.Equal(105, await TestBed.SumAsync(asked));
         await new RaftClient(asked).RestoreAsync(archive).DefaultTimeout();
-        Assert.Equal(5, SumMachine.SumOf(await asked.RequestAsync(_question).DefaultTimeout()));
+        Assert.Equal(5, await TestBed.SumAsync(asked));
     }
 
     [Theory]
@@ -124,11 +116,21 @@ public sealed class RestoreTests
         await new RaftClient(others[0]).SaveAsync(archive).DefaultTimeout();
         await AddAsync(others[0], 100);
 
-        DeposingOperator server = new(cluster, others[0], Enum.Parse<RestoreVerb>(step));
+        bool hasDeposed = false;
+        StubOperator server = new(async (request, token) =>
+        {
+            if (!hasDeposed && request is RestoreSnapshotRequest restore && restore.Step.Verb == Enum.Parse<RestoreVerb>(step))
+            {
+                hasDeposed = true;
+                await TestBed.LeadAsync(cluster, cluster.Servers.First(one => one != cluster.Leader));
+            }
+
+            return await others[0].RequestAsync(request, token);
+        });
         await new RaftClient(server).RestoreAsync(archive).DefaultTimeout();
 
-        Assert.True(server.HasDeposed);
-        Assert.Equal(0, SumMachine.SumOf(await others[0].RequestAsync(_question).DefaultTimeout()));
+        Assert.True(hasDeposed);
+        Assert.Equal(0, await TestBed.SumAsync(others[0]));
     }
 
     // A restore is refused until all servers are upgraded, because an older server would stop at the new commands
@@ -137,18 +139,13 @@ public sealed class RestoreTests
     public async Task A_restore_is_refused_while_a_server_runs_an_older_version()
     {
         LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine(), configure: options =>
-        {
-            ServerAddress address = new($"{options.Name}:1");
-            options.Address = address;
-            options.Transport = received => options.Name == "s1"
-                ? hub.Connect(address, received) : new OlderVersion(hub.Connect(address, received));
-        });
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new SumMachine(), configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(0)));
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         ErrorReply refused = Assert.IsType<ErrorReply>(
             await StepAsync(leader, new(RestoreVerb.Begin), nameof(SumMachine)));
         Assert.Equal(ServerErrorKind.Refused, refused.Kind);
-        Assert.Matches("^s[23] runs version .*, which cannot do this: upgrade it first$", refused.Text);
+        Assert.Matches($@"^(?!{leader.Name})s\d runs version .*, which cannot do this: upgrade it first$", refused.Text);
     }
 
     [Fact]
@@ -159,7 +156,7 @@ public sealed class RestoreTests
         await AddAsync(server, 5);
         ErrorReply refused = Assert.IsType<ErrorReply>(await StepAsync(server, new(RestoreVerb.Begin), "Ledger"));
         Assert.Equal("the state belongs to Ledger, but this cluster runs SumMachine", refused.Text);
-        Assert.Equal(5, SumMachine.SumOf(await server.RequestAsync(_question).DefaultTimeout()));
+        Assert.Equal(5, await TestBed.SumAsync(server));
     }
 
     [Fact]
@@ -169,10 +166,7 @@ public sealed class RestoreTests
         LocalServer last = cluster.Servers[0];
         await using WebApplication api = await ServeAsync(last);
         await AddAsync(last, 5);
-        foreach (LocalServer server in cluster.Servers.Skip(1))
-        {
-            await server.KillAsync().DefaultTimeout();
-        }
+        await Task.WhenAll(cluster.Servers.Skip(1).Select(static server => server.KillAsync())).DefaultTimeout();
 
         Assert.NotEmpty(await SaveAsync(api, "?stale"));
     }
@@ -224,44 +218,14 @@ public sealed class RestoreTests
     }
 
     private static async Task AddAsync(LocalServer server, long number) =>
-        Assert.IsType<CommandReply>(await server.RequestAsync(SumMachine.Add(number)).DefaultTimeout());
+        await (await TestBed.OpenSessionAsync(server)).ApplyAsync(SumMachine.Add(number).Payload).DefaultTimeout();
 
-    private static async Task SetAsync(LocalServer server, ulong minQuorum) => Assert.IsType<SetAutopilotConfigReply>(
-        await server.RequestAsync(new SetAutopilotConfigRequest(
-            AutopilotConfig.Default with { MinQuorum = minQuorum, CleanupDeadServers = false }, null))
-            .DefaultTimeout());
+    private static Task<SetAutopilotConfigReply> SetAsync(LocalServer server, ulong minQuorum) =>
+        TestBed.ReplyAsync<SetAutopilotConfigReply>(server, new SetAutopilotConfigRequest(
+            AutopilotConfig.Default with { MinQuorum = minQuorum, CleanupDeadServers = false }, null));
 
-    private static async Task<string> MembersAsync(LocalServer server) => string.Join(' ', Assert
-        .IsType<RaftConfigurationReply>(await server.RequestAsync(new GetRaftConfigurationRequest(Stale: false))
-            .DefaultTimeout()).Servers.Select(member => member.Id));
-
-    // Moves the leadership before it passes on the first step of a kind.
-    private sealed class DeposingOperator(LocalCluster cluster, LocalServer server, RestoreVerb verb) : IOperator
-    {
-        public string Name => server.Name;
-
-        public string Region => server.Region;
-
-        public bool HasDeposed { get; private set; }
-
-        public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
-        {
-            if (!HasDeposed && request is RestoreSnapshotRequest restore && restore.Step.Verb == verb)
-            {
-                HasDeposed = true;
-                await TestBed.LeadAsync(cluster, cluster.Servers.First(one => one != cluster.Leader));
-            }
-
-            return await server.RequestAsync(request, cancellationToken);
-        }
-    }
-
-    // Announces the capabilities of a release without restores.
-    private sealed class OlderVersion(ITransport inner) : ITransport, IAsyncDisposable
-    {
-        public bool TrySend(in Envelope envelope) => inner.TrySend(envelope.Message.Body is Announcement announcement
-            ? envelope with { Message = ServerMessage.Of(announcement with { CommandLevel = 0 }) } : envelope);
-
-        public async ValueTask DisposeAsync() => await ((IAsyncDisposable)inner).DisposeAsync();
-    }
+    private static async Task<string> MembersAsync(LocalServer server) => string.Join(
+        ' ',
+        (await TestBed.ReplyAsync<RaftConfigurationReply>(server, new GetRaftConfigurationRequest(Stale: false)))
+            .Servers.Select(static member => member.Id));
 }

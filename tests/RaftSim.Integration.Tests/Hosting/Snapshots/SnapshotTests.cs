@@ -6,8 +6,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests snapshots with real threads, sockets and files.</summary>
 public sealed class SnapshotTests
 {
-    private static readonly QueryRequest _question = new(new byte[] { 1 }, Stale: true);
-
     // A server that was down while the log was compacted fetches the snapshot, and then gives the same answers as
     // the others. The whole cluster can restart from its stored data (dissertation §5.1 to §5.3).
     [Theory]
@@ -24,29 +22,25 @@ public sealed class SnapshotTests
                 options.TrailingEntries = 5;
                 TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer away = cluster.Servers.First(server => server != leader);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        LocalServer away = others[0];
         await away.StopAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
         await UntilSnapshotIsNeededAsync(cluster, away);
 
-        Task fetched = Heard(cluster, away, "fetched from the leader");
         await away.StartAsync().DefaultTimeout();
-        await fetched.DefaultTimeout();
-        await UntilSumAsync(cluster, away, 100);
+        await Wait.ForEventAsync(
+            one => one.Server == away.Name && one.Event.Code is (EventAction.FetchSnapshot, EventPhase.Done, _));
+        await RequireSumAsync(cluster, 100);
 
         // Old snapshots are deleted. A stop may interrupt that, so this is checked before it.
         await Wait.UntilAsync(() => cluster.Servers.All(server =>
             Directory.GetFiles(Path.Combine(directory.Path, server.Name), "*.snap", SearchOption.AllDirectories) is [_]));
         await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
-        Task[] restored =
-            [.. cluster.Servers.Select(server => Heard(cluster, server, "and a snapshot of index"))];
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
-        await Task.WhenAll(restored).DefaultTimeout();
-        foreach (LocalServer server in cluster.Servers)
-        {
-            await UntilSumAsync(cluster, server, 100);
-        }
+        await Task.WhenAll(
+            cluster.Servers.Select(server => EventAsync(server, ServerEventKind.Started, "and a snapshot of index")));
+        await RequireSumAsync(cluster, 100);
     }
 
     [Fact]
@@ -59,37 +53,33 @@ public sealed class SnapshotTests
                 options.LogMemoryBytes = options.SegmentBytes = 4 << 10;
                 TestBed.KeepDeadServers(options);
             });
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer away = cluster.Servers.First(server => server != leader);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        LocalServer away = others[0];
         await away.StopAsync().DefaultTimeout();
         ServerReply[] replies = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => leader.RequestAsync(SumMachine.Add(1))))
             .DefaultTimeout();
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply));
 
         await away.StartAsync().DefaultTimeout();
-        await UntilSumAsync(cluster, away, 100);
+        await RequireSumAsync(cluster, 100);
         await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
         await Task.WhenAll(cluster.Servers.Select(server => server.StartAsync())).DefaultTimeout();
-        await Task.WhenAll(cluster.Servers.Select(server => UntilSumAsync(cluster, server, 100)));
+        await RequireSumAsync(cluster, 100);
     }
 
     [Fact]
     public async Task A_state_machine_that_takes_no_snapshots_keeps_its_log()
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            servers: 1,
-            stateMachine: _ => new SumMachine { HasNoSnapshots = true },
-            configure: options => options.SnapshotEntries = 5);
-        int told = 0;
-        using IDisposable subscription = cluster.Subscribe((_, raised) =>
-            told += raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Failed } ? 1 : 0);
-        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        for (int i = 1; i <= 30; i++)
-        {
-            Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
-        }
+        await using ServerHost server =
+            await TestBed.StartSingleAsync(new SumMachine { HasNoSnapshots = true }, options => options.SnapshotEntries = 5);
 
-        Assert.InRange(told, 0, 1);
+        await TestBed.AddAsync(server, times: 30);
+
+        await Wait.ForEventAsync(static one => one.Event.Kind == ServerEventKind.Snapshot);
+        Assert.Equal(30, await TestBed.SumAsync(server));
+        Assert.Equal(
+            new(EventAction.TakeSnapshot, EventPhase.Failed, ReasonCode.SwitchedOff),
+            Assert.Single(TestReport.Current.Events, static one => one.Event.Kind == ServerEventKind.Snapshot).Event.Code);
         Assert.Equal(LogIndex.Zero, server.Status.LogStart.Index);
     }
 
@@ -105,25 +95,23 @@ public sealed class SnapshotTests
                 options.TrailingEntries = 5;
                 TestBed.KeepDeadServers(options);
             }, engine: engine);
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        LocalServer away = cluster.Servers.First(server => server != leader);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        LocalServer away = others[0];
         await away.StopAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
         await UntilSnapshotIsNeededAsync(cluster, away);
 
         takesNone = true;
-        Task stopped = Heard(
-            cluster, away, "the snapshot cannot be restored: the state machine failed: restores nothing");
         await away.StartAsync().DefaultTimeout();
-        await stopped.DefaultTimeout();
+        await EventAsync(
+            away, ServerEventKind.Fatal, "the snapshot cannot be restored: the state machine failed: restores nothing");
     }
 
     [Fact]
     public async Task A_state_machine_that_cannot_release_a_snapshot_stops_its_server()
     {
-        await using ServerHost server = TestBed.Single(
+        await using ServerHost server = await TestBed.StartSingleAsync(
             new SumMachine { FailsToRelease = true }, options => options.SnapshotEntries = 5);
-        await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 10; i++)
         {
             await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout();
@@ -134,24 +122,17 @@ public sealed class SnapshotTests
         Assert.Equal("the state machine failed to release a snapshot: still in use", failure.Message);
     }
 
-    private static Task Heard(LocalCluster cluster, LocalServer server, string text)
-    {
-        TaskCompletionSource heard = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        cluster.Subscribe((from, raised) =>
-        {
-            if (from == server && raised.Text.Contains(text, StringComparison.Ordinal))
-            {
-                heard.TrySetResult();
-            }
-        });
-        return heard.Task;
-    }
+    private static Task<ReportedEvent> EventAsync(LocalServer server, ServerEventKind kind, string text) => Wait.ForEventAsync(
+        one => one.Server == server.Name && one.Event.Kind == kind && one.Event.Text.Contains(text, StringComparison.Ordinal));
 
     // Commands do not wait for snapshots, so the others may still have their whole logs.
     private static Task UntilSnapshotIsNeededAsync(LocalCluster cluster, LocalServer away) => Wait.UntilAsync(
         () => cluster.Servers.All(server => server == away || server.Status.LogStart.Index > away.Status.LastIndex));
 
-    private static Task<object> UntilSumAsync(LocalCluster cluster, LocalServer server, long sum) =>
-        Wait.ForAsync(async () =>
-            await server.RequestAsync(_question) is QueryReply reply && SumMachine.SumOf(reply) == sum ? new object() : null);
+    private static async Task RequireSumAsync(LocalCluster cluster, long sum)
+    {
+        await cluster.StabilizeAsync();
+        long[] sums = await Task.WhenAll(cluster.Servers.Select(static server => TestBed.SumAsync(server, stale: true)));
+        Assert.Equal([sum, sum, sum], sums);
+    }
 }

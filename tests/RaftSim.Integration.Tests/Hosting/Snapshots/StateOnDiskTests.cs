@@ -42,7 +42,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         ProposeRequest once = SumMachine.Add(100) with { Session = new SessionNumber(session, 1, 1) };
         await AskAsync(server, once);
         await AddAsync(server, times: 30);
-        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
+        await Wait.UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
         await server.StopAsync().DefaultTimeout();
         Assert.Equal((true, 0), (Machine.IsDisposed, Machine.Captures));
 
@@ -54,7 +54,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
         await server.KillAsync().DefaultTimeout();
         await StartAgainAsync(server);
-        Assert.Equal(131, await SumAsync(server));
+        Assert.Equal(131, await TestBed.SumAsync(server));
         Assert.Equal([unsaved], Machine.Applied);
         Assert.Empty(Machine.Restores);
     }
@@ -66,14 +66,14 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _prepare = static machine => machine.Lags = true;
         LocalServer server = await StartAsync(engine);
         LogIndex last = await AddAsync(server, times: 50);
-        await UntilAsync(() => Machine.Persisted.Any(index => index >= last));
+        await Wait.UntilAsync(() => Machine.Persisted.Any(index => index >= last));
         Assert.Equal(LogIndex.Zero, server.Status.Snapshot.Index);
 
         await server.KillAsync().DefaultTimeout();
         _prepare = static _ => { };
         await StartAgainAsync(server);
-        Assert.Equal(50, await SumAsync(server));
-        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
+        Assert.Equal(50, await TestBed.SumAsync(server));
+        await Wait.UntilAsync(() => server.Status.Snapshot.Index.Value >= 10);
     }
 
     [Theory]
@@ -82,25 +82,24 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, false)]
     public async Task A_snapshot_is_taken_when_a_follower_needs_one(string engine, bool isInMemory)
     {
-        LocalServer leader = await StartAsync(engine, servers: 3);
-        LocalServer away = _cluster.Servers.First(server => server != leader);
+        await StartAsync(engine, servers: 3);
+        (LocalServer leader, LocalServer[] others) = await _cluster.StabilizeAsync();
+        LocalServer away = others[0];
         await away.KillAsync().DefaultTimeout();
         _isInMemory = name => isInMemory && name == away.Name;
         LogIndex last = await TestBed.AddAsync(leader, times: 150);
-        await UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
+        await Wait.UntilAsync(() => _cluster.Servers.All(server => server == away || server.Status.Snapshot.Index.Value >= 80));
         Assert.Equal(0, Captures);
         using LeaderHistory elections = new(_cluster);
 
         await away.StartAsync().DefaultTimeout();
-        await Wait.ForAsync(async () =>
-            await away.RequestAsync(new QueryRequest(new byte[1], Stale: true)) is QueryReply reply
-            && SumMachine.SumOf(reply) == 150 ? reply : null);
+        await Wait.UntilAsync(() => TestBed.SumAsync(away, stale: true), static sum => sum == 150);
         Assert.InRange(Captures, 1, elections.Leaders.Length);
         Assert.Equal(
             isInMemory ? [] : [(true, RestoreReason.Leader)],
             _machines[away.Name].Restores.Select(restore => (restore.Index >= last, restore.Reason)).Distinct());
         Assert.InRange(_machines[away.Name].Restores.Count, 0, Captures);
-        await UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
+        await Wait.UntilAsync(() => _cluster.Servers.All(server => _isInMemory(server.Name) || HasOnlyStub(server)));
     }
 
     // A leader keeps the log after a snapshot while a follower loads it, so that it needs to take no second one.
@@ -108,29 +107,43 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_slow_follower_needs_only_one_snapshot(string engine)
     {
-        LocalServer leader = await StartAsync(engine, servers: 3);
-        LocalServer slow = _cluster.Servers.First(server => server != leader);
+        await StartAsync(engine, servers: 3);
+        (LocalServer leader, LocalServer[] others) = await _cluster.StabilizeAsync();
+        LocalServer slow = others[0];
         await slow.KillAsync().DefaultTimeout();
         await TestBed.AddAsync(leader, times: 100);
-        await UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
+        await Wait.UntilAsync(() => _cluster.Servers.All(server => server == slow || server.Status.Snapshot.Index.Value >= 60));
         using LeaderHistory elections = new(_cluster);
 
-        using ManualResetEventSlim mayLoad = new();
-        TaskCompletionSource fetched = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _prepare = machine => machine.Restoring = () =>
-        {
-            fetched.TrySetResult();
-            mayLoad.Wait(Wait.Timeout);
-        };
+        using Gate load = new();
+        _prepare = machine => machine.Restoring = load.Pass;
         await slow.StartAsync().DefaultTimeout();
-        await fetched.Task.DefaultTimeout();
+        await load.WhenReachedAsync();
         LogIndex last = await TestBed.AddAsync(leader, times: 100);
-        await UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
-        mayLoad.Set();
-        await UntilAsync(() => slow.Status.Applied >= last);
+        await Wait.UntilAsync(() => _machines[leader.Name].Persisted.Any(index => index >= last));
+        load.Open();
+        await Wait.UntilAsync(() => slow.Status.Applied >= last);
         Assert.InRange(Captures, 1, elections.Leaders.Length);
-        Assert.Equal(200, SumMachine.SumOf(await AskAsync(slow, new QueryRequest(new byte[1], Stale: true))));
+        Assert.Equal(200, await TestBed.SumAsync(slow, stale: true));
         Assert.True(Captures > 1 || _machines[slow.Name].Applied.Count == 100, "the rest has not come from the log");
+    }
+
+    // What a leader knows about the log of a former server at the same address does not keep it from taking a snapshot.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_follower_with_an_empty_directory_gets_the_state(string engine)
+    {
+        _configure = static options => options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = true };
+        await TestBed.AddAsync(await StartAsync(engine, servers: 3), times: 30);
+        (LocalServer leader, LocalServer[] others) = await _cluster.StabilizeAsync();
+        await Wait.UntilAsync(() => leader.Status.Snapshot.Index > LogIndex.Zero);
+        await others[0].KillAsync().DefaultTimeout();
+        Directory.Delete(Path.Combine(_directory.Path, others[0].Name), recursive: true);
+
+        await others[0].StartAsync().DefaultTimeout();
+
+        await _cluster.StabilizeAsync();
+        Assert.Equal(30, await TestBed.SumAsync(others[0], stale: true));
     }
 
     [Theory]
@@ -140,7 +153,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await Archives.ExtractStoredAsync($"state-on-disk-{engine}.tar.gz", _directory.Path);
         await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", "s1");
         LocalServer server = await StartAsync(engine);
-        Assert.Equal(130, await SumAsync(server));
+        Assert.Equal(130, await TestBed.SumAsync(server));
         LogIndex session = new(engine == Engines.Builtin ? 3UL : 5UL);
         ProposeRequest repeated = SumMachine.Add(100) with { Session = new SessionNumber(session, 1, 1) };
         Assert.Equal(100, SumMachine.SumOf(await AskAsync(server, repeated)));
@@ -176,7 +189,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Assert.Equal(fails ? [] : told, Machine.Restores);
         await server.KillAsync().DefaultTimeout();
         await StartAgainAsync(server);
-        Assert.Equal(2, await SumAsync(server));
+        Assert.Equal(2, await TestBed.SumAsync(server));
         Assert.Equal(fails ? told : [], Machine.Restores);
 
         Task<ServerReply> StepAsync(RestoreStep step, ReadOnlyMemory<byte> payload = default) =>
@@ -190,16 +203,16 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         _isInMemory = static _ => true;
         LocalServer server = await StartAsync(engine);
         await AddAsync(server, times: 30);
-        await UntilAsync(() => server.Status.Snapshot.Index > LogIndex.Zero);
+        await Wait.UntilAsync(() => server.Status.Snapshot.Index > LogIndex.Zero);
         await server.StopAsync().DefaultTimeout();
 
         _isInMemory = static _ => false;
         await StartAgainAsync(server);
-        Assert.Equal(30, await SumAsync(server));
+        Assert.Equal(30, await TestBed.SumAsync(server));
         (LogIndex index, RestoreReason reason) = Assert.Single(Machine.Restores);
         Assert.Equal(RestoreReason.Start, reason);
         AssertEachIfAny(Machine.Applied, applied => Assert.True(applied > index));
-        await UntilAsync(() => HasOnlyStub(server));
+        await Wait.UntilAsync(() => HasOnlyStub(server));
         await server.StopAsync().DefaultTimeout();
 
         _isInMemory = static _ => true;
@@ -218,7 +231,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         byte[] old = await File.ReadAllBytesAsync(StateFile);
         await StartAgainAsync(server);
         await AddAsync(server, times: 40);
-        await UntilAsync(() => server.Status.Snapshot.Index.Value >= 20);
+        await Wait.UntilAsync(() => server.Status.Snapshot.Index.Value >= 20);
         await server.StopAsync().DefaultTimeout();
         byte[] good = await File.ReadAllBytesAsync(StateFile);
 
@@ -230,7 +243,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await RequireRefusalAsync(server, "cannot be opened: its checkpoint is corrupt: the checksum");
         await File.WriteAllBytesAsync(StateFile, good);
         await StartAgainAsync(server);
-        Assert.Equal(41, await SumAsync(server));
+        Assert.Equal(41, await TestBed.SumAsync(server));
 
         await server.StopAsync().DefaultTimeout();
         Directory.Delete(Path.Combine(_directory.Path, "s1"), recursive: true);
@@ -251,59 +264,56 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         // This brings the time of waking forward from an hour to the past.
         StoredDirectory.Overwrite(Path.GetDirectoryName(StateFile)!, FileSum.FileName, 0, BitConverter.GetBytes(-1L));
         await StartAgainAsync(server);
-        await Wait.ForAsync(async () => await SumAsync(server) == 1 ? server : null);
+        await Wait.UntilAsync(() => TestBed.SumAsync(server), static sum => sum == 1);
     }
 
     [Fact]
     public async Task A_backup_waits_for_a_slow_copy()
     {
-        using ManualResetEventSlim mayCopy = new();
-        _prepare = machine => machine.Capturing = () => mayCopy.Wait(Wait.Timeout);
+        using Gate copy = new();
+        _prepare = machine => machine.Capturing = copy.Pass;
         _configure = static options =>
         {
             options.RequestTimeout = Duration.Seconds(1);
             options.RpcHoldTimeout = Duration.Seconds(1);
         };
         LocalServer server = await StartAsync(Engines.Builtin);
-        await UntilAsync(() => server.Status.Applied > LogIndex.Zero);
+        await Wait.UntilAsync(() => server.Status.Applied > LogIndex.Zero);
         Task<ServerReply> saving = AskAsync(server, new SaveSnapshotRequest(Stale: true));
         Assert.IsType<ErrorReply>(await AskAsync(server, new QueryRequest(new byte[1], Stale: true)));
-        mayCopy.Set();
+        copy.Open();
         Assert.IsType<SavedPartReply>(await saving);
     }
 
     [Fact]
     public async Task A_follower_waits_for_a_slow_copy()
     {
-        using ManualResetEventSlim mayCopy = new();
-        TaskCompletionSource copying = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        _prepare = machine => machine.Capturing = () =>
-        {
-            copying.TrySetResult();
-            mayCopy.Wait(Wait.Timeout);
-        };
+        using Gate copy = new();
+        _prepare = machine => machine.Capturing = copy.Pass;
         _configure = static options =>
         {
             options.RequestTimeout = Duration.Seconds(1);
             options.RpcHoldTimeout = Duration.Seconds(1);
             options.ElectionTimeout = Duration.Seconds(60);
         };
-        await StartAsync(Engines.Builtin, servers: 2);
-        LocalServer leader = await _cluster.WaitForLeaderAsync().DefaultTimeout();
-        Task<ServerReply> saving;
-        do
+        LocalServer leader = await StartAsync(Engines.Builtin, servers: 2);
+        Task copying = copy.WhenReachedAsync();
+        Task<ServerReply> saving = null!;
+
+        // On a busy machine, the time may be up before the leader has confirmed the read.
+        await Wait.UntilAsync(async () =>
         {
-            // On a busy machine, the time may be up before the leader has confirmed the read.
             saving = AskAsync(_cluster.Servers.First(server => server != leader), new SaveSnapshotRequest(Stale: false));
-        }
-        while (await Task.WhenAny(copying.Task, saving) == saving);
+            return await Task.WhenAny(copying, saving) == copying;
+        });
+        await copying;
 
         for (int timeouts = 0; timeouts < 2; timeouts++)
         {
             Assert.IsType<ErrorReply>(await AskAsync(leader, new QueryRequest(new byte[1], Stale: true)));
         }
 
-        mayCopy.Set();
+        copy.Open();
         Assert.IsType<SavedPartReply>(await saving);
     }
 
@@ -314,11 +324,11 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await AddAsync(server, times: 1);
         Machine.Fails = true;
         await PersistAsync(server);
-        await UntilAsync(() => !server.IsRunning);
+        await Wait.UntilAsync(() => !server.IsRunning);
         Assert.Matches(@"the state machine failed to store its state of index \d+: no space", server.Failure!.Message);
         Assert.Equal(0, Machine.Captures);
         await StartAgainAsync(server);
-        Assert.Equal(1, await SumAsync(server));
+        Assert.Equal(1, await TestBed.SumAsync(server));
     }
 
     // The tools read a directory whose state is on disk, and a recovery finds the members that only the stub still has.
@@ -328,9 +338,10 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     public async Task The_survivor_of_two_is_recovered(string engine)
     {
         LocalServer survivor = await StartAsync(engine, servers: 2);
-        await TestBed.HealthAsync(survivor, static state => state.Voters.Count == 2);
+        await _cluster.StabilizeAsync();
         await TestBed.AddAsync(survivor, times: 100);
-        await UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
+        await Wait.UntilAsync(() => survivor.Status.LogStart.Index.Value >= 60);
+        await _cluster.StabilizeAsync();
         await Task.WhenAll(_cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
 
         string[] directory = ["--data-dir", survivor.Name];
@@ -342,7 +353,7 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         await InProcess.EndAsync(
             0, _directory.Path, null, ["storage", "recover", .. directory, "--peers", survivor.Address.Value, "--yes"]);
         await StartAgainAsync(survivor);
-        Assert.Equal(100, await SumAsync(survivor));
+        Assert.Equal(100, await TestBed.SumAsync(survivor));
     }
 
     // Release 0.5.0 let DotNext delete the pages before the checkpoint, and could crash before it stored a stub. Entry 63 ends
@@ -374,11 +385,11 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
         Assert.Contains("note: entries 31 to 63 are only in the state on disk", text, StringComparison.Ordinal);
         LocalServer server = await StartAsync(Engines.DotNext);
-        Assert.Equal(130 + last - checkpoint, await SumAsync(server));
+        Assert.Equal(130 + last - checkpoint, await TestBed.SumAsync(server));
         await server.StopAsync().DefaultTimeout();
         Assert.Equal((0, false), (files.Read().Notes.Count, files.Read().Contents.IsLogReplaced));
         await StartAgainAsync(server);
-        Assert.Equal(130 + last - checkpoint, await SumAsync(server));
+        Assert.Equal(130 + last - checkpoint, await TestBed.SumAsync(server));
     }
 
     private static Task<ServerReply> AskAsync(LocalServer server, ServerRequest request) =>
@@ -386,9 +397,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
 
     // Saving a snapshot persists the state first.
     private static Task<ServerReply> PersistAsync(LocalServer server) => AskAsync(server, new SaveSnapshotRequest(Stale: false));
-
-    private static async Task<long> SumAsync(LocalServer server) =>
-        SumMachine.SumOf(await AskAsync(server, new QueryRequest(new byte[1])));
 
     // Returns the index of the last command.
     private static async Task<LogIndex> AddAsync(LocalServer server, int times)
@@ -408,8 +416,6 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
     private bool HasOnlyStub(LocalServer server) =>
         new DirectoryInfo(Path.Combine(_directory.Path, server.Name)).GetFiles("*.snap", SearchOption.AllDirectories)
             is [{ Exists: true } file] && file.Length < 512 + FileSum.StateBytes;
-
-    private Task UntilAsync(Func<bool> holds) => Wait.UntilAsync(holds);
 
     // Returns the leader.
     private async Task<LocalServer> StartAsync(string engine, int servers = 1)

@@ -34,8 +34,7 @@ public sealed partial class TypedSnapshotTests
     [Fact]
     public async Task Every_typed_call_rejects_a_result_of_another_type()
     {
-        await using ServerHost host = TestBed.Single(new Shop());
-        await host.StartAsync();
+        await using ServerHost host = await TestBed.StartSingleAsync(new Shop());
         RaftClient raft = new(host);
         await using ClientSession session = await raft.OpenSessionAsync().DefaultTimeout();
         RaftSerializer json = BasketJson.Default;
@@ -52,22 +51,13 @@ public sealed partial class TypedSnapshotTests
         ListeningLogger log = new();
         using LoggerFactory loggers = new([log.AsProvider()]);
         using TempDirectory directory = new();
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            Servers = 1,
-            DataFolder = directory.Path,
-            StateMachine = _ => new Shop(),
-            Loggers = loggers,
-            Configure = options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            1, directory.Path, stateMachine: _ => new Shop(), engine: engine, loggers: loggers, configure: static options =>
             {
-                TestBed.Configure(options);
                 TestBed.NoRequestTimeout(options);
-                options.Engine = Engines.Of(engine);
                 options.SnapshotEntries = 20;
                 options.TrailingEntries = 5;
-            },
-        });
-        await cluster.StartAsync().DefaultTimeout();
+            });
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         RaftClient raft = new(server);
         await using (ClientSession session = await raft.OpenSessionAsync().DefaultTimeout())
@@ -79,22 +69,15 @@ public sealed partial class TypedSnapshotTests
         }
 
         await log.LineWithAsync(outcome);
-        await AssertHealthAsync(server, tally == 0 ? HealthStatus.Healthy : HealthStatus.Degraded);
+        await cluster.StabilizeAsync();
+        HealthCheckResult health = await TestBed.CheckHealthAsync(server.Host!, Wait.Timeout);
+        Assert.Equal(tally == 0 ? HealthStatus.Healthy : HealthStatus.Degraded, health.Status);
         await server.StopAsync().DefaultTimeout();
         await server.StartAsync().DefaultTimeout();
         await cluster.WaitForLeaderAsync().DefaultTimeout();
         Totals totals = await raft.QueryAsync<int, Totals>(0, BasketJson.Default).DefaultTimeout();
         Assert.Equal(new(Writes, Writes * tally), totals);
         return log;
-    }
-
-    // After the first check's request, the iteration that has logged the outcome has also published its status.
-    private static async Task AssertHealthAsync(LocalServer server, HealthStatus expected)
-    {
-        RaftHealthCheck check = new(server.Host!, Wait.Timeout);
-        HealthCheckContext context = new() { Registration = new("raft", check, failureStatus: null, tags: null) };
-        await check.CheckHealthAsync(context);
-        Assert.Equal(expected, (await check.CheckHealthAsync(context)).Status);
     }
 
     internal sealed class Basket

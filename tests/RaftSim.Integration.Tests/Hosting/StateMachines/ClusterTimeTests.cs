@@ -33,15 +33,12 @@ public sealed class ClusterTimeTests
                 last = await SetAsync(old, 3_600_000);
             }
 
-            Assert.Null(await OperatorSnapshot.SaveAsync(old.Servers[0], false, archive, DateTimeOffset.UnixEpoch, default));
+            await new RaftClient(old.Servers[0]).SaveAsync(archive).DefaultTimeout();
         }
 
         using TempDirectory directory = new();
         await using LocalCluster cluster = await StartAsync(engine, 1, directory.Path);
-        await using MemoryStream state = new();
-        archive.Position = 0;
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
-        Assert.Null(await OperatorSnapshot.RestoreAsync(cluster.Servers[0], meta, state, default));
+        await new RaftClient(cluster.Servers[0]).RestoreAsync(archive).DefaultTimeout();
         for (int round = 0; round < 2; round++)
         {
             Alarm next = await SetAsync(cluster, 3_600_000);
@@ -54,24 +51,13 @@ public sealed class ClusterTimeTests
 
     private static async Task<Alarm> SetAsync(LocalCluster cluster, long milliseconds)
     {
-        CommandReply reply = await Wait.ForAsync(async () =>
-            await cluster.Servers[^1].RequestAsync(new ProposeRequest(AlarmMachine.Set(milliseconds))) as CommandReply);
+        CommandReply reply =
+            await TestBed.ReplyAsync<CommandReply>(cluster.Servers[^1], new ProposeRequest(AlarmMachine.Set(milliseconds)));
         Alarm alarm = AlarmMachine.Read(reply.Result);
         Assert.Equal((long)reply.Index.Value, alarm.Index);
         return alarm;
     }
 
-    private static async Task<LocalCluster> StartAsync(string engine, int servers, string? directory, Action<Alarm>? rang = null)
-    {
-        LocalCluster cluster = new(new LocalClusterOptions
-        {
-            Servers = servers,
-            DataFolder = directory,
-            StateMachine = _ => new AlarmMachine(rang),
-            Configure = TestBed.Defaults(engine),
-        });
-        await cluster.StartAsync().DefaultTimeout();
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
-        return cluster;
-    }
+    private static Task<LocalCluster> StartAsync(string engine, int servers, string? directory, Action<Alarm>? rang = null) =>
+        TestBed.StartAsync(servers, directory, stateMachine: _ => new AlarmMachine(rang), engine: engine);
 }

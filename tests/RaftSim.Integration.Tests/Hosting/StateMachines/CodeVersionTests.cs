@@ -14,38 +14,24 @@ public sealed class CodeVersionTests
     {
         using TempDirectory directory = new();
         int lastVersion = 1;
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            Servers = 3,
-            DataFolder = directory.Path,
-            StateMachine = name => new VersionedMachine(name.EndsWith('3') ? lastVersion : 2),
-            Configure = TestBed.Defaults(engine),
-        });
-        TaskCompletionSource<string> fatal = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable watching = cluster.Subscribe((_, raised) =>
-        {
-            if (raised.Kind == ServerEventKind.Fatal)
-            {
-                fatal.TrySetResult(raised.Text);
-            }
-        });
-        await cluster.StartAsync().DefaultTimeout();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: name => new VersionedMachine(name is "s3" ? lastVersion : 2),
+            configure: TestBed.KeepDeadServers, engine: engine);
+        await cluster.StabilizeAsync();
         LocalServer last = cluster.Servers[2];
         ProposeRequest twice = new(VersionedMachine.Twice);
-        ErrorReply refusal = await Wait.ForAsync(async () =>
-            await cluster.Servers[0].RequestAsync(twice) is ErrorReply { Reason: ReasonCode.CommandRefused } error
-                ? error
-                : null);
+        ErrorReply refusal = (ErrorReply)await Wait.UntilAsync(
+            () => cluster.Servers[0].RequestAsync(twice), reply => reply is ErrorReply { Reason: ReasonCode.CommandRefused });
         Assert.EndsWith($"but {last.Name} has version 1: upgrade it first", refusal.Text, StringComparison.Ordinal);
 
         await RestartAsync(2);
-        await Wait.ForAsync(async () => await last.RequestAsync(twice) as CommandReply);
+        await TestBed.ReplyAsync<CommandReply>(last, twice);
 
         await RestartAsync(1);
         Assert.Equal(
             $"{last.Name} has version 1 of the state machine, but the cluster has used version 2: upgrade this server",
-            await fatal.Task.DefaultTimeout());
-        await Wait.ForAsync(async () => await cluster.Servers[0].RequestAsync(twice) as CommandReply);
+            (await Wait.ForEventAsync(static one => one.Event.Kind == ServerEventKind.Fatal)).Event.Text);
+        await TestBed.ReplyAsync<CommandReply>(cluster.Servers[0], twice);
 
         async Task RestartAsync(int version)
         {
@@ -62,9 +48,8 @@ public sealed class CodeVersionTests
     public async Task An_archive_requires_the_version_that_it_has_used()
     {
         await using MemoryStream archive = new();
-        await using (ServerHost source = TestBed.Single(new VersionedMachine(2)))
+        await using (ServerHost source = await TestBed.StartSingleAsync(new VersionedMachine(2)))
         {
-            await source.StartAsync();
             await using ClientSession session = await new RaftClient(source).OpenSessionAsync().DefaultTimeout();
             await session.ApplyAsync(VersionedMachine.Twice).DefaultTimeout();
             Assert.Null(await OperatorSnapshot.SaveAsync(source, false, archive, DateTimeOffset.UnixEpoch, default));
@@ -75,8 +60,7 @@ public sealed class CodeVersionTests
 
         async Task<ErrorReply?> RestoreAsync(int version)
         {
-            await using ServerHost target = TestBed.Single(new VersionedMachine(version));
-            await target.StartAsync();
+            await using ServerHost target = await TestBed.StartSingleAsync(new VersionedMachine(version));
             await using ClientSession session = await new RaftClient(target).OpenSessionAsync().DefaultTimeout();
             await using MemoryStream state = new();
             archive.Position = 0;

@@ -13,23 +13,16 @@ public sealed class CommandValidationTests
     [ClassData(typeof(Engines))]
     public async Task A_malformed_command_is_refused_on_every_way(string engine)
     {
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            Servers = 3,
-            StateMachine = _ => new Numbers(),
-            Configure = TestBed.Defaults(engine),
-        });
-        await cluster.StartAsync().DefaultTimeout();
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new Numbers(), engine: engine);
+        await cluster.StabilizeAsync();
         await using GrpcPort port = await GrpcPort.StartAsync(cluster.Servers[0]);
         byte[] malformed = Encoding.UTF8.GetBytes(new string('x', 100_000));
         foreach (IOperator server in (IOperator[])[.. cluster.Servers, port.Remote])
         {
             await using ClientSession session = await ClientSession.OpenAsync([server]).DefaultTimeout();
-            ErrorReply plain = await Wait.ForAsync(async () =>
-                await server.RequestAsync(new ProposeRequest(malformed)) is ErrorReply { Kind: ServerErrorKind.Refused } error
-                    ? error
-                    : null);
+            ErrorReply plain = (ErrorReply)await Wait.UntilAsync(
+                () => server.RequestAsync(new ProposeRequest(malformed)),
+                static reply => reply is ErrorReply { Kind: ServerErrorKind.Refused });
             ErrorReply inSession = Assert.IsType<ErrorReply>(await session.ProposeAsync(malformed).DefaultTimeout());
             Assert.Equal(ReasonCode.CommandRefused, plain.Reason);
             AssertEach([plain, inSession], error =>

@@ -14,48 +14,30 @@ public sealed class DivergenceTests
     {
         using TempDirectory directory = new();
         ConcurrentDictionary<string, DivergingMachine> machines = new(StringComparer.Ordinal);
-        await using LocalCluster cluster = new(new LocalClusterOptions
-        {
-            DataFolder = directory.Path,
-            StateMachine = name => machines[name] = new DivergingMachine(hasChecksum: true),
-            Configure = options =>
-            {
-                TestBed.Defaults(engine)(options);
-                options.AutopilotStateInterval = Duration.Milliseconds(100);
-            },
-        });
-        await cluster.StartAsync().DefaultTimeout();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, directory.Path, null, name => machines[name] = new(hasChecksum: true), TestBed.KeepDeadServers, engine);
         LocalServer right = cluster.Servers[0];
         LocalServer wrong = cluster.Servers[2];
-        await Wait.ForAsync(async () => await right.RequestAsync(new ProposeRequest(default)) as CommandReply);
+        await TestBed.ReplyAsync<CommandReply>(right, new ProposeRequest(default));
+        await cluster.StabilizeAsync();
 
         machines[wrong.Name].Drift();
-        Assert.StartsWith(wrong.Name, (await UntilDifferingAsync(1))[0], StringComparison.Ordinal);
+        EventCode diverged = new(EventAction.JudgeHealth, EventPhase.Failed, ReasonCode.StateDiffers);
+        await Wait.ForEventAsync(one => one.Event.Code == diverged);
+        AssertEach(
+            TestReport.Current.Events.Where(one => one.Event.Code == diverged),
+            one => Assert.Equal(wrong.Status.Id, one.Event.Subject));
         HealthCheckResult health = await CheckAsync(wrong);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains("differs from that of the majority", health.Description, StringComparison.Ordinal);
         Assert.Equal(HealthStatus.Healthy, (await CheckAsync(right)).Status);
 
-        await using MemoryStream archive = new(), state = new();
-        Assert.Null(await OperatorSnapshot.SaveAsync(right, true, archive, DateTimeOffset.UnixEpoch, default));
-        archive.Position = 0;
-        ArchiveMeta meta = await SnapshotArchive.ReadAsync(archive, state, default);
-        Assert.Null(await OperatorSnapshot.RestoreAsync(right, meta, state, default));
-        await UntilDifferingAsync(0);
-        await Wait.ForAsync(async () => (await CheckAsync(wrong)).Status == HealthStatus.Healthy ? wrong : null);
-
-        Task<string[]> UntilDifferingAsync(int count) => Wait.ForAsync(async () =>
-            await right.RequestAsync(new GetAutopilotExplanationRequest()) is AutopilotExplanationReply reply
-            && reply.Explanation.Servers.Count == 3
-            && reply.Explanation.Servers.Where(server => server.HealthReason.Contains("differs", StringComparison.Ordinal))
-                .Select(server => server.Name).ToArray() is var names && names.Length == count
-                ? names
-                : null);
+        await using MemoryStream archive = new();
+        await new RaftClient(right).SaveAsync(archive, stale: true).DefaultTimeout();
+        await new RaftClient(right).RestoreAsync(archive).DefaultTimeout();
+        await cluster.StabilizeAsync();
+        await Wait.UntilAsync(() => CheckAsync(wrong), static result => result.Status == HealthStatus.Healthy);
     }
 
-    private static Task<HealthCheckResult> CheckAsync(LocalServer server)
-    {
-        RaftHealthCheck check = new(server.Host!, Wait.Timeout);
-        return check.CheckHealthAsync(new() { Registration = new("raft", check, HealthStatus.Unhealthy, []) });
-    }
+    private static Task<HealthCheckResult> CheckAsync(LocalServer server) => TestBed.CheckHealthAsync(server.Host!, Wait.Timeout);
 }

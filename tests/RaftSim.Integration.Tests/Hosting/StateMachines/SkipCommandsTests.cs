@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Threading.Channels;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Runtime;
@@ -71,26 +70,17 @@ public sealed class SkipCommandsTests
     [Fact]
     public async Task A_wrong_value_changes_nothing()
     {
-        await using ServerHost server = TestBed.Single(new SumMachine(), options => options.SkipCommands = "5-00000000");
-        Channel<string> lines = Channel.CreateUnbounded<string>();
-        using IDisposable watching = server.Subscribe(raised =>
-        {
-            if (raised.Kind == ServerEventKind.Refused)
-            {
-                lines.Writer.TryWrite(raised.Text);
-            }
-        });
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server =
+            await TestBed.StartSingleAsync(new SumMachine(), options => options.SkipCommands = "5-00000000");
         for (int i = 1; i <= 6; i++)
         {
             Assert.Equal(i, SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(1)).DefaultTimeout()));
         }
 
         await server.StopAsync().DefaultTimeout();
-        lines.Writer.Complete();
         Assert.Equal(
             ["SkipCommands=5-00000000 has no effect: s1 has no such entry to apply"],
-            await lines.Reader.ReadAllAsync().ToArrayAsync());
+            TestReport.Current.Events.Where(one => one.Event.Kind == ServerEventKind.Refused).Select(one => one.Event.Text));
     }
 
     [Fact]
@@ -101,7 +91,7 @@ public sealed class SkipCommandsTests
             .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13))
             .AddRaftServer(settings.GetSection("Shop:Raft"), TestBed.Configure, exitOnUncaughtFailure: false)
             .BuildServiceProvider();
-        ServerHost server = services.GetRequiredService<ServerHost>();
+        ServerHost server = TestReport.Current.Add(services.GetRequiredService<ServerHost>());
         await server.StartAsync().DefaultTimeout();
         await server.RequestAsync(new ProposeRequest(_fatal)).DefaultTimeout();
         ServerFailedException failure =
@@ -110,8 +100,8 @@ public sealed class SkipCommandsTests
     }
 
     // Starts every server that has stopped with the value from the error.
-    private static Task<LocalCluster> FollowErrorsAsync(LocalCluster cluster, Func<bool> isDone) =>
-        Wait.ForAsync(async () =>
+    private static Task FollowErrorsAsync(LocalCluster cluster, Func<bool> isDone) =>
+        Wait.UntilAsync(async () =>
         {
             if (cluster.Completion.Exception?.InnerException is { } failure)
             {
@@ -122,16 +112,14 @@ public sealed class SkipCommandsTests
                 }
             }
 
-            return isDone() ? cluster : null;
+            return isDone();
         });
 
     private static async Task RequireSumAsync(LocalCluster cluster, long sum)
     {
         foreach (LocalServer server in cluster.Servers)
         {
-            QueryReply reply = await Wait.ForAsync(
-                async () => await server.RequestAsync(new QueryRequest("?"u8.ToArray())) as QueryReply);
-            Assert.Equal(sum, SumMachine.SumOf(reply));
+            Assert.Equal(sum, await TestBed.SumAsync(server));
         }
     }
 

@@ -18,23 +18,10 @@ public sealed class WallClockTests
         {
             OnApply = (entry, _) => last = DateTimeOffset.UnixEpoch.AddTicks(entry.Time.UnixNanos / 100),
         };
-        RaftServerOptions options = new() { Name = "s1", Address = new ServerAddress("s1:1") };
-        TestBed.Configure(options);
-        LoopbackHub hub = new();
-        options.Transport = received => hub.Connect(options.Address, received);
-        await using ServerHost server = new(options, machine, clock);
-        TaskCompletionSource healthChecked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable subscription = server.Subscribe(raised =>
-        {
-            if (raised.Code.Action == EventAction.JudgeHealth)
-            {
-                healthChecked.TrySetResult();
-            }
-        });
-        await server.StartAsync().DefaultTimeout();
+        await using ServerHost server = await TestBed.StartSingleAsync(machine, options => options.SystemTime = clock);
         await ProposeAsync(server);
         Assert.Equal(1970, last.Year);
-        await healthChecked.Task.DefaultTimeout();
+        await Wait.ForEventAsync(static one => one.Event.Code.Action == EventAction.JudgeHealth);
 
         clock.Start = _right;
         await ProposeAsync(server);
@@ -42,8 +29,7 @@ public sealed class WallClockTests
         AutopilotHealthReply health = Assert.IsType<AutopilotHealthReply>(
             await server.RequestAsync(new GetAutopilotHealthRequest()).DefaultTimeout());
         WallTime since = health.State!.Servers[0].Health.StableSince;
-        Assert.InRange(
-            DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + Wait.Timeout);
+        Assert.InRange(DateTimeOffset.UnixEpoch.AddTicks(since.UnixNanos / 100), _right, _right + Wait.Timeout);
     }
 
     private static async Task ProposeAsync(ServerHost server) => Assert.IsType<CommandReply>(
