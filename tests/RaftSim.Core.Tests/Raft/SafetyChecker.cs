@@ -12,12 +12,7 @@ internal sealed class SafetyChecker(TestCluster cluster)
     private readonly SortedDictionary<ulong, ServerId> _leaders = [];
     private readonly SortedDictionary<(ServerId Voter, ulong Term), ServerId> _votes = [];
     private readonly SortedDictionary<(ulong Term, ulong Index), (Term Before, byte[] Payload)> _entries = [];
-    private readonly SortedDictionary<ServerId, (TestServer Server, RaftNode Node, RaftStatus Status, int Committed)> _last = [];
-    private ulong _highestCommit;
-
-    public int LeadersElected => _leaders.Count;
-
-    public ulong HighestCommit => _highestCommit;
+    private readonly SortedDictionary<ServerId, (RaftNode Node, RaftStatus Status, int Committed)> _last = [];
 
     /// <summary>Checks all servers. Call this after every event.</summary>
     public void Check()
@@ -41,7 +36,7 @@ internal sealed class SafetyChecker(TestCluster cluster)
             CheckElectionSafety(server, now, isNew || before.Status.Role != RaftRole.Leader);
             CheckLogMatching(server, isNew || changes.HasFlag(RaftChanges.Truncated) ? LogIndex.Zero : before.Status.LastIndex);
             CheckCommits(server, now, isNew ? LogIndex.Zero : before.Status.Commit, isNew ? 0 : before.Committed);
-            _last[server.Id] = (server, server.Node, now, server.Committed.Count);
+            _last[server.Id] = (server.Node, now, server.Committed.Count);
         }
     }
 
@@ -143,11 +138,7 @@ internal sealed class SafetyChecker(TestCluster cluster)
         for (LogIndex i = LogIndex.Max(from, now.LogStart.Index).Next; i <= now.Commit; i = i.Next)
         {
             LogEntry entry = server.Node.EntryAt(i);
-            if (_committed.TryAdd(i.Value, (entry.Term, entry.Payload.ToArray())))
-            {
-                _highestCommit = Math.Max(_highestCommit, i.Value);
-            }
-
+            _committed.TryAdd(i.Value, (entry.Term, entry.Payload.ToArray()));
             Assert.True(_committed[i.Value].Term == entry.Term, $"{server.Id} commits another entry {i}");
         }
 

@@ -73,6 +73,20 @@ internal static class SingleServer
         return server;
     }
 
+    /// <summary>Creates a leader of term 2 that has committed its first entry, and discards its messages.</summary>
+    public static TestServer ReadyLeader(int voters = 3, Func<RaftOptions, RaftOptions>? configure = null)
+    {
+        TestServer server = Leader(voters, configure: configure);
+        for (int i = 2; i <= (voters / 2) + 1; i++)
+        {
+            server.Step(AppendReply(i, 2, 2));
+        }
+
+        Assert.True(server.Status.HasCommittedThisTerm);
+        server.TakeSent();
+        return server;
+    }
+
     public static LogEntry Entry(ulong index, ulong term) =>
         new(new LogIndex(index), new Term(term), EntryKind.Command, new byte[] { (byte)index, (byte)term });
 

@@ -179,16 +179,7 @@ public sealed class FullDiskTests
         _log.Complete(completion);
     }
 
-    private List<WriteAheadLogEvent> Events()
-    {
-        List<WriteAheadLogEvent> events = [];
-        while (_log.TryTakeEvent(out WriteAheadLogEvent happened))
-        {
-            events.Add(happened);
-        }
-
-        return events;
-    }
+    private List<WriteAheadLogEvent> Events() => StoredLogs.Drain(_memory, _log);
 
     private sealed class QueueingDisk(Queue<DiskOp> operations) : IDisk
     {

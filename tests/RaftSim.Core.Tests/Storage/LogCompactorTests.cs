@@ -59,7 +59,7 @@ public sealed class LogCompactorTests
 
         Assert.Equal(WriteAheadLogEventKind.Failed, happened.Kind);
         Assert.Equal(before, FilesOf(_disk.Inner).Length);
-        Assert.Equal(12UL, Indexes(Recovered())[^1]);
+        Assert.Equal(12UL, Indexes(Recovered(_disk.Inner))[^1]);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class LogCompactorTests
         log.Release(new(9));
         Run(log);
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.InRange(state.LogStart.Index.Value, 4UL, 9UL);
         Assert.Equal(new Term(2), state.LogStart.Term);
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
@@ -88,7 +88,7 @@ public sealed class LogCompactorTests
         log.Release(new(22));
         Assert.Empty(Run(log));
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.InRange(state.LogStart.Index.Value, 19UL, 22UL);
         Assert.Equal(24UL, Indexes(state)[^1]);
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
@@ -106,7 +106,7 @@ public sealed class LogCompactorTests
 
         Assert.Empty(_disk.Operations);
         Append(log, 13, 13);
-        Assert.Equal(13UL, Indexes(Recovered())[^1]);
+        Assert.Equal(13UL, Indexes(Recovered(_disk.Inner))[^1]);
     }
 
     [Theory]
@@ -120,11 +120,11 @@ public sealed class LogCompactorTests
         log.Flush();
         Assert.Equal([new(WriteAheadLogEventKind.Durable, _sequence)], Run(log));
         Append(log, 101, 100 + (ulong)more);
-        Same(new(new(100), new(4)), more, Recovered());
+        Same(new(new(100), new(4)), more, Recovered(_disk.Inner));
 
         log.Release(new(100));
         Run(log);
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Same(new(new(100), new(4)), more, state);
         Assert.Equal((_cluster, _voted), (state.Cluster, state.HardState));
     }
@@ -140,7 +140,7 @@ public sealed class LogCompactorTests
         log.Flush();
         Run(log);
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.Equal((new LogPosition(new(100), new(4)), new Term(9)), (state.LogStart, state.HardState.Term));
         Assert.Equal([101UL, 102], Indexes(state));
     }
@@ -155,13 +155,14 @@ public sealed class LogCompactorTests
         log.Append(new(++_sequence, null, null, null, StoredLogs.Entries(7, 3, "g")));
         log.Flush();
         Run(log);
-        Assert.Equal((new LogPosition(default, default), 7), (Recovered().LogStart, Recovered().Entries.Count));
+        RecoveredState whole = Recovered(_disk.Inner);
+        Assert.Equal((new LogPosition(default, default), 7), (whole.LogStart, whole.Entries.Count));
 
         // The last segment begins after index 9 or later: the others go only when a snapshot covers that much.
         log.Release(new(12));
         Run(log);
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.Equal(new LogPosition(new(5), new(3)), state.LogStart);
         Assert.Equal([6UL, 7], Indexes(state));
         Assert.Equal("f", System.Text.Encoding.UTF8.GetString(state.Entries[0].Payload.Span));
@@ -187,7 +188,7 @@ public sealed class LogCompactorTests
         log.Release(new(snapshot));
         Run(log);
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.InRange(state.LogStart.Index.Value, 0UL, snapshot);
         Assert.Equal(12UL, Indexes(state)[^1]);
     }
@@ -202,14 +203,14 @@ public sealed class LogCompactorTests
         log.Release(new(12));
         Run(log);
 
-        RecoveredState state = Recovered();
+        RecoveredState state = Recovered(_disk.Inner);
         Assert.Equal(new LogIndex(4), state.LogStart.Index);
         Assert.Empty(state.Entries);
         log = Opened();
         log.Append(new(++_sequence, null, null, null, StoredLogs.Entries(5, 4, "a", "b")));
         log.Flush();
         Run(log);
-        Assert.Equal([6UL], Indexes(Recovered()));
+        Assert.Equal([6UL], Indexes(Recovered(_disk.Inner)));
     }
 
     // Server and reader refuse a snapshot without a log, because this server's term and vote are lost.
@@ -239,12 +240,7 @@ public sealed class LogCompactorTests
             StoredLogs.Start(_disk.Inner).Refusal);
     }
 
-    private static ulong StartOf(MemoryDisk disk)
-    {
-        (RecoveredState? state, string refusal) = StoredLogs.Start(disk);
-        Assert.True(state is not null, refusal);
-        return state.LogStart.Index.Value;
-    }
+    private static ulong StartOf(MemoryDisk disk) => Recovered(disk).LogStart.Index.Value;
 
     private static FileId[] FilesOf(MemoryDisk disk) =>
         [.. SnapshotRig.ListOf(disk).Where(file => file.ToString().EndsWith(".seg", StringComparison.Ordinal))];
@@ -289,28 +285,14 @@ public sealed class LogCompactorTests
         return log;
     }
 
-    private RecoveredState Recovered()
+    private static RecoveredState Recovered(MemoryDisk disk)
     {
-        (RecoveredState? state, string refusal) = StoredLogs.Start(_disk.Inner);
+        (RecoveredState? state, string refusal) = StoredLogs.Start(disk);
         Assert.True(state is not null, refusal);
         return state;
     }
 
-    private List<WriteAheadLogEvent> Run(WriteAheadLog log)
-    {
-        while (_disk.Inner.TryTakeCompletion(out DiskCompletion completion))
-        {
-            log.Complete(completion);
-        }
-
-        List<WriteAheadLogEvent> events = [];
-        while (log.TryTakeEvent(out WriteAheadLogEvent happened))
-        {
-            events.Add(happened);
-        }
-
-        return events;
-    }
+    private List<WriteAheadLogEvent> Run(WriteAheadLog log) => StoredLogs.Drain(_disk.Inner, log);
 
     private sealed class RecordingDisk : IDisk
     {

@@ -155,10 +155,8 @@ public sealed class LogPagingTests
 
     private WriteAheadLog Open()
     {
-        WriteAheadLog log = new(_disk, new WriteAheadLogOptions
+        WriteAheadLog log = new(_disk, StoredLogs.Options with
         {
-            NewId = new("s1"),
-            NewDisk = new(1, 1),
             SegmentBytes = 4 << 10,
             Paging = new LogPaging(_budget, static (kind, _) => kind == EntryKind.Configuration),
         });
@@ -167,28 +165,7 @@ public sealed class LogPagingTests
         return log;
     }
 
-    private List<WriteAheadLogEvent> Drain(WriteAheadLog log)
-    {
-        while (_disk.TryTakeCompletion(out DiskCompletion completion))
-        {
-            log.Complete(completion);
-        }
+    private List<WriteAheadLogEvent> Drain(WriteAheadLog log) => StoredLogs.Drain(_disk, log);
 
-        List<WriteAheadLogEvent> events = [];
-        while (log.TryTakeEvent(out WriteAheadLogEvent raised))
-        {
-            events.Add(raised);
-        }
-
-        return events;
-    }
-
-    private void Flip(int offset)
-    {
-        byte[] one = new byte[1];
-        _disk.Submit(new(0, DiskOpKind.Read, LogFormat.NameOf(1), Offset: offset, Buffer: one));
-        one[0] ^= 4;
-        _disk.Submit(new(0, DiskOpKind.Write, LogFormat.NameOf(1), Offset: offset, Data: one));
-        Assert.True(_disk.TryTakeCompletion(out _) && _disk.TryTakeCompletion(out _));
-    }
+    private void Flip(int offset) => StoredLogs.Flip(_disk, LogFormat.NameOf(1).Name, offset, bit: 2);
 }

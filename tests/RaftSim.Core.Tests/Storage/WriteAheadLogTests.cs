@@ -106,11 +106,7 @@ public sealed class WriteAheadLogTests
     private static WriteAheadLogOptions Options => new() { NewId = S1, NewDisk = D1 };
 
     private static ReadOnlyMemory<ReadOnlyMemory<LogEntry>> Entries(ulong first, params string[] texts) =>
-        new ReadOnlyMemory<LogEntry>[]
-        {
-            texts.Select((text, i) => new LogEntry(
-                new(first + (ulong)i), new(1), EntryKind.Command, System.Text.Encoding.UTF8.GetBytes(text))).ToArray(),
-        };
+        StoredLogs.Entries(first, term: 1, texts);
 
     private static ReadOnlyMemory<ReadOnlyMemory<LogEntry>> Slices(params ReadOnlyMemory<ReadOnlyMemory<LogEntry>>[] parts) =>
         parts.SelectMany(part => part.ToArray()).ToArray();

@@ -137,19 +137,22 @@ public sealed class Section5Tests
 
     // Installing a snapshot deletes the entries that contradict it and keeps those that continue it. §5.2.
     [Theory]
-    [InlineData(4, 2, 5)]
-    [InlineData(4, 3, 4)]
-    [InlineData(9, 3, 9)]
-    public void An_installed_snapshot_replaces_what_contradicts_it(ulong index, ulong term, ulong lastIndex)
+    [InlineData(4, 2, 5, false)]
+    [InlineData(4, 3, 4, true)]
+    [InlineData(9, 3, 9, false)]
+    public void An_installed_snapshot_replaces_what_contradicts_it(ulong index, ulong term, ulong lastIndex, bool truncates)
     {
         TestServer server = SingleServer.Follower();
         server.Step(SingleServer.Append(from: 2, term: 2, index: 1, logTerm: 1, commit: 2, terms: [2, 2, 2, 2]));
         server.Flush();
         server.Step(SingleServer.Heartbeat(3, 3));
         server.Flush();
+        server.Node.TakeChanges();
 
         server.Install(Snapshot(index, term), []);
 
+        RaftChanges changes = server.Node.TakeChanges();
+        Assert.Equal((true, truncates), (changes.HasFlag(RaftChanges.Commit), changes.HasFlag(RaftChanges.Truncated)));
         Assert.Equal(lastIndex, server.Status.LastIndex.Value);
         Assert.Equal(index, server.Status.Commit.Value);
         Assert.Equal(new LogPosition(new LogIndex(index), new Term(term)), server.Status.Snapshot);

@@ -10,7 +10,7 @@ public sealed class Section6_4Tests
     [Fact]
     public void A_read_waits_for_a_majority()
     {
-        TestServer leader = ReadyLeader(voters: 5);
+        TestServer leader = SingleServer.ReadyLeader(voters: 5);
         Assert.Equal(ProposeResult.Accepted, Read(leader, 7));
         RaftMessage[] sent = leader.TakeSent();
         Assert.Equal(4, sent.Count(m => m.Kind == RaftMessageKind.Heartbeat));
@@ -27,7 +27,7 @@ public sealed class Section6_4Tests
     [Fact]
     public void An_earlier_heartbeat_confirms_nothing()
     {
-        TestServer leader = ReadyLeader();
+        TestServer leader = SingleServer.ReadyLeader();
         Read(leader, 1);
         ulong first = leader.TakeSent()[0].Round;
         Read(leader, 2);
@@ -76,7 +76,7 @@ public sealed class Section6_4Tests
     [Fact]
     public void A_read_shows_what_was_committed_when_it_was_asked_for()
     {
-        TestServer leader = ReadyLeader();
+        TestServer leader = SingleServer.ReadyLeader();
         LogIndex commit = leader.Status.Commit;
         Read(leader, 1);
         ulong round = leader.TakeSent()[0].Round;
@@ -94,7 +94,7 @@ public sealed class Section6_4Tests
     [Fact]
     public void A_leader_that_was_replaced_answers_nothing()
     {
-        TestServer leader = ReadyLeader();
+        TestServer leader = SingleServer.ReadyLeader();
         Read(leader, 1);
         ulong round = leader.TakeSent()[0].Round;
         leader.Step(SingleServer.Heartbeat(2, 3));
@@ -178,7 +178,7 @@ public sealed class Section6_4Tests
     [InlineData(3, 2, false, false)]
     public void A_request_of_a_voter_confirms_its_own_reads(int voters, int sender, bool hasCommitted, bool isConfirmed)
     {
-        TestServer leader = hasCommitted ? ReadyLeader(voters) : SingleServer.Leader(voters);
+        TestServer leader = hasCommitted ? SingleServer.ReadyLeader(voters) : SingleServer.Leader(voters);
         Read(leader, 1);
 
         leader.Node.RequestReadFor(TestCluster.Id(sender), 2, leader.Now);
@@ -189,7 +189,7 @@ public sealed class Section6_4Tests
 
     private static TestServer LeaderAfterRound()
     {
-        TestServer leader = ReadyLeader(voters: 5);
+        TestServer leader = SingleServer.ReadyLeader(voters: 5);
         Read(leader, 1);
         ulong round = leader.TakeSent()[0].Round;
         foreach (int server in (int[])[5, 3, 2, 4])
@@ -203,19 +203,6 @@ public sealed class Section6_4Tests
 
     private static RaftMessage[] Heartbeats(TestServer leader) =>
         [.. leader.TakeSent().Where(m => m.Kind == RaftMessageKind.Heartbeat)];
-
-    private static TestServer ReadyLeader(int voters = 3)
-    {
-        TestServer leader = SingleServer.Leader(voters);
-        for (int i = 2; i <= (voters / 2) + 1; i++)
-        {
-            leader.Step(SingleServer.AppendReply(i, 2, 2));
-        }
-
-        Assert.True(leader.Status.HasCommittedThisTerm);
-        leader.TakeSent();
-        return leader;
-    }
 
     private static ProposeResult Read(TestServer server, ulong context)
     {

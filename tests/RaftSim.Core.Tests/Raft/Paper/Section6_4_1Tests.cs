@@ -287,18 +287,8 @@ public sealed class Section6_4_1Tests
     private static RaftOptions WithLeases(RaftOptions options) =>
         options with { ReadLease = true, ClockDriftPpmMax = DriftPpm };
 
-    private static TestServer ReadyLeader(int voters = 3, int driftPpm = DriftPpm)
-    {
-        TestServer leader = SingleServer.Leader(voters, configure: o => WithLeases(o) with { ClockDriftPpmMax = driftPpm });
-        for (int i = 2; i <= (voters / 2) + 1; i++)
-        {
-            leader.Step(SingleServer.AppendReply(i, 2, 2));
-        }
-
-        Assert.True(leader.Status.HasCommittedThisTerm);
-        leader.TakeSent();
-        return leader;
-    }
+    private static TestServer ReadyLeader(int voters = 3, int driftPpm = DriftPpm) =>
+        SingleServer.ReadyLeader(voters, o => WithLeases(o) with { ClockDriftPpmMax = driftPpm });
 
     // Sends the regular heartbeats and returns the number of their round.
     private static ulong SendHeartbeats(TestServer leader)
