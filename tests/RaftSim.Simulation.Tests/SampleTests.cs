@@ -17,10 +17,10 @@ public sealed class SampleTests
     public void A_first_script_runs()
     {
         SimWorld world = new(seed: 42);
-        world.RunUntil(() => world.Leader is not null, limit: Duration.Seconds(10));
+        Assert.True(world.RunUntil(() => world.Leader is not null, limit: Duration.Seconds(10)));
         int leader = world.Leader!.Value;
         SimRequest write = world.Propose(leader, "hello"u8.ToArray());
-        world.RunUntil(() => write.IsOver, limit: Duration.Seconds(1));
+        Assert.True(world.RunUntil(() => write.IsOver, limit: Duration.Seconds(1)));
         world.Crash(leader);
         world.RunFor(Duration.Seconds(10));
         Assert.NotEqual(leader, world.Leader);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using RaftSim.Server;
+using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
@@ -51,7 +52,7 @@ public sealed class AddedMachineAdapterTests
         LogIndex before = world.Committed;
         for (int server = 0; server < 2; server++)
         {
-            Assert.Equal(Refusal, Assert.IsType<ErrorReply>(Ask(world, server, _add)).Text);
+            Assert.Equal(Refusal, world.Ask<ErrorReply>(server, _add).Text);
             Assert.Equal(Added.First, Read(world, server));
         }
 
@@ -59,7 +60,7 @@ public sealed class AddedMachineAdapterTests
         Assert.Equal(before, world.Committed);
         world.UpgradeStateMachine(2);
         world.RunFor(Duration.Seconds(5));
-        Assert.IsType<CommandReply>(Ask(world, 2, _add));
+        world.Ask<CommandReply>(2, _add);
         Assert.Equal(Added.First + 1, Read(world, 0));
     }
 
@@ -73,7 +74,7 @@ public sealed class AddedMachineAdapterTests
         world.Trace = trace;
         for (int i = 0; i < 40; i++)
         {
-            Assert.True(Assert.IsType<CommandReply>(Ask(world, 2, _add)).Result.IsEmpty);
+            Assert.True(world.Ask<CommandReply>(2, _add).Result.IsEmpty);
         }
 
         Lead(world, leader);
@@ -92,7 +93,7 @@ public sealed class AddedMachineAdapterTests
         SimWorld world = Start(upgraded: 3, leader: 0);
         SavedPartReply empty = Save(world);
         Assert.Equal("no state machine", empty.StateMachine);
-        Assert.IsType<CommandReply>(Ask(world, 0, _add));
+        world.Ask<CommandReply>(0, _add);
         SavedPartReply full = Save(world);
         Assert.Equal("Added", full.StateMachine);
 
@@ -118,7 +119,7 @@ public sealed class AddedMachineAdapterTests
         Assert.True(world.IsUp(2));
         world.UpgradeStateMachine(2);
         world.RunFor(Duration.Seconds(5));
-        Assert.IsType<CommandReply>(Ask(world, 0, _add));
+        world.Ask<CommandReply>(0, _add);
         world.DowngradeStateMachine(2);
         world.RunFor(Duration.Seconds(5));
         Assert.False(world.IsUp(2));
@@ -146,34 +147,28 @@ public sealed class AddedMachineAdapterTests
 
     private static void Lead(SimWorld world, int leader)
     {
-        Ask(world, 0, new TransferLeadershipRequest(world.Status(leader).Self.Value, null));
+        world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(world.Status(leader).Self.Value, null));
         world.RunFor(Duration.Seconds(2));
         Assert.Equal(leader, world.Leader);
     }
 
     private static long Read(SimWorld world, int server) =>
-        BitConverter.ToInt64(Assert.IsType<QueryReply>(Ask(world, server, new QueryRequest(new byte[1]))).Result.Span);
+        BitConverter.ToInt64(world.Ask<QueryReply>(server, new QueryRequest(new byte[1])).Result.Span);
 
     private static SavedPartReply Save(SimWorld world) =>
-        Assert.IsType<SavedPartReply>(Ask(world, 0, new SaveSnapshotRequest(Stale: false)));
+        world.Ask<SavedPartReply>(0, new SaveSnapshotRequest(Stale: false));
 
     // Returns the reply to the last step that was sent.
-    private static ServerReply? Restore(SimWorld world, SavedPartReply saved)
+    private static ServerReply Restore(SimWorld world, SavedPartReply saved)
     {
-        ServerReply? reply = Step(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine));
+        ServerReply reply = Step(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine));
         LogIndex name = (reply as CommandReply)?.Index ?? default;
         reply = reply is CommandReply ? Step(new(RestoreVerb.Write, name), saved.Content) : reply;
         reply = reply is CommandReply ? Step(new(RestoreVerb.Verify, name, 1), default) : reply;
         return reply is CommandReply ? Step(new(RestoreVerb.Commit, name, 1), default) : reply;
 
-        ServerReply? Step(RestoreStep step, ReadOnlyMemory<byte> part) => Ask(world, 0, new RestoreSnapshotRequest(step, part));
-    }
-
-    private static ServerReply? Ask(SimWorld world, int server, ServerRequest request)
-    {
-        SimRequest asked = world.Request(server, request);
-        world.RunUntil(() => asked.IsOver, Duration.Seconds(20));
-        return asked.Reply;
+        ServerReply Step(RestoreStep step, ReadOnlyMemory<byte> part) =>
+            world.Ask<ServerReply>(0, new RestoreSnapshotRequest(step, part));
     }
 
     // A counter that cannot load an empty snapshot, and wants to be woken until it has counted.

@@ -30,7 +30,7 @@ public sealed class ChecksumTests
         }
 
         Assert.Equal([wrong], Reported(world));
-        Assert.NotEqual(wrong, world.Leader);
+        Assert.NotEqual(wrong, Assert.NotNull(world.Leader));
         Assert.Equal(before + (isBusy ? 60UL : 0) + (isLeader ? 1UL : 0), world.Committed);
         Assert.False(world.Node(wrong).Divergence.IsTie);
         Assert.Equal((false, 0, 3), (State(world).Healthy, State(world).FailureTolerance, State(world).Voters.Count));

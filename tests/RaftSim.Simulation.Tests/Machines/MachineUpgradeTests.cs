@@ -1,4 +1,5 @@
 using RaftSim.Server;
+using RaftSim.Simulation.Tests.Worlds;
 
 namespace RaftSim.Simulation.Tests.Machines;
 
@@ -57,26 +58,26 @@ public sealed class MachineUpgradeTests
     public void A_command_waits_for_the_last_server(int leader)
     {
         SimWorld world = Start(_twoVersions, upgraded: 2);
-        Ask(world, 0, new TransferLeadershipRequest(world.Status(leader).Self.Value, null));
+        world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(world.Status(leader).Self.Value, null));
         world.RunFor(Duration.Seconds(2));
         Assert.Equal(leader, world.Leader);
-        LogIndex session = Assert.IsType<SessionReply>(Ask(world, 0, new OpenSessionRequest(Duration.Seconds(60)))).Session;
+        LogIndex session = world.Ask<SessionReply>(0, new OpenSessionRequest(Duration.Seconds(60))).Session;
         ProposeRequest twice = new(VersionedMachine.Twice);
         for (int server = 0; server < 2; server++)
         {
             foreach (ProposeRequest request in (ProposeRequest[])[twice, twice with { Session = new(session, 1, 1) }])
             {
-                ErrorReply refusal = Assert.IsType<ErrorReply>(Ask(world, server, request));
+                ErrorReply refusal = world.Ask<ErrorReply>(server, request);
                 Assert.Equal(ServerErrorKind.Refused, refusal.Kind);
                 Assert.Equal(
                     "the command requires version 2 of the state machine, but s2 has version 1: upgrade it first", refusal.Text);
             }
         }
 
-        Assert.IsType<CommandReply>(Ask(world, 2, new ProposeRequest(VersionedMachine.Add)));
+        world.Ask<CommandReply>(2, new ProposeRequest(VersionedMachine.Add));
         world.UpgradeStateMachine(2);
         world.RunFor(Duration.Seconds(5));
-        Assert.IsType<CommandReply>(Ask(world, 2, twice with { Session = new(session, 1, 1) }));
+        world.Ask<CommandReply>(2, twice with { Session = new(session, 1, 1) });
     }
 
     // A server that has just started passes no new command to a leader whose release it does not know yet. An older
@@ -107,10 +108,10 @@ public sealed class MachineUpgradeTests
     {
         SimWorld world = Start(
             _twoVersions with { Configure = (_, options) => options with { SnapshotEntries = 16 } }, upgraded: 3);
-        Assert.IsType<CommandReply>(Ask(world, 0, new ProposeRequest(VersionedMachine.Twice)));
+        world.Ask<CommandReply>(0, new ProposeRequest(VersionedMachine.Twice));
         for (int i = 0; i < laterCommands; i++)
         {
-            Assert.IsType<CommandReply>(Ask(world, 0, new ProposeRequest(VersionedMachine.Add)));
+            world.Ask<CommandReply>(0, new ProposeRequest(VersionedMachine.Add));
         }
 
         world.RunFor(Duration.Seconds(1));
@@ -120,10 +121,10 @@ public sealed class MachineUpgradeTests
         world.RunFor(Duration.Seconds(5));
         Assert.False(world.IsUp(2));
         Assert.Contains($"s2 {Outdated}: upgrade this server", trace.ToString(), StringComparison.Ordinal);
-        CommandReply applied = Assert.IsType<CommandReply>(Ask(world, 0, new ProposeRequest(VersionedMachine.Twice)));
+        CommandReply applied = world.Ask<CommandReply>(0, new ProposeRequest(VersionedMachine.Twice));
         world.UpgradeStateMachine(2);
         world.RunFor(Duration.Seconds(5));
-        QueryReply seen = Assert.IsType<QueryReply>(Ask(world, 2, new QueryRequest(new byte[1], Stale: true)));
+        QueryReply seen = world.Ask<QueryReply>(2, new QueryRequest(new byte[1], Stale: true));
         Assert.Equal(applied.Result.ToArray(), seen.Result.ToArray());
     }
 
@@ -131,7 +132,7 @@ public sealed class MachineUpgradeTests
     public void An_old_server_is_not_admitted()
     {
         SimWorld world = Start(_twoVersions, upgraded: 3);
-        Assert.IsType<CommandReply>(Ask(world, 0, new ProposeRequest(VersionedMachine.Twice)));
+        world.Ask<CommandReply>(0, new ProposeRequest(VersionedMachine.Twice));
         using StringWriter trace = new();
         world.Trace = trace;
         world.Wipe(2);
@@ -162,13 +163,6 @@ public sealed class MachineUpgradeTests
 
         world.RunFor(Duration.Seconds(8));
         return world;
-    }
-
-    private static ServerReply? Ask(SimWorld world, int server, ServerRequest request)
-    {
-        SimRequest asked = world.Request(server, request);
-        world.RunUntil(() => asked.IsOver, Duration.Seconds(20));
-        return asked.Reply;
     }
 
     private sealed class UngatedMachine(int version, bool validates) : VersionedMachine(version)

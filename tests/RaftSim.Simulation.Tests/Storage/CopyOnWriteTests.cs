@@ -31,14 +31,14 @@ public sealed class CopyOnWriteTests
     [Fact]
     public void A_probe_succeeds_only_while_the_disk_accepts_its_write()
     {
-        LogRig rig = new(1, new SimDiskOptions { CopiesOnWrite = true });
-        rig.StartAndRun();
+        LogRig rig = new(1, disk: new() { CopiesOnWrite = true });
+        rig.Open();
 
         AssertEach([false, true, false], isFull =>
         {
-            rig.Disk.IsFull = isFull;
+            rig.Disk.Content.IsFull = isFull;
             rig.Probe();
-            rig.Run();
+            rig.Disk.Settle();
             Assert.Equal(!isFull, rig.Log.TakeProbeSuccess());
         });
     }
@@ -53,8 +53,8 @@ public sealed class CopyOnWriteTests
         int refusals = 0;
         for (ulong seed = 1; seed <= 400; seed++)
         {
-            LogRig rig = new(seed, new SimDiskOptions { CopiesOnWrite = true, RenameNeedsSpace = copiesNames });
-            rig.StartAndRun();
+            LogRig rig = new(seed, disk: new() { CopiesOnWrite = true, RenameNeedsSpace = copiesNames });
+            rig.Open();
             for (int i = 0; i < 60; i++)
             {
                 Act(rig);
@@ -64,21 +64,10 @@ public sealed class CopyOnWriteTests
                 }
 
                 refusals += rig.IsFull ? 1 : 0;
-                Assert.True(rig.Failure is null, $"{rig.Hint}: {rig.Failure}");
             }
 
-            rig.Disk.IsFull = false;
-            rig.Run();
-            for (int i = 0; i < 10 && rig.IsFull; i++)
-            {
-                rig.Log.RetrySpace();
-                rig.Run();
-            }
-
-            Assert.False(rig.IsFull, rig.Hint);
-            rig.Crash(SimDiskCrash.LoseAll);
-            rig.StartAndRun();
-            rig.Model.IsComplete(rig.Log.Recovered, rig.Hint);
+            rig.FreeDisk();
+            rig.AssertNothingIsLost();
         }
 
         Assert.True(refusals > 400);
@@ -89,28 +78,28 @@ public sealed class CopyOnWriteTests
         switch (rig.Script.Below(12))
         {
             case 0:
-                rig.Disk.IsFull = true;
+                rig.Disk.Content.IsFull = true;
                 break;
             case 1:
-                rig.Disk.IsFull = false;
+                rig.Disk.Content.IsFull = false;
                 break;
             case 2 or 3 when rig.IsFull:
                 rig.Log.RetrySpace();
                 break;
             case 4 when rig.Script.Chance(1, 8):
                 // A server needs free space to start.
-                rig.Disk.IsFull = false;
+                rig.Disk.Content.IsFull = false;
                 rig.Crash(SimDiskCrash.Any);
-                rig.StartAndRun();
+                rig.Open();
                 break;
             case 5 or 6:
-                rig.Run();
+                rig.Disk.Settle();
                 break;
             case 7 or 8:
-                rig.Step();
+                rig.Disk.Step();
                 break;
             default:
-                rig.Append();
+                rig.Append(rig.Model.Draw());
                 break;
         }
     }

@@ -1,130 +1,141 @@
-using System.Globalization;
-using System.Text;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Tests.Scripts;
 
 namespace RaftSim.Simulation.Tests.Storage;
 
-/// <summary>
-/// The reference model: the expected content of a log after each batch, as text, and the last batch that was reported
-/// durable.
-/// </summary>
-internal sealed class LogModel(Prng prng)
+/// <summary>The reference model of a log: its content after each batch, and the last batch that was reported durable.</summary>
+internal sealed class LogModel(Prng random, int segmentBytes)
 {
-    private readonly List<(ulong Sequence, string State)> _states = [(0, Render(RecoveredState.Empty))];
-    private List<LogEntry> _entries = [];
-    private ClusterId _cluster;
-    private HardState _hardState;
-    private ulong _sequence;
+    private readonly List<State> _states = [new(0, default, default, default, [])];
+    private LogIndex _committed;
     private int _durable;
-    private bool _lost;
+    private ulong _sequence;
 
-    internal int Batches => _states.Count - 1;
+    internal State Last => _states[^1];
 
-    /// <summary>Creates a batch that continues the previous ones, as a Raft server might.</summary>
-    internal LogBatch Draw()
+    internal State Durable => _states[_durable];
+
+    /// <summary>The number of batches that are not durable yet.</summary>
+    internal int Pending => _states.Count - 1 - _durable;
+
+    /// <summary>Entries up to here are never truncated, and only they may be missing at the start of the log.</summary>
+    internal LogIndex Committed => LogIndex.Max(_committed, Last.Start.Index);
+
+    /// <summary>The number of recovered logs without their beginning.</summary>
+    internal int Shortened { get; private set; }
+
+    /// <summary>Returns a batch that continues the previous ones, as a Raft server might.</summary>
+    internal LogBatch Draw(bool namesCluster = false)
     {
-        ClusterId? cluster = _cluster.IsNone && prng.Chance(1, 3) ? new(prng.NextUInt64(), 1) : null;
-        bool votes = prng.Chance(1, 3);
-        HardState? hard = votes
-            ? new(new(_hardState.Term.Value + prng.Below(3)), new(prng.Chance(1, 4) ? "" : $"s{prng.Below(5)}é"))
-            : null;
-        LogIndex? from = _entries.Count > 0 && prng.Chance(1, 4) ? new(1 + prng.Below((ulong)_entries.Count + 1)) : null;
-        int keep = from is { } cut ? (int)cut.Value - 1 : _entries.Count;
-        int count = (int)prng.Below(5);
-        count = count == 0 && cluster is null && hard is null && from is null ? 1 : count;
-        LogEntry[] added = new LogEntry[count];
-        for (int i = 0; i < count; i++)
+        Term term = Last.HardState.Term;
+        ClusterId? cluster = namesCluster || random.Chance(1, 4) ? new(1, 2) : null;
+        ServerId vote = new(random.Chance(1, 4) ? "" : $"s{random.Below(5)}é");
+        HardState? hard = random.Chance(1, 3) ? new(new(term.Value + random.Below(3)), vote) : null;
+        LogIndex? cut = Committed < Last.End && random.Chance(1, 4) ? random.Within(Committed.Next, Last.End.Next) : null;
+        return new(0, cluster, hard, cut, DrawEntries(cut?.Previous ?? Last.End, term.Next));
+    }
+
+    /// <summary>Returns the batch that restarts the log after an installed snapshot.</summary>
+    internal LogBatch DrawRestart(LogPosition at)
+    {
+        HardState? hard = Last.HardState.Term < at.Term ? new(at.Term, default) : null;
+        return new(0, null, hard, null, DrawEntries(at.Index, at.Term.Next)) { RestartAt = at };
+    }
+
+    /// <summary>Returns a position far after the end of the log, as that of another server's snapshot.</summary>
+    internal LogPosition DrawPositionAhead() => new(Last.End + (100 + random.Below(10)), Last.HardState.Term.Next);
+
+    /// <summary>Returns a batch with only the next entry.</summary>
+    internal LogBatch NextEntry(ReadOnlyMemory<byte> payload)
+    {
+        LogEntry[] entries = [new(Last.End.Next, new(1), EntryKind.Command, payload)];
+        return new(0, null, null, null, new ReadOnlyMemory<LogEntry>[] { entries });
+    }
+
+    /// <summary>Applies a batch, and returns it with the next sequence.</summary>
+    internal LogBatch Record(LogBatch batch)
+    {
+        IEnumerable<LogEntry> kept = batch.RestartAt is null ? Last.Entries : [];
+        if (batch.TruncateFrom is { } cut)
         {
-            Term term = new(_hardState.Term.Value + 1);
-            added[i] = new(new((ulong)(keep + i) + 1), term, (EntryKind)prng.Below(3), Payload());
+            kept = kept.Where(entry => entry.Index < cut);
         }
 
-        _cluster = cluster ?? _cluster;
-        _hardState = hard ?? _hardState;
-        _entries.RemoveRange(keep, _entries.Count - keep);
-        _entries.AddRange(added);
-        _states.Add((++_sequence, Render(new() { Cluster = _cluster, HardState = _hardState, Entries = _entries })));
-        int split = count / 2;
-        return new(
-            _sequence, cluster, hard, from,
-            new ReadOnlyMemory<LogEntry>[] { added.AsMemory(0, split), added.AsMemory(split) });
+        LogEntry[] entries = [.. kept, .. batch.Entries.ToArray().SelectMany(static slice => slice.ToArray())];
+        _states.Add(new(
+            ++_sequence, batch.Cluster ?? Last.Cluster, batch.HardState ?? Last.HardState, batch.RestartAt ?? Last.Start,
+            entries));
+        return batch with { Sequence = _sequence };
     }
 
-    /// <summary>Creates a batch with one entry of the given size, so that all frames have the same length.</summary>
-    internal LogBatch DrawEven(int bytes)
-    {
-        byte[] payload = new byte[bytes];
-        payload.AsSpan().Fill((byte)prng.Below(256));
-        LogEntry entry = new(new((ulong)_entries.Count + 1), new(1), EntryKind.Command, payload);
-        _entries.Add(entry);
-        _states.Add((++_sequence, Render(new() { Cluster = _cluster, HardState = _hardState, Entries = _entries })));
-        return new(_sequence, null, null, null, new ReadOnlyMemory<LogEntry>[] { new[] { entry } });
-    }
+    internal void Commit(LogIndex through) => _committed = LogIndex.Max(_committed, through);
 
     /// <summary>Checks and records that the log has reported a batch as durable.</summary>
-    internal void Durable(ulong sequence)
+    internal void RecordDurable(ulong sequence)
     {
-        Assert.False(_lost, $"batch {sequence} was called durable after the log had failed");
         int durable = _states.FindIndex(state => state.Sequence == sequence);
-        Assert.True(durable > _durable, $"batch {sequence} was called durable, but {_states[_durable].Sequence} was before");
+        Assert.True(durable > _durable, $"batch {sequence} was called durable after batch {Durable.Sequence}");
         _durable = durable;
     }
 
-    /// <summary>Records that the log has failed. It must not report any batch as durable afterwards.</summary>
-    internal void Failed() => _lost = true;
-
     /// <summary>
-    /// Checks that the recovered state is the state after one batch, from the last durable one to the last appended
-    /// one. Later batches are lost for good, and the log continues from here.
+    /// Checks that the recovered state is the state after the last durable batch or a later one. The batches after that one are
+    /// lost for good, and the log continues from there.
     /// </summary>
-    internal void Recovered(RecoveredState state, string hint)
+    internal void Recover(RecoveredState found, string hint)
     {
-        string found = Render(state);
-        int kept = _states.FindLastIndex(each => each.State == found);
-        Assert.True(kept >= _durable, kept < 0
-            ? $"{hint}: no prefix of the batches gives\n{found}\nlast durable:\n{_states[_durable].State}"
-            : $"{hint}: batch {_states[_durable].Sequence} was called durable, but the log ends with {_states[kept].Sequence}");
+        int kept = _states.FindLastIndex(state => state.Matches(found));
+        Assert.True(kept >= 0, $"{hint}: no batch leaves {found.HardState} and the entries {found.LogStart}..{found.LastIndex}");
+        Assert.True(kept >= _durable, $"{hint}: {Durable} was durable, but {_states[kept]} was recovered");
         _states.RemoveRange(kept + 1, _states.Count - kept - 1);
         _durable = kept;
-        _lost = false;
-        _cluster = state.Cluster;
-        _hardState = state.HardState;
-        _entries = [.. state.Entries];
+        Assert.True(found.LogStart.Index <= Committed, $"{hint}: the entries up to {found.LogStart} are lost");
+        Shortened += found.LogStart.Index > Last.Start.Index ? 1 : 0;
     }
 
-    /// <summary>Checks that everything that was appended has been recovered.</summary>
-    internal void IsComplete(RecoveredState state, string hint) => Assert.True(
-        _states[^1].State == Render(state), $"{hint}: wanted\n{_states[^1].State}\nfound\n{Render(state)}");
-
-    /// <summary>Returns a state as text.</summary>
-    internal static string Render(RecoveredState state)
+    // Returns two slices, as the engine does when its buffer wraps around.
+    private ReadOnlyMemory<LogEntry>[] DrawEntries(LogIndex after, Term term)
     {
-        StringBuilder text = new();
-        text.Append(CultureInfo.InvariantCulture, $"{state.Cluster} term {state.HardState.Term} vote {state.HardState.Vote}\n");
-        foreach (LogEntry entry in state.Entries)
+        LogEntry[] entries = new LogEntry[random.Below(5)];
+        for (int i = 0; i < entries.Length; i++)
         {
-            // Each payload repeats a single byte, so that any mix-up is visible.
-            ReadOnlySpan<byte> payload = entry.Payload.Span;
-            byte first = payload.IsEmpty ? (byte)0 : payload[0];
-            string mixed = payload.ContainsAnyExcept(first) ? " mixed" : "";
-            text.Append(
-                CultureInfo.InvariantCulture,
-                $"{entry.Index}/{entry.Term} {entry.Kind} {payload.Length} of {first}{mixed}\n");
+            int bytes = random.Below(20) switch
+            {
+                0 => segmentBytes * 11 / 10,
+                < 5 => segmentBytes * 3 / 10,
+                < 7 => 0,
+                < 10 => random.Within(1, 10),
+                _ => random.Within(1, 700),
+            };
+            entries[i] = new(after + (ulong)(i + 1), term, (EntryKind)random.Below(3), random.Filler(bytes));
         }
 
-        return text.ToString();
+        return [entries.AsMemory(0, entries.Length / 2), entries.AsMemory(entries.Length / 2)];
     }
 
-    private byte[] Payload()
+    internal sealed record State(ulong Sequence, ClusterId Cluster, HardState HardState, LogPosition Start, LogEntry[] Entries)
     {
-        ulong size = prng.Below(20) switch
+        internal LogIndex End => Start.Index + (ulong)Entries.Length;
+
+        internal bool Contains(LogEntry entry) =>
+            entry.Index > Start.Index && entry.Index <= End && ReplicaLog.IsSame(entry, EntryAt(entry.Index));
+
+        /// <summary>Whether the recovered state equals this one, possibly without entries at the beginning.</summary>
+        internal bool Matches(RecoveredState found)
         {
-            0 => 70_000,
-            1 or 2 => 20_000,
-            3 or 4 => 0,
-            _ => prng.Below(700),
-        };
-        byte[] payload = new byte[size];
-        payload.AsSpan().Fill((byte)prng.Below(256));
-        return payload;
+            LogPosition start = found.LogStart;
+            if ((Cluster, HardState, End) != (found.Cluster, found.HardState, found.LastIndex) || start.Index < Start.Index)
+            {
+                return false;
+            }
+
+            Term termAtStart = start.Index == Start.Index ? Start.Term : EntryAt(start.Index).Term;
+            IEnumerable<LogIndex> indexes = Entries.Select(static entry => entry.Index).Where(index => index > start.Index);
+            return (start.Term == termAtStart || found.Entries.Count == 0)
+                && found.Entries.Select(static entry => entry.Index).SequenceEqual(indexes)
+                && found.Entries.All(Contains);
+        }
+
+        private LogEntry EntryAt(LogIndex index) => Entries[(int)(index - Start.Index) - 1];
     }
 }

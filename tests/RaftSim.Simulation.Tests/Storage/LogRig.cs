@@ -1,27 +1,34 @@
+using RaftSim.Simulation.Tests.Scripts;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>
-/// The log of one server on a simulated disk, together with its reference model. Time advances by one disk operation at
-/// a time.
+/// The log of one server on a <see cref="SteppedDisk"/>. Each of its events must have a cause, and each start must recover what
+/// the reference model allows.
 /// </summary>
 internal sealed class LogRig
 {
-    private readonly Queue<ulong> _wakes = new();
     private WriteAheadLog? _log;
+    private bool _wasRefused;
 
-    internal LogRig(ulong seed, SimDiskOptions? options = null)
+    internal LogRig(ulong seed, WriteAheadLogOptions? options = null, SimDiskOptions? disk = null)
     {
         Prng prng = new(seed);
-        Disk = new(prng.Derive(1), options ?? new(), (wake, _) => _wakes.Enqueue(wake));
-        Model = new(prng.Derive(2));
+        Options = options ?? DefaultOptions;
+        Disk = new(prng.Derive(1), disk);
+        Model = new(prng.Derive(2), (int)Options.SegmentBytes);
         Script = prng.Derive(3);
         CrashRandom = prng.Derive(4);
         Hint = $"seed {seed}";
     }
 
-    internal SimDisk Disk { get; }
+    internal static WriteAheadLogOptions DefaultOptions =>
+        new() { SegmentBytes = 64 << 10, NewId = new("server-1"), NewDisk = new(11, 12) };
+
+    internal WriteAheadLogOptions Options { get; }
+
+    internal SteppedDisk Disk { get; }
 
     internal LogModel Model { get; }
 
@@ -29,13 +36,14 @@ internal sealed class LogRig
     internal Prng Script { get; }
 
     /// <summary>Decides the effects of crashes.</summary>
-    internal Prng CrashRandom { get; set; }
+    internal Prng CrashRandom { get; init; }
 
     internal string Hint { get; set; }
 
-    internal WriteAheadLog Log => _log ?? throw new InvalidOperationException("no server runs");
+    /// <summary>Whether the test gives the log a reason to fail.</summary>
+    internal bool MayFail { get; set; }
 
-    internal int Delivered { get; private set; }
+    internal WriteAheadLog Log => _log ?? throw new InvalidOperationException("no server runs");
 
     /// <summary>The reason why the log has failed, or null if it has not.</summary>
     internal string? Failure { get; private set; }
@@ -45,47 +53,50 @@ internal sealed class LogRig
     /// <summary>Whether the log has reported a full disk, and not yet that there is space again.</summary>
     internal bool IsFull { get; private set; }
 
-    internal static WriteAheadLogOptions Options => new()
-    {
-        SegmentBytes = 64 << 10,
-        NewId = new("server-1"),
-        NewDisk = new(11, 12),
-    };
+    /// <summary>Whether a server would call <see cref="WriteAheadLog.RetrySpace"/> after a while.</summary>
+    internal bool AwaitsRetry { get; private set; }
 
     /// <summary>Starts a server on the disk. It has not read anything yet.</summary>
-    internal void Start(WriteAheadLogOptions? options = null)
+    internal void Start()
     {
-        _log = new(Disk, options ?? Options);
+        _log = new(Disk, Options);
+        Disk.Completed = Complete;
         Failure = null;
-        IsOpened = IsFull = false;
+        IsOpened = IsFull = AwaitsRetry = _wasRefused = false;
         _log.Open();
     }
 
     /// <summary>Starts a server and lets it read its directory.</summary>
-    internal void StartAndRun(WriteAheadLogOptions? options = null)
+    internal void Open()
     {
-        Start(options);
-        Run();
+        Start();
+        Disk.Settle();
+        Assert.True(IsOpened, $"{Hint}: the log does not open");
     }
 
     /// <summary>Reads the directory without a server.</summary>
     internal LogReading Read()
     {
         LogReader reader = new(Disk);
+        Disk.Completed = completion => reader.Complete(completion);
         reader.Open();
-        while (reader.Result is null)
-        {
-            Assert.True(TryCarryOut(out DiskCompletion completion), $"{Hint}: the reader waits for nothing");
-            reader.Complete(completion);
-        }
-
-        return reader.Result;
+        Disk.Settle();
+        return Assert.IsType<LogReading>(reader.Result);
     }
 
-    internal void Append()
+    /// <summary>Appends a batch with the next sequence, but does not flush it.</summary>
+    internal void Queue(LogBatch batch) => Log.Append(Model.Record(batch));
+
+    internal void Append(LogBatch batch)
     {
-        Log.Append(Model.Draw());
+        Queue(batch);
         Log.Flush();
+    }
+
+    internal void Release(LogIndex through)
+    {
+        Model.Commit(through);
+        Log.Release(through);
     }
 
     internal void Probe()
@@ -94,74 +105,97 @@ internal sealed class LogRig
         Log.TryProbe();
     }
 
-    internal void AppendEven(int bytes)
+    internal void RetryIfAwaited()
     {
-        Log.Append(Model.DrawEven(bytes));
+        if (AwaitsRetry)
+        {
+            AwaitsRetry = false;
+            Log.RetrySpace();
+        }
+    }
+
+    /// <summary>Lets the disk come to rest. Batches may then wait only for a retry.</summary>
+    internal void Settle()
+    {
         Log.Flush();
+        Disk.Settle();
+        Assert.True(Model.Pending == 0 || AwaitsRetry, $"{Hint}: {Model.Pending} batches wait although no retry is asked for");
     }
 
-    /// <summary>Carries out one disk operation and reports it to the log. Returns false if there was nothing to do.</summary>
-    internal bool Step()
+    /// <summary>Frees the disk. One retry must be enough.</summary>
+    internal void FreeDisk()
     {
-        if (!TryCarryOut(out DiskCompletion completion))
+        Disk.Refused = [];
+        Disk.Content.IsFull = false;
+        Settle();
+        RetryIfAwaited();
+        Settle();
+        Assert.True(Model.Pending == 0 && !IsFull, $"{Hint}: the log does not report or use the space that is free again");
+    }
+
+    /// <summary>Cuts the power, after some operations that the disk carries out without reporting them.</summary>
+    internal void Crash(SimDiskCrash crash, int unreported = 0)
+    {
+        Disk.Completed = static _ => { };
+        for (int i = 0; i < unreported; i++)
         {
-            return false;
+            Disk.Step();
         }
 
-        Delivered++;
+        Disk.Kill(CrashRandom);
+        Disk.Content.Crash(CrashRandom, crash);
+    }
+
+    /// <summary>Requires that every batch survives a power failure that loses all data that was not synced.</summary>
+    internal void AssertNothingIsLost()
+    {
+        ulong last = Model.Last.Sequence;
+        Crash(SimDiskCrash.LoseAll);
+        Open();
+        Assert.True(last == Model.Last.Sequence, $"{Hint}: batch {last} is lost");
+    }
+
+    internal void Complete(DiskCompletion completion)
+    {
+        _wasRefused |= completion.Status == DiskStatus.Full;
         Log.Complete(completion);
-        while (Log.TryTakeEvent(out WriteAheadLogEvent logEvent))
+        while (Log.TryTakeEvent(out WriteAheadLogEvent happened))
         {
-            switch (logEvent.Kind)
-            {
-                case WriteAheadLogEventKind.Opened:
-                    IsOpened = true;
-                    Model.Recovered(Log.Recovered, Hint);
-                    break;
-                case WriteAheadLogEventKind.Durable:
-                    Model.Durable(logEvent.Sequence);
-                    break;
-                case WriteAheadLogEventKind.Full:
-                    IsFull = true;
-                    break;
-                case WriteAheadLogEventKind.SpaceBack:
-                    IsFull = false;
-                    break;
-                default:
-                    Assert.Null(Failure);
-                    Failure = logEvent.Text;
-                    Model.Failed();
-                    break;
-            }
-        }
-
-        return true;
-    }
-
-    /// <summary>Carries out one disk operation without reporting it to the server.</summary>
-    internal bool CarryOutUnreported() => TryCarryOut(out _);
-
-    /// <summary>Runs until the disk has nothing left to do.</summary>
-    internal void Run()
-    {
-        while (Step())
-        {
+            Assert.True(Failure is null, $"{Hint}: the log reports {happened.Kind} after it has failed");
+            Handle(happened);
         }
     }
 
-    internal void Crash(SimDiskCrash crash) => Disk.Crash(CrashRandom, crash);
-
-    private bool TryCarryOut(out DiskCompletion completion)
+    private void Handle(WriteAheadLogEvent happened)
     {
-        completion = default;
-        while (_wakes.TryDequeue(out ulong wake))
+        switch (happened.Kind)
         {
-            if (Disk.TryComplete(wake, out completion))
-            {
-                return true;
-            }
-        }
+            case WriteAheadLogEventKind.Opened when !IsOpened:
+                IsOpened = true;
 
-        return false;
+                // A log that is too long for the memory does not show all its entries.
+                if (Log.Recovered.Unloaded is null)
+                {
+                    Model.Recover(Log.Recovered, Hint);
+                }
+
+                break;
+            case WriteAheadLogEventKind.Durable:
+                Model.RecordDurable(happened.Sequence);
+                break;
+            case WriteAheadLogEventKind.Full when _wasRefused:
+                IsFull = AwaitsRetry = true;
+                break;
+            case WriteAheadLogEventKind.SpaceBack when IsFull:
+                IsFull = AwaitsRetry = false;
+                _wasRefused &= !Disk.IsIdle;
+                break;
+            case WriteAheadLogEventKind.Failed when MayFail:
+                Failure = happened.Text;
+                break;
+            default:
+                Assert.Fail($"{Hint}: the log reports {happened.Kind} without a cause. {happened.Text}");
+                break;
+        }
     }
 }

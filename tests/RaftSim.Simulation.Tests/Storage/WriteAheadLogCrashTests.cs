@@ -1,102 +1,92 @@
+using RaftSim.Simulation.Tests.Scripts;
+using RaftSim.Storage;
+
 namespace RaftSim.Simulation.Tests.Storage;
 
 /// <summary>
-/// Tests the log on a disk that loses data that was not synced. After a crash at any moment, everything that was
-/// reported durable is recovered, and the recovered state is the state after some batch, never a mixture.
+/// Tests the log and its snapshots on a disk that loses data that was not synced. After a crash at any moment, everything that
+/// was reported durable is recovered: a complete snapshot, and the state after some batch, never a mixture.
 /// </summary>
 public sealed class WriteAheadLogCrashTests
 {
     private static readonly SimDiskCrash[] Crashes =
-        [SimDiskCrash.LoseAll, SimDiskCrash.KeepAll, SimDiskCrash.PointInTime, SimDiskCrash.Each];
-
-    public static TheoryData<ulong> LifeSeeds => Repeats.AreFull ? [1, 2, 3] : [1];
-
-    public static TheoryData<ulong> RecoverySeeds => Repeats.AreFull ? [4, 5] : [4];
+        [SimDiskCrash.LoseAll, SimDiskCrash.KeepAll, SimDiskCrash.PointInTime, SimDiskCrash.Each, SimDiskCrash.Any];
 
     [Theory]
-    [MemberData(nameof(LifeSeeds))]
+    [Seeds(quick: 1, full: 3)]
     public void Crash_at_every_operation_recovers_what_was_durable(ulong seed)
     {
-        int crashAt = 0;
-        for (bool goesOn = true; goesOn; crashAt++)
-        {
-            foreach (SimDiskCrash crash in Crashes)
-            {
-                for (int unheard = 0; unheard < 6; unheard++)
-                {
-                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)unheard) };
-                    rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt} and {unheard % 3} unheard";
-                    goesOn = Live(rig, 12, crashAt);
-                    for (int i = 0; i < unheard % 3; i++)
-                    {
-                        rig.CarryOutUnreported();
-                    }
+        int operations = CrashAtEveryOperation(seed, takesSnapshots: false, tries: 6).Operations;
 
-                    rig.Crash(crash);
-                    LiveOn(rig);
-                }
-            }
-        }
-
-        Assert.True(crashAt > 50, $"a life of {crashAt} operations shows little");
+        Assert.True(operations > 50, $"a life of {operations} operations shows little");
     }
 
-    // The same holds for another crash while a crashed log is being recovered, which can tear the write that
-    // removes the torn end.
     [Theory]
-    [MemberData(nameof(RecoverySeeds))]
-    public void Crash_at_every_operation_of_a_recovery_recovers_what_was_durable(ulong seed)
+    [Seeds(quick: 3, full: 3)]
+    [Extended]
+    public void Crash_at_every_operation_leaves_a_whole_snapshot_and_its_log(ulong seed)
     {
-        int recoveries = 0;
-        for (int crashAt = 0; crashAt < 60; crashAt++)
-        {
-            foreach (SimDiskCrash crash in Crashes)
-            {
-                int again = 0;
-                for (bool goesOn = true; goesOn; again++)
-                {
-                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)again) };
-                    rig.Hint = $"seed {seed}, crash {crash} behind operation {crashAt}, again behind {again}";
-                    Live(rig, 12, crashAt);
-                    rig.Crash(SimDiskCrash.Each);
-                    rig.Start();
-                    goesOn = Steps(rig, again);
-                    rig.Crash(crash);
-                    LiveOn(rig);
-                    recoveries++;
-                }
-            }
-        }
+        (int operations, int shortened, int unreported) = CrashAtEveryOperation(seed, takesSnapshots: true, tries: 4);
 
-        Assert.True(recoveries > 1000, $"{recoveries} recoveries show little");
+        Assert.True(operations > 100, $"a life of {operations} operations shows little");
+        Assert.True(shortened > 500, $"{shortened} logs without their beginning show little");
+        Assert.True(unreported > 10, $"{unreported} snapshots that are whole but not reported show little");
     }
+
+    // The second crash can tear the write that removes the torn end.
+    [Theory]
+    [Seeds(quick: 1, full: 2)]
+    public void Crash_at_every_operation_of_a_recovery_recovers_what_was_durable(ulong seed) =>
+        CrashTwice(seed, takesSnapshots: false, stride: 1, static server => server.Startup());
+
+    // The server crashes again while it opens, cleans up and continues to use a crashed directory.
+    [Theory]
+    [Seeds(quick: 1, full: 2)]
+    [Extended]
+    public void Crash_at_every_operation_of_an_opening_leaves_a_whole_snapshot_and_its_log(ulong seed) =>
+        CrashTwice(seed, takesSnapshots: true, stride: 7, static server => server.ShortLife());
 
     [Fact]
     public void Repeated_crashes_recover_what_was_durable()
     {
-        ulong[] faults = new ulong[(int)SimDiskFault.Wipe + 1];
-        for (ulong seed = 100; seed < 300; seed++)
+        SimDisk[] disks =
+            [.. Enumerable.Range(100, 200).Select(seed => CrashRepeatedly((ulong)seed, takesSnapshots: false).Disk.Content)];
+
+        Assert.True(Count(SimDiskFault.WriteTorn) > 20, "hardly a write was torn");
+        Assert.True(Count(SimDiskFault.WriteLost) > 200, "hardly a write was lost");
+        Assert.True(Count(SimDiskFault.NameLost) > 200, "hardly a name was lost");
+
+        long Count(SimDiskFault fault) => disks.Sum(disk => (long)disk.Count(fault));
+    }
+
+    [Fact]
+    public void Repeated_crashes_leave_a_whole_snapshot_and_its_log()
+    {
+        int shortened =
+            Enumerable.Range(100, 100).Sum(seed => CrashRepeatedly((ulong)seed, takesSnapshots: true).Model.Shortened);
+
+        Assert.True(shortened > 300, $"{shortened} logs without their beginning show little");
+    }
+
+    [Fact]
+    [Extended]
+    public void Reading_a_crashed_directory_shows_what_its_server_recovers()
+    {
+        int torn = 0;
+        for (ulong seed = 500; seed < 700; seed++)
         {
             LogRig rig = new(seed);
-            for (int life = 0; life < 8; life++)
+            StorageWorkload server = new(rig, takesSnapshots: false);
+            for (int life = 0; life < 6; life++)
             {
                 rig.Hint = $"seed {seed}, life {life}";
-                Live(rig, 10, (int)rig.Script.Below(80) + rig.Delivered);
-                Assert.Null(rig.Failure);
-                rig.Crash(SimDiskCrash.Any);
-            }
-
-            rig.Hint = $"seed {seed}, at last";
-            LiveOn(rig);
-            for (int fault = 0; fault < faults.Length; fault++)
-            {
-                faults[fault] += rig.Disk.Count((SimDiskFault)fault);
+                server.Run(server.LongLife(), rig.Script.Within(5, 85));
+                rig.Crash(life % 2 == 0 ? SimDiskCrash.Each : SimDiskCrash.Any);
+                torn += ReadAndStart(server).Segments.Count(static segment => segment.Rest > 0);
             }
         }
 
-        Assert.True(faults[(int)SimDiskFault.WriteTorn] > 20, "hardly a write was torn");
-        Assert.True(faults[(int)SimDiskFault.WriteLost] > 200, "hardly a write was lost");
-        Assert.True(faults[(int)SimDiskFault.NameLost] > 200, "hardly a name was lost");
+        Assert.True(torn > 15, $"{torn} torn tails show little");
     }
 
     // Frames that a crash leaves after the torn end of a log never connect to the frames that overwrite them. All
@@ -107,27 +97,25 @@ public sealed class WriteAheadLogCrashTests
     {
         // With its surrounding headers, this payload fills a sector.
         const int Bytes = 438;
+        const int Batches = 6;
         int shorter = 0;
         for (ulong seed = 2_000; seed < 2_100; seed++)
         {
-            LogRig rig = new(seed) { Hint = $"seed {seed}" };
-            rig.StartAndRun();
-            for (int i = 0; i < 6; i++)
+            LogRig rig = new(seed);
+            rig.Open();
+            for (int i = 0; i < Batches; i++)
             {
-                rig.AppendEven(Bytes);
+                rig.Append(rig.Model.NextEntry(rig.Script.Filler(Bytes)));
             }
 
-            int appended = rig.Model.Batches;
-            Assert.True(Steps(rig, 2));
-            rig.CarryOutUnreported();
-            rig.Crash(SimDiskCrash.Each);
-            rig.StartAndRun();
-            shorter += rig.Model.Batches < appended ? 1 : 0;
-            rig.AppendEven(Bytes);
-            rig.Run();
-            rig.Crash(SimDiskCrash.LoseAll);
-            rig.StartAndRun();
-            rig.Model.IsComplete(rig.Log.Recovered, rig.Hint);
+            rig.Disk.Step();
+            rig.Disk.Step();
+            rig.Crash(SimDiskCrash.Each, unreported: 1);
+            rig.Open();
+            shorter += rig.Model.Last.Entries.Length < Batches ? 1 : 0;
+            rig.Append(rig.Model.NextEntry(rig.Script.Filler(Bytes)));
+            rig.Settle();
+            rig.AssertNothingIsLost();
         }
 
         Assert.True(shorter > 20, $"an end was torn in {shorter} of 100 cases");
@@ -141,11 +129,13 @@ public sealed class WriteAheadLogCrashTests
         int failures = 0;
         for (ulong seed = 1000; seed < 1400; seed++)
         {
-            LogRig rig = new(seed, new() { SyncFailuresPerMillion = 30_000, FailuresPerMillion = 3_000 });
+            LogRig rig = new(seed, disk: new() { SyncFailuresPerMillion = 30_000, FailuresPerMillion = 3_000 });
+            rig.MayFail = true;
+            StorageWorkload server = new(rig, takesSnapshots: false);
             for (int life = 0; life < 8; life++)
             {
                 rig.Hint = $"seed {seed}, life {life}";
-                Live(rig, 10, (int)rig.Script.Below(80) + rig.Delivered);
+                server.Run(server.LongLife(), rig.Script.Within(1, 80));
                 if (rig.Failure is not null)
                 {
                     failures++;
@@ -166,80 +156,116 @@ public sealed class WriteAheadLogCrashTests
         Assert.True(failures > 300, $"{failures} failures show little");
     }
 
-    // The life of a server: opens the log and appends batches at any time, until the given number of operations has
-    // been reported. Returns false if the life ends earlier.
-    private static bool Live(LogRig rig, int batches, int until)
+    private static (int Operations, int Shortened, int Unreported) CrashAtEveryOperation(
+        ulong seed, bool takesSnapshots, int tries)
     {
-        if (rig.Delivered == until)
+        int crashAt = 0;
+        int shortened = 0;
+        int unreported = 0;
+        for (bool goesOn = true; goesOn; crashAt++)
         {
-            return true;
-        }
-
-        rig.Start();
-        while (!rig.IsOpened && rig.Failure is null)
-        {
-            if (!rig.Step() || rig.Delivered == until)
+            foreach (SimDiskCrash crash in Crashes)
             {
-                return true;
-            }
-        }
-
-        for (int i = 0; i < batches; i++)
-        {
-            if (i % 3 == 0)
-            {
-                rig.Probe();
-            }
-
-            rig.Append();
-            for (ulong steps = rig.Script.Below(7); steps > 0 && rig.Step(); steps--)
-            {
-                if (rig.Delivered == until)
+                // These two kinds leave less to chance.
+                int attempts = crash is SimDiskCrash.LoseAll or SimDiskCrash.KeepAll ? tries / 2 : tries;
+                for (int attempt = 0; attempt < attempts; attempt++)
                 {
-                    return true;
+                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)attempt) };
+                    rig.Hint = $"seed {seed}, crash {crash} after operation {crashAt}, attempt {attempt}";
+                    StorageWorkload server = new(rig, takesSnapshots);
+                    goesOn = server.Run(server.LongLife(), crashAt);
+                    rig.Crash(crash, unreported: attempt % 3);
+                    AssertRecovers(server);
+                    shortened += rig.Model.Shortened;
+                    unreported += server.Unreported;
                 }
             }
         }
 
-        while (rig.Step())
+        return (crashAt, shortened, unreported);
+    }
+
+    private static void CrashTwice(
+        ulong seed, bool takesSnapshots, int stride, Func<StorageWorkload, IEnumerable<bool>> secondLife)
+    {
+        int recoveries = 0;
+        bool lives = true;
+        for (int crashAt = (int)seed % stride; lives; crashAt += stride)
         {
-            if (rig.Delivered == until)
+            foreach (SimDiskCrash crash in Crashes)
             {
-                return true;
+                bool goesOn = true;
+                for (int again = 0; goesOn; again++)
+                {
+                    LogRig rig = new(seed) { CrashRandom = new Prng(seed).Derive((ulong)again) };
+                    rig.Hint = $"seed {seed}, crash after operation {crashAt}, and {crash} after {again} more";
+                    StorageWorkload server = new(rig, takesSnapshots);
+                    lives = server.Run(server.LongLife(), crashAt);
+                    rig.Crash(SimDiskCrash.Each);
+                    goesOn = server.Run(secondLife(server), again);
+                    rig.Crash(crash);
+                    AssertRecovers(server);
+                    recoveries++;
+                }
             }
         }
 
-        return false;
+        Assert.True(recoveries > 1000, $"{recoveries} recoveries show little");
     }
 
-    private static bool Steps(LogRig rig, int steps)
+    private static LogRig CrashRepeatedly(ulong seed, bool takesSnapshots)
     {
-        for (int i = 0; i < steps; i++)
+        LogRig rig = new(seed);
+        StorageWorkload server = new(rig, takesSnapshots);
+        for (int life = 0; life < 8; life++)
         {
-            if (!rig.Step())
-            {
-                return false;
-            }
+            rig.Hint = $"seed {seed}, life {life}";
+            bool isShort = takesSnapshots && life % 2 == 1;
+            server.Run(isShort ? server.ShortLife() : server.LongLife(), rig.Script.Within(0, takesSnapshots ? 200 : 80));
+            rig.Crash(SimDiskCrash.Any);
         }
 
-        return true;
+        rig.Hint = $"seed {seed}, at last";
+        ReadAndStart(server);
+        rig.Crash(SimDiskCrash.Any);
+        AssertRecovers(server);
+        return rig;
     }
 
-    // Recovers the log after a crash and continues. Everything that is durable by then must survive a power failure
-    // that loses all other data.
-    private static void LiveOn(LogRig rig)
+    // Reading a crashed directory changes nothing, and shows what the server then recovers.
+    private static LogReading ReadAndStart(StorageWorkload server)
     {
-        rig.StartAndRun();
-        Assert.True(rig.IsOpened, $"{rig.Hint}: {rig.Failure}");
-        for (int i = 0; i < 3; i++)
+        LogRig rig = server.Rig;
+        LogReading[] readings = [rig.Read(), rig.Read()];
+        server.Run(server.Startup());
+        AssertEach(readings, reading =>
         {
-            rig.Append();
-        }
+            Assert.True(reading.Damage is null, $"{rig.Hint}: {reading.Damage}");
+            Assert.True(rig.Model.Last.Matches(reading.State), $"{rig.Hint}: the reader does not find {rig.Model.Last}");
+            Assert.Equal((rig.Log.Recovered.LogStart, server.Finished), (reading.State.LogStart, reading.Snapshot?.Snapshot));
+        });
+        return readings[0];
+    }
 
-        rig.Run();
+    // Starts the server after a crash and lets it continue. Everything that is durable by then must survive a power failure.
+    private static void AssertRecovers(StorageWorkload server)
+    {
+        LogRig rig = server.Rig;
+        server.Run(server.ShortLife());
+        AssertOneSnapshot();
+        (ulong Batch, StoredSnapshot? Snapshot) before = (rig.Model.Last.Sequence, server.Finished);
+
         rig.Crash(SimDiskCrash.LoseAll);
-        rig.StartAndRun();
-        Assert.True(rig.IsOpened, $"{rig.Hint}, the second time: {rig.Failure}");
-        rig.Model.IsComplete(rig.Log.Recovered, rig.Hint);
+        server.Run(server.Startup());
+
+        Assert.True(before == (rig.Model.Last.Sequence, server.Finished), $"{rig.Hint}: of {before}, something is lost");
+        AssertOneSnapshot();
+
+        void AssertOneSnapshot()
+        {
+            FileId[] files =
+                [.. rig.Disk.Content.Files.Where(static file => file.Name.StartsWith("snapshot-", StringComparison.Ordinal))];
+            Assert.True(files.Length == (server.Finished is null ? 0 : 1), $"{rig.Hint}: {string.Join(' ', files)} are there");
+        }
     }
 }

@@ -284,6 +284,38 @@ public sealed class MembershipTests
         Assert.Equal(2, writes.Count(write => write.Reply is SetAutopilotConfigReply { Applied: false }));
     }
 
+    // One follower responds only to autopilot, so it counts as alive but could not commit the removal of the other. The leader
+    // outlasts the failure timeout, which is shorter than its election timeout.
+    [Fact]
+    public void A_failed_voter_stays_unless_a_majority_of_the_remaining_voters_responds()
+    {
+        Duration electionTimeout = Duration.Seconds(10);
+        SimWorld world = new(seed: 1, servers: 3, new SimOptions
+        {
+            Configure = (_, options) => options with
+            {
+                ElectionTimeout = electionTimeout,
+                FailureTimeout = Duration.Seconds(3),
+                AutopilotReconcileInterval = Duration.Seconds(1),
+            },
+        });
+        int leader = world.AwaitLeader();
+        int failed = world.Next(leader);
+        int silent = world.Next(failed);
+        world.Network.Rule = (_, to, sent) =>
+            to == silent && sent.Message.Kind == ServerMessageKind.Raft ? Verdict.Drop : Verdict.Keep;
+        world.RunFor(electionTimeout);
+
+        world.Crash(failed);
+        world.RunFor(Duration.Seconds(8));
+
+        Assert.Equal((leader, 3), (world.Leader, world.Members()));
+        MonoTime now = world.At(leader).TimeAt(world.Timeline.Now);
+        Assert.Contains(
+            world.Node(leader).Autopilot.Explain(now).Explanation.Events,
+            static one => one.Text.Contains("only 1 of the resulting 2 voters respond", StringComparison.Ordinal));
+    }
+
     // Waits for the first settings, which the first leader writes one entry after its own. They cannot be read earlier.
     private static int AwaitSettings(SimWorld world)
     {

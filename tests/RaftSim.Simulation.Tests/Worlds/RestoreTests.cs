@@ -15,22 +15,21 @@ public sealed class RestoreTests
         {
             Configure = (_, options) => options with { SnapshotEntries = 10 },
         });
-        Assert.True(world.RunUntil(() => world.Leader is not null, Duration.Seconds(10)));
-        int leader = world.Leader!.Value;
-        SavedPartReply saved = Assert.IsType<SavedPartReply>(Ask(world, leader, new SaveSnapshotRequest(Stale: false)));
-        LogIndex restore = Assert.IsType<CommandReply>(Ask(world, leader, new RestoreSnapshotRequest(
-            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine)))).Index;
+        int leader = world.AwaitLeader();
+        SavedPartReply saved = world.Ask<SavedPartReply>(leader, new SaveSnapshotRequest(Stale: false));
+        LogIndex restore = world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(
+            new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
         for (int i = 0; i < 30; i++)
         {
-            Ask(world, leader, new ProposeRequest(BitConverter.GetBytes((ulong)i)));
+            world.Ask<CommandReply>(leader, new ProposeRequest(BitConverter.GetBytes((ulong)i)));
         }
 
         Assert.True(world.Status(leader).Snapshot.Index <= restore);
         world.RunFor(Duration.Seconds(31));
-        Ask(world, leader, new ProposeRequest(BitConverter.GetBytes(99UL)));
+        world.Ask<CommandReply>(leader, new ProposeRequest(BitConverter.GetBytes(99UL)));
         world.RunFor(Duration.Seconds(1));
         Assert.True(world.Status(leader).Snapshot.Index > restore);
-        Assert.IsType<ErrorReply>(Ask(world, leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content)));
+        world.Ask<ErrorReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
     }
 
     [Fact]
@@ -125,13 +124,6 @@ public sealed class RestoreTests
             new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(saved.StateMachine))).Index;
         world.Ask<CommandReply>(leader, new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
         return restore;
-    }
-
-    private static ServerReply Ask(SimWorld world, int server, ServerRequest request)
-    {
-        SimRequest asked = world.Request(server, request);
-        Assert.True(world.RunUntil(() => asked.IsOver, Duration.Seconds(15)));
-        return asked.Reply!;
     }
 
     // Accepts a saved state only at its first check.

@@ -55,7 +55,7 @@ internal static class Script
     {
         SimRequest made = world.Request(server, request);
         world.Await(() => made.IsOver, $"an answer to {request}");
-        return Assert.IsType<TReply>(made.Reply);
+        return Assert.IsAssignableFrom<TReply>(made.Reply);
     }
 
     /// <summary>Commits a command through a server, and returns its index.</summary>

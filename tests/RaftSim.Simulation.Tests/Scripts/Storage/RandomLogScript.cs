@@ -1,4 +1,3 @@
-using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Tests.Storage;
 using RaftSim.Storage;
 
@@ -14,34 +13,27 @@ internal sealed class RandomLogScript
     private const int MemoryBytes = 4 << 10;
 
     private readonly Prng _random;
-    private readonly SteppedDisk _disk;
-    private readonly WriteAheadLogOptions _options;
+    private readonly LogRig _rig;
     private readonly DiskOpKind[] _needSpace;
 
-    // What the log holds after each batch of this incarnation, by its sequence.
-    private List<Held> _held = [new(default, default, [])];
-    private SteppedLog _bench;
-    private LogIndex _released;
-
-    public RandomLogScript(Prng random, bool copiesOnWrite)
+    public RandomLogScript(ulong seed, bool copiesOnWrite)
     {
-        _random = random;
-        _disk = new SteppedDisk(random);
+        _random = new Prng(seed);
         _needSpace = copiesOnWrite
             ? [DiskOpKind.Create, DiskOpKind.Preallocate, DiskOpKind.Write, DiskOpKind.Rename]
             : [DiskOpKind.Create, DiskOpKind.Preallocate];
-        _options = SteppedLog.Usual with
+        _rig = new(seed, LogRig.DefaultOptions with
         {
-            MarksOnRequest = random.Chance(1, 2),
-            Paging = random.Chance(2, 3) ? new(new(MemoryBytes), static (kind, _) => kind == EntryKind.Configuration) : null,
-        };
-        _bench = new(_disk, _options);
+            SegmentBytes = 4 << 10,
+            MarksOnRequest = _random.Chance(1, 2),
+            Paging = _random.Chance(2, 3) ? new(new(MemoryBytes), static (kind, _) => kind == EntryKind.Configuration) : null,
+        });
+        _rig.Open();
     }
 
-    private Held Latest => _held[^1];
+    private SteppedDisk Disk => _rig.Disk;
 
-    // Entries up to here count as committed.
-    private LogIndex Floor => LogIndex.Max(_released, Latest.Start);
+    private LogModel Model => _rig.Model;
 
     public void Run()
     {
@@ -50,109 +42,83 @@ internal sealed class RandomLogScript
             Action act = _random.Below(30) switch
             {
                 < 8 => Append,
-                < 11 => () => _bench.Refused = _bench.Refused.Length == 0 ? _needSpace : [],
-                < 14 => _bench.RetryIfAwaited,
-                < 16 => _bench.Log.MarkIfIdle,
+                < 11 => () => Disk.Refused = Disk.Refused.Length == 0 ? _needSpace : [],
+                < 14 => _rig.RetryIfAwaited,
+                < 16 => _rig.Log.MarkIfIdle,
                 16 => Rest,
                 17 when _random.Chance(1, 3) => Reopen,
-                _ => _disk.Step,
+                _ => Disk.Step,
             };
             act();
-            _disk.Step();
+            Disk.Step();
         }
 
-        _bench.Recover();
+        _rig.FreeDisk();
         Rest();
         LoseEntry();
     }
 
-    private static bool IsSame(IEnumerable<LogEntry> entries, Held held) => entries.All(entry => entry.Index > held.Start
-        && entry.Index <= held.Last && ReplicaLog.IsSame(entry, held.Entries[(int)(entry.Index - held.Start) - 1]));
-
-    private void Append()
-    {
-        (HardState hard, LogIndex start, LogEntry[] entries) = Latest;
-        bool votes = hard.Term == Term.Zero || _random.Chance(1, 5);
-        hard = votes ? new(new(hard.Term.Value + 1), _random.OneOf(_options.NewId, default)) : hard;
-        LogPosition? restart = _random.Chance(1, 30) ? new(Latest.Last + 3, hard.Term) : null;
-        LogIndex? cut = restart is null && _random.Chance(1, 6) ? _random.Within(Floor.Next, Latest.Last.Next) : null;
-        Held kept = restart is { } at
-            ? new(hard, at.Index, [])
-            : new(hard, start, [.. entries.Where(one => !(one.Index >= cut))]);
-        LogEntry[] added =
-        [
-            .. Enumerable.Range(1, _random.Within(0, 3)).Select(number => new LogEntry(
-                kept.Last + (ulong)number, hard.Term, _random.Chance(1, 3) ? EntryKind.Configuration : EntryKind.Command,
-                _random.Filler(_random.Within(0, _random.Chance(1, 20) ? 5_000 : _random.OneOf(10, 300))))),
-        ];
-        _held.Add(kept with { Entries = [.. kept.Entries, .. added] });
-        ReadOnlyMemory<LogEntry>[] slices = [added.AsMemory(0, added.Length / 2), added.AsMemory(added.Length / 2)];
-        ClusterId? cluster = _random.Chance(1, 10) ? new(1, 2) : null;
-        _bench.Append(new(0, cluster, votes ? hard : null, cut, slices) { RestartAt = restart });
-        _bench.Log.Flush();
-    }
+    private void Append() => _rig.Append(_random.Chance(1, 30) ? Model.DrawRestart(Model.DrawPositionAhead()) : Model.Draw());
 
     private void Rest()
     {
-        if (!_bench.Settle() || _bench.IsFull || _bench.Refused.Length > 0)
+        _rig.Settle();
+        if (Model.Pending > 0 || _rig.IsFull || Disk.Refused.Length > 0)
         {
             return;
         }
 
-        if (_options.MarksOnRequest)
+        if (_rig.Options.MarksOnRequest)
         {
-            _bench.Log.MarkIfIdle();
-            _disk.Settle();
+            _rig.Log.MarkIfIdle();
+            Disk.Settle();
         }
 
-        _bench.Log.MarkIfIdle();
-        Assert.True(_disk.IsIdle, "a mark is late, or is written twice");
-        for (int pages = 0; pages < 3 && Floor < Latest.Last; pages++)
+        _rig.Log.MarkIfIdle();
+        Assert.True(Disk.IsIdle, "a mark is late, or is written twice");
+        for (int pages = 0; pages < 3 && Model.Committed < Model.Last.End; pages++)
         {
-            LogIndex first = _random.Within(Floor.Next, Latest.Last);
-            Read(first, _random.Within(first, Latest.Last));
+            LogIndex first = _random.Within(Model.Committed.Next, Model.Last.End);
+            Read(first, _random.Within(first, Model.Last.End));
         }
 
-        Release(_random.Within(Floor, Latest.Last));
+        Release(_random.Within(Model.Committed, Model.Last.End));
     }
 
     private void Read(LogIndex first, LogIndex last)
     {
-        _bench.Log.ReadPage(first, last);
-        _bench.Settle();
-        LogEntry[] page = _bench.Log.TakePage() ?? [];
+        _rig.Log.ReadPage(first, last);
+        _rig.Settle();
+        LogEntry[] page = _rig.Log.TakePage() ?? [];
         Assert.True(page.Length > 0 && page[0].Index == first && page[^1].Index == first + (ulong)(page.Length - 1)
-            && page[^1].Index <= last && IsSame(page, Latest) && _bench.Log.TakePage() is null,
+            && page[^1].Index <= last && page.All(Model.Last.Contains) && _rig.Log.TakePage() is null,
             $"a page of the entries {first} to {last} has other entries");
-        Assert.True(_options.Paging is null || page.Length == 1 || LogBudget.CostOf(page) <= MemoryBytes / 8,
+        Assert.True(_rig.Options.Paging is null || page.Length == 1 || LogBudget.CostOf(page) <= MemoryBytes / 8,
             $"a page has {LogBudget.CostOf(page)} bytes");
     }
 
     private void Release(LogIndex through)
     {
-        _bench.Log.Release(_released = through);
-        _bench.Settle();
-        Assert.True(_disk.FilesWith(".seg").Skip(1)
-            .All(file => StoredFormat.IndexBefore(_disk.Content.ReadAll(file)).Next >= through),
+        _rig.Release(through);
+        _rig.Settle();
+        Assert.True(Disk.FilesWith(".seg").Skip(1)
+            .All(file => StoredFormat.IndexBefore(Disk.Content.ReadAll(file)).Next >= through),
             $"a segment stays although the entries up to {through} are released");
     }
 
     private void Reopen()
     {
-        _disk.Crash();
-        RecoveredState found = _disk.AfterCrash(_options.NewId).Inspect().State;
-        Held? held = _held.Skip((int)_bench.Durable)
-            .LastOrDefault(one => (one.Hard, one.Last) == (found.HardState, found.LastIndex)
-            && found.LogStart.Index <= LogIndex.Max(_released, one.Start) && IsSame(found.Entries, one));
-        Assert.True(held is not null, $"after a crash, the log ends at {found.LastIndex} and is not what a batch has left");
-        _held = [held!];
-        _bench = new(_disk, _options);
-        RecoveredState opened = _bench.Log.Recovered;
+        Disk.Crash();
+        Disk.Refused = [];
+        RecoveredState found = Disk.AfterCrash(_rig.Options.NewId).Inspect().State;
+        Model.Recover(found, _rig.Hint);
+        _rig.Open();
+        RecoveredState opened = _rig.Log.Recovered;
         Assert.True((opened.HardState, opened.LogStart, opened.LastIndex) == (found.HardState, found.LogStart, found.LastIndex)
-            && IsSame(opened.LoadedEntries, Latest), "a start finds another log than the tool");
+            && opened.LoadedEntries.All(Model.Last.Contains), "a start finds another log than the tool");
         Assert.True(opened.Unloaded is null
             ? opened.Entries.Count == found.Entries.Count
-                && (_options.Paging is null || LogBudget.CostOf([.. opened.Entries]) <= MemoryBytes / 2)
+                && (_rig.Options.Paging is null || LogBudget.CostOf([.. opened.Entries]) <= MemoryBytes / 2)
             : opened.LoadedEntries.Select(static entry => entry.Index).SequenceEqual(
                 found.Entries.Where(static entry => entry.Kind == EntryKind.Configuration).Select(static entry => entry.Index)),
             "a start loads more entries than fit into the memory, or too few");
@@ -161,28 +127,24 @@ internal sealed class RandomLogScript
     // Corruption that a read finds is fatal.
     private void LoseEntry()
     {
-        if (Floor == Latest.Last)
+        if (Model.Committed == Model.Last.End)
         {
             return;
         }
 
-        LogDamage place = _disk.AfterCrash(_options.NewId).Inspect().DamageAt(Latest.Last, "") with { Rule = "" };
-        _disk.Content.FlipBit(place.File, (int)place.Offset + _random.OneOf(4, LogFormat.FrameHeaderBytes), 0);
-        _bench.Log.ReadPage(Latest.Last, Latest.Last);
-        _disk.Settle();
-        Assert.True(_bench.Log.TakePage() is null && _bench.Failure is { } text
+        LogDamage place = Disk.AfterCrash(_rig.Options.NewId).Inspect().DamageAt(Model.Last.End, "") with { Rule = "" };
+        _rig.MayFail = true;
+        Disk.Content.FlipBit(place.File, (int)place.Offset + _random.OneOf(4, LogFormat.FrameHeaderBytes), 0);
+        _rig.Log.ReadPage(Model.Last.End, Model.Last.End);
+        Disk.Settle();
+        Assert.True(_rig.Log.TakePage() is null && _rig.Failure is { } text
             && text.StartsWith($"{place}", StringComparison.Ordinal)
-            && text.EndsWith($"entry {Latest.Last} is lost", StringComparison.Ordinal),
-            $"damage at {place} is reported as \"{_bench.Failure}\"");
-        _bench.Log.ReadPage(Latest.Last, Latest.Last);
-        _bench.Log.Release(Latest.Last);
+            && text.EndsWith($"entry {Model.Last.End} is lost", StringComparison.Ordinal),
+            $"damage at {place} is reported as \"{_rig.Failure}\"");
+        _rig.Log.ReadPage(Model.Last.End, Model.Last.End);
+        _rig.Log.Release(Model.Last.End);
         Append();
-        _bench.Log.MarkIfIdle();
-        Assert.True(_disk.IsIdle, "a log that has failed still uses its disk");
-    }
-
-    private sealed record Held(HardState Hard, LogIndex Start, LogEntry[] Entries)
-    {
-        public LogIndex Last => Start + (ulong)Entries.Length;
+        _rig.Log.MarkIfIdle();
+        Assert.True(Disk.IsIdle, "a log that has failed still uses its disk");
     }
 }

@@ -13,16 +13,19 @@ internal sealed class SteppedDisk : IDisk
     private readonly Prng _random;
     private ulong _wake;
 
-    public SteppedDisk(Prng random)
+    public SteppedDisk(Prng random, SimDiskOptions? options = null)
     {
         _random = random;
-        Content = new SimDisk(random, new SimDiskOptions(), (wake, _) => _wake = wake);
+        Content = new SimDisk(random, options ?? new(), (wake, _) => _wake = wake);
     }
 
     public SimDisk Content { get; }
 
     /// <summary>Sees each operation. If it returns a completion, the operation is not carried out.</summary>
     public Func<DiskOp, DiskCompletion?>? Interfere { get; set; }
+
+    /// <summary>The operations for which the disk has no space.</summary>
+    public DiskOpKind[] Refused { get; set; } = [];
 
     /// <summary>Receives the completions.</summary>
     public Action<DiskCompletion> Completed { get; set; } = static _ => { };
@@ -37,6 +40,12 @@ internal sealed class SteppedDisk : IDisk
     {
         if (!_waiting.TryDequeue(out DiskOp op))
         {
+            return;
+        }
+
+        if (Refused.Contains(op.Kind) && (op.Kind == DiskOpKind.Create || Content.Files.Contains(op.File)))
+        {
+            Completed(new(op.Ticket, DiskStatus.Full));
             return;
         }
 
@@ -59,11 +68,22 @@ internal sealed class SteppedDisk : IDisk
         }
     }
 
-    /// <summary>Cuts the power.</summary>
-    public void Crash()
+    /// <summary>Ends the process. The disk may still carry out the first of the waiting operations.</summary>
+    public void Kill(Prng random)
+    {
+        while (_waiting.TryDequeue(out DiskOp op))
+        {
+            Content.Submit(op);
+        }
+
+        Content.Kill(random);
+    }
+
+    /// <summary>Cuts the power before the next operation.</summary>
+    public void Crash(SimDiskCrash crash = SimDiskCrash.Any)
     {
         _waiting.Clear();
-        Content.Crash(_random);
+        Content.Crash(_random, crash);
     }
 
     /// <summary>Returns what a loss of power could leave of a server's directory.</summary>

@@ -15,17 +15,17 @@ public sealed class StorageScriptTests
     [Theory]
     [Seeds]
     public void A_log_is_written_to_a_disk_that_is_often_full(ulong seed) =>
-        new RandomLogScript(new(seed), copiesOnWrite: false).Run();
+        new RandomLogScript(seed, copiesOnWrite: false).Run();
 
     // The same holds where every write needs space.
     [Theory]
     [Seeds]
-    public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogScript(new(seed), copiesOnWrite: true).Run();
+    public void A_log_is_written_to_a_copy_on_write_disk(ulong seed) => new RandomLogScript(seed, copiesOnWrite: true).Run();
 
     // Space is preallocated, and the log does not keep in memory what it has written or read.
     [Theory]
     [Seeds]
-    public void A_log_has_large_segments(ulong seed) => new LargeLogScript(new(seed)).Run();
+    public void A_log_has_large_segments(ulong seed) => new LargeLogScript(seed).Run();
 
     [Theory]
     [Seeds]
