@@ -2,7 +2,6 @@ using RaftSim.Autopilot;
 using RaftSim.Integration.Tests.Faults;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 

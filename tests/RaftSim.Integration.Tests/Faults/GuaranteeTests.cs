@@ -8,7 +8,10 @@ using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>States autopilot's guarantees through the public API. Each runs on the simulator and on both engines.</summary>
+/// <summary>
+/// States autopilot's guarantees through the public API. Each runs on the simulator and on both engines. The quick tier has all
+/// on the simulator, and the vetted ones on DotNext.
+/// </summary>
 public abstract class GuaranteeTests(FaultTarget target)
 {
     [FaultProperty]
@@ -49,6 +52,7 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.ToProperty();
 
     [Fact]
+    [Vetted]
     public Task A_dead_server_is_pruned_after_its_delay() => new FaultTest
     {
         Target = target,
@@ -76,6 +80,7 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.ToProperty();
 
     [FaultProperty]
+    [Vetted]
     public Property Exactly_as_many_servers_may_fail_as_autopilot_reports() => new FaultTest
     {
         Target = target,
@@ -94,6 +99,7 @@ public abstract class GuaranteeTests(FaultTarget target)
 
     // Concurrent clients use a setting as a counter. A lost update or a stale read would repeat a value.
     [FaultProperty]
+    [Vetted]
     public Property Check_and_set_of_the_autopilot_configuration_is_linearizable() => new FaultTest
     {
         Target = target,
@@ -109,7 +115,6 @@ public abstract class GuaranteeTests(FaultTarget target)
     }.ToProperty();
 
     [FaultProperty]
-    [Vetted]
     public Property All_servers_converge_on_one_configuration() => new FaultTest
     {
         Target = target,
@@ -162,14 +167,15 @@ public abstract class GuaranteeTests(FaultTarget target)
         configure + (options => options.SystemTime = RunningTime.Clock);
 }
 
+[Deterministic]
 [Schedules(quick: 20, full: 1_000)]
-[TestGroup(TestGroup.Bursty)]
+[TestGroup(TestGroup.CpuBound)]
 public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
 
+[Extended]
 [Schedules(quick: 2, full: 60)]
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeBuiltinTests() : GuaranteeTests(FaultTarget.Builtin(TestTransports.Tcp));
 
 [Schedules(quick: 2, full: 60)]
-[TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeDotNextTests() : GuaranteeTests(FaultTarget.DotNext(TestTransports.WebSockets));

@@ -10,9 +10,13 @@ namespace RaftSim.Integration.Tests;
 internal sealed class TierDiscoverer(IAssemblyInfo assembly, ISourceInformationProvider source, IMessageSink diagnostics)
     : XunitTestFrameworkDiscoverer(assembly, source, diagnostics)
 {
-    /// <summary>Returns the tier of a test. The mark of a method overrides that of its class.</summary>
-    public static string TierOf(ITypeInfo type, IMethodInfo method) =>
-        TierOf(method.GetCustomAttributes) ?? TierOf(type.GetCustomAttributes) ?? "Extended";
+    /// <summary>Returns the tier of a test, from the first of these marks that it or its class has.</summary>
+    public static string TierOf(ITypeInfo type, IMethodInfo method)
+    {
+        Type[] marks = [typeof(ExtendedAttribute), typeof(VettedAttribute), typeof(DeterministicAttribute)];
+        Type? found = Array.Find(marks, mark => method.GetCustomAttributes(mark).Any() || type.GetCustomAttributes(mark).Any());
+        return found?.Name[..^nameof(Attribute).Length] ?? "Extended";
+    }
 
     protected override bool FindTestsForMethod(
         ITestMethod testMethod, bool includeSourceInformation, IMessageBus messageBus,
@@ -21,10 +25,6 @@ internal sealed class TierDiscoverer(IAssemblyInfo assembly, ISourceInformationP
         using TierBus bus = new(messageBus, TierOf(testMethod.TestClass.Class, testMethod.Method));
         return base.FindTestsForMethod(testMethod, includeSourceInformation, bus, discoveryOptions);
     }
-
-    private static string? TierOf(Func<Type, IEnumerable<IAttributeInfo>> marks) =>
-        ((Type[])[typeof(ExtendedAttribute), typeof(VettedAttribute), typeof(DeterministicAttribute)])
-        .FirstOrDefault(mark => marks(mark).Any())?.Name[..^nameof(Attribute).Length];
 
     private sealed class TierBus(IMessageBus inner, string tier) : IMessageBus
     {

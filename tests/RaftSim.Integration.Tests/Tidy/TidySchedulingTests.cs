@@ -47,6 +47,7 @@ public sealed partial class TidySchedulingTests
     public void Only_members_of_a_quick_class_are_marked_as_extended() => Assert.Empty(
         from type in typeof(TidySchedulingTests).Assembly.GetTypes()
         where !type.IsDefined(typeof(DeterministicAttribute)) && !type.IsDefined(typeof(VettedAttribute))
+        where !type.GetMethods().Any(static method => method.IsDefined(typeof(VettedAttribute)))
         from member in type.GetMethods().Append<MemberInfo>(type)
         where member.IsDefined(typeof(ExtendedAttribute))
         select $"{type.Name}: {member.Name}");
@@ -60,7 +61,7 @@ public sealed partial class TidySchedulingTests
 
     [GeneratedRegex(
         "^(ServerHost|LocalCluster|TestBed|FaultTarget|DotNextSetup|ApiServer|GuardedApi|WebApplication|ScriptedServer|FakeNomad"
-        + "|GrpcPort|Socket|TcpListener|TcpHarness|HttpClient|Timer|RunningTime|Process|ChildServer|ProcessCluster)$",
+        + "|TestWeb|GrpcPort|Socket|TcpListener|TcpHarness|HttpClient|Timer|RunningTime|Process|ChildServer|ProcessCluster)$",
         RegexOptions.ExplicitCapture)]
     private static partial Regex RealTime();
 }

@@ -12,7 +12,7 @@ internal static class ClusterBarrier
 {
     private const string Stable = "stable";
 
-    /// <summary>Waits for the servers that are neither stopped, paused nor cut off. Returns their leader and the others.</summary>
+    /// <summary>Waits for the servers that are not stopped, paused or cut off. Returns the leader and the others.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="voters">How many voters the configuration must have. By default, each running server must be one.</param>
     public static async Task<(LocalServer Leader, LocalServer[] Others)> StabilizeAsync(
@@ -56,9 +56,11 @@ internal static class ClusterBarrier
 
         // Autopilot's state may be older than the configuration.
         Configuration configuration = leader.Status.Configuration;
-        ServerHost? unhealthy = Array.Find(running, server => state.Find(server.Status.Id) is not { Health.Healthy: true } reported
-            || reported.HasVotingRights != configuration.IsVoter(server.Status.Id));
+        ServerHost? unhealthy = Array.Find(running, server => !IsReported(server.Status.Id));
         return unhealthy is null ? null : $"autopilot does not report {unhealthy.Name} as healthy, with its suffrage";
+
+        bool IsReported(ServerId id) =>
+            state.Find(id) is { Health.Healthy: true } reported && reported.HasVotingRights == configuration.IsVoter(id);
     }
 
     private static async Task<string?> FindLaggingAsync(ServerHost leader, ServerHost[] running, int? voters)
@@ -79,7 +81,8 @@ internal static class ClusterBarrier
                 return $"{server.Name} does not respond";
             }
 
-            if ((status.Leader, status.Term, status.ConfigurationIndex) != (expected.Id, expected.Term, expected.ConfigurationIndex))
+            bool hasLeader = status.Leader == expected.Id && status.Term == expected.Term;
+            if (!hasLeader || status.ConfigurationIndex != expected.ConfigurationIndex)
             {
                 return $"{server.Name} has another leader or configuration than {leader.Name}";
             }
@@ -87,7 +90,7 @@ internal static class ClusterBarrier
             LogIndex[] indexes = [status.LastIndex, status.DurableIndex, status.Applied];
             if (indexes.Any(index => index != expected.LastIndex))
             {
-                return $"{server.Name} has the last, durable and applied index {string.Join(", ", indexes)}, not {expected.LastIndex}";
+                return $"{server.Name} is not at {expected.LastIndex}: last, durable, applied = {string.Join(", ", indexes)}";
             }
 
             if (server.Status.HasPendingSnapshot)

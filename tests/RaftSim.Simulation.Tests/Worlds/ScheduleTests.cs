@@ -13,38 +13,23 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// </summary>
 public sealed class ScheduleTests
 {
-    private static readonly int _count = Repeats.Of(quick: 20, full: 300);
-
     // No sequence of actions violates an invariant, and the cluster always recovers (dissertation §3.2, §3.6).
     [Fact]
-    public void No_schedule_causes_a_violation()
+    public void No_schedule_causes_a_violation() => Assert.Equal(4, Explore(4).Count);
+
+    [Fact]
+    [Extended]
+    public void No_schedule_causes_a_violation_although_every_kind_of_step_is_frequent()
     {
-        List<SimulationResult> results = [];
-        FaultTest test = new()
-        {
-            Target = new("the simulator", setup => new BudgetedCluster(setup, results.Add)),
-            Schedules =
-            {
-                Servers = Gen.Elements(1, 2, 3, 3, 4, 5, 5),
-                StepsMax = 50,
-                Commands = Gen.Choose(0, 999).Select(BitConverter.GetBytes),
-                Weights = { [FaultStepKind.Command] = 5, [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0 },
-                CustomSteps =
-                {
-                    (2, Gen.Choose(0, 4).Select(Wipe)),
-                    (2, Gen.Choose(0, 4).Select(Remove)),
-                    (1, Gen.Choose(0, 11).Select(Disorder)),
-                },
-            },
-        };
+        int count = Repeats.Of(quick: 20, full: 300);
 
-        test.ToProperty().Explore(_count);
+        List<SimulationResult> results = Explore(count);
 
-        Assert.Equal(_count, results.Count);
-        Assert.True(results.Sum(result => result.Elections) > 2 * _count, "hardly an election was held");
+        Assert.Equal(count, results.Count);
+        Assert.True(results.Sum(result => result.Elections) > 2 * count, "hardly an election was held");
         AssertEach(
             [FaultKind.Crash, FaultKind.OneWay, FaultKind.Pause, FaultKind.Wipe, FaultKind.Remove],
-            kind => Assert.InRange(results.Sum(result => result.Faults[kind]), (_count / 5) + 1, long.MaxValue));
+            kind => Assert.InRange(results.Sum(result => result.Faults[kind]), (count / 5) + 1, long.MaxValue));
     }
 
     [Fact]
@@ -103,6 +88,31 @@ public sealed class ScheduleTests
                 .GetResult();
             return cluster!.World.Result.TraceHash;
         }
+    }
+
+    private static List<SimulationResult> Explore(int count)
+    {
+        List<SimulationResult> results = [];
+        FaultTest test = new()
+        {
+            Target = new("the simulator", setup => new BudgetedCluster(setup, results.Add)),
+            Schedules =
+            {
+                Servers = Gen.Elements(1, 2, 3, 3, 4, 5, 5),
+                StepsMax = 50,
+                Commands = Gen.Choose(0, 999).Select(BitConverter.GetBytes),
+                Weights = { [FaultStepKind.Command] = 5, [FaultStepKind.Join] = 0, [FaultStepKind.Leave] = 0 },
+                CustomSteps =
+                {
+                    (2, Gen.Choose(0, 4).Select(Wipe)),
+                    (2, Gen.Choose(0, 4).Select(Remove)),
+                    (1, Gen.Choose(0, 11).Select(Disorder)),
+                },
+            },
+        };
+
+        test.ToProperty().Explore(count);
+        return results;
     }
 
     private static FaultStep Wipe(int number) => WithinBudget(

@@ -54,11 +54,11 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
 
         _responses[server.Id] = status;
 
-            // A follower that crashes in the restore and replays it, again and again, makes no progress.
-            if (status?.Applied > _progress.GetValueOrDefault(server.Id).Applied)
-            {
-                _progress[server.Id] = (status.Applied, now);
-            }
+        // A follower that crashes in the restore and replays it, again and again, makes no progress.
+        if (status?.Applied > _progress.GetValueOrDefault(server.Id).Applied)
+        {
+            _progress[server.Id] = (status.Applied, now);
+        }
 
         if (_commitRequestedAt is not null && status is { VerifiedParts: 0, Error: null })
         {

@@ -32,7 +32,7 @@ public sealed partial class LargeStateTests
     {
         IEnumerable<KeyValuePair<string, Label>> entries =
             Enumerable.Range(0, Entries * 4).Select(key => KeyValuePair.Create($"{key}", new Label($"label {key}")));
-        ConcurrentDictionary<string, Label> oversized = new(concurrencyLevel: 1, capacity: Entries * 40 + 1);
+        ConcurrentDictionary<string, Label> oversized = new(concurrencyLevel: 1, capacity: (Entries * 40) + 1);
         entries.ToList().ForEach(entry => oversized[entry.Key] = entry.Value);
 
         Assert.InRange(AllocatedCopies(entries.ToDictionary()), 1, 1.1);

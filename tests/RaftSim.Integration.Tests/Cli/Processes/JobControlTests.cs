@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -70,7 +69,8 @@ public sealed class JobControlTests : IDisposable
         await TypeAsync(shell, "c\eOC");
         await shell.Out.WaitForAsync("was cut off");
         await TypeAsync(shell, "k");
-        string next = await shell.Out.WaitForAsync(static line => Regex.IsMatch(line, "was (killed|reconnected)"));
+        string next = await shell.Out.WaitForAsync(static line =>
+            line.Contains("was killed", StringComparison.Ordinal) || line.Contains("was reconnected", StringComparison.Ordinal));
         Assert.Contains("was killed", next, StringComparison.Ordinal);
         await TypeAsync(shell, CtrlC);
 

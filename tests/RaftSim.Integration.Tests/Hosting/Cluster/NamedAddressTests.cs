@@ -82,7 +82,7 @@ public sealed class NamedAddressTests
         zone.Override = number => Task.FromResult<IPAddress[]>([zone.Records[stale[number] - '1']]);
         ServerHost[] hosts = await zone.StartAllAsync();
         await log.LineWithAsync("check DNS");
-        zone.Override = static _ => null;
+        zone.Override = null;
 
         await hosts.StabilizeAsync();
     }
@@ -102,7 +102,7 @@ public sealed class NamedAddressTests
         {
             (0, true) => new TaskCompletionSource<IPAddress[]>().Task,
             (0, false) => Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain)),
-            _ => null,
+            _ => zone.LookUpAsync(number),
         };
         await hosts[0].StopAsync().DefaultTimeout();
         hosts[0] = await zone.StartAsync(0);
@@ -141,8 +141,8 @@ public sealed class NamedAddressTests
 
         public IPAddress[] Records { get; } = NextRecords();
 
-        // Resolves the name of a server, or returns null for its correct record.
-        public Func<int, Task<IPAddress[]>?> Override { get; set; } = static _ => null;
+        // Resolves the name of a server, in place of its correct record.
+        public Func<int, Task<IPAddress[]>>? Override { get; set; }
 
         public Task<ServerHost[]> StartAllAsync() => Task.WhenAll(Enumerable.Range(0, 3).Select(StartAsync));
 
@@ -150,11 +150,11 @@ public sealed class NamedAddressTests
         {
             TestBed.KeepDeadServers(options);
             options.Bind = new(Records[number], _port);
-            options.Tcp = tcp => tcp with { Resolve = name => ResolveAsync(name[1] - '0') };
+            options.Tcp = tcp => tcp with { Resolve = name => (Override ?? LookUpAsync)(name[1] - '0') };
             Array.ForEach(["s0", "s1", "s2"], peer => options.Peers.Add(new(peer, new($"{peer}.example:{_port}"))));
         });
 
-        private Task<IPAddress[]> ResolveAsync(int number) => Override(number) ?? Task.FromResult<IPAddress[]>([Records[number]]);
+        public Task<IPAddress[]> LookUpAsync(int number) => Task.FromResult<IPAddress[]>([Records[number]]);
     }
 
     // Finds a host in any letter case, as DNS does.

@@ -110,6 +110,12 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal(["first"], await PathsAsync(api));
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    [Vetted]
+    public Task Everything_that_the_last_release_stored_is_read_back(string engine) =>
+        Everything_that_a_release_stored_is_read_back("release-0.6.0", engine);
+
     // The JSON file beside each archive records what that release had stored.
     [Theory]
     [InlineData("release-0.2.0", Engines.Builtin)]
@@ -120,11 +126,8 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.4.0", Engines.DotNext)]
     [InlineData("release-0.5.0", Engines.Builtin)]
     [InlineData("release-0.5.0", Engines.DotNext)]
-    [InlineData("release-0.6.0", Engines.Builtin)]
-    [InlineData("release-0.6.0", Engines.DotNext)]
     [InlineData("format-2", Engines.DotNext)]
     [InlineData("one-log", Engines.DotNext)]
-    [Vetted]
     public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
     {
         string name = $"{origin}-{engine}";

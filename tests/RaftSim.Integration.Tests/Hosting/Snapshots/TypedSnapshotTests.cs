@@ -52,12 +52,17 @@ public sealed partial class TypedSnapshotTests
         using LoggerFactory loggers = new([log.AsProvider()]);
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            1, directory.Path, stateMachine: _ => new Shop(), engine: engine, loggers: loggers, configure: static options =>
+            1,
+            directory.Path,
+            stateMachine: _ => new Shop(),
+            configure: static options =>
             {
                 TestBed.NoRequestTimeout(options);
                 options.SnapshotEntries = 20;
                 options.TrailingEntries = 5;
-            });
+            },
+            engine: engine,
+            loggers: loggers);
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         RaftClient raft = new(server);
         await using (ClientSession session = await raft.OpenSessionAsync().DefaultTimeout())

@@ -176,9 +176,8 @@ public sealed partial class ClusterCommandTests : IDisposable
 
     private static Task<string> GetAsync(string address, string path) => TestWeb.RequireAsync("GET", address + path);
 
-    private static Task WaitForHealthAsync(string address) => Wait.UntilAsync(
-        () => TestWeb.SendAsync("GET", address + "/v1/operator/autopilot/health"),
-        static health => health.Status is HttpStatusCode.OK);
+    private static Task WaitForHealthAsync(string address) => Wait.UntilAsync(async () =>
+        (await TestWeb.SendAsync("GET", address + "/v1/operator/autopilot/health")).Status is HttpStatusCode.OK);
 
     [GeneratedRegex("http://127\\.0\\.0\\.1:[0-9]+")]
     private static partial Regex HttpAddress();

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Cli;
 
 /// <summary>Tests <c>raftsim simulate</c> during a run: its progress, and the detection of worlds that hang.</summary>
 [TestGroup(TestGroup.CpuBound)]
-public sealed class SimulateProgressTests : IDisposable
+public sealed partial class SimulateProgressTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
 
@@ -122,7 +122,7 @@ public sealed class SimulateProgressTests : IDisposable
             terminal => terminal with { Time = new JumpingTime(TimeSpan.FromSeconds(2)) },
             "simulate", "--seed", "8", "--servers", "3", "--duration", "8760h", "--trace", "trace", "--html", "page.html");
 
-        await run.Error.WaitForAsync(static line => Regex.IsMatch(line, "^seed 8: [0-9]+[hm][0-9]"));
+        await run.Error.WaitForAsync(ProgressOfSeed8().IsMatch);
 
         Assert.Equal(1, await run.InterruptAsync());
         Assert.Matches("(?m)^interrupted after [0-9a-z.]+ of virtual time: the run is incomplete$", run.Error.Text);
@@ -192,4 +192,7 @@ public sealed class SimulateProgressTests : IDisposable
         CurrentDirectory = _directory.Path,
         Time = new JumpingTime(leap),
     };
+
+    [GeneratedRegex("^seed 8: [0-9]+[hm][0-9]")]
+    private static partial Regex ProgressOfSeed8();
 }
