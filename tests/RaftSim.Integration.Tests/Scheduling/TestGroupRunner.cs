@@ -25,7 +25,7 @@ internal sealed class TestGroupRunner(
             await Parallel.ForEachAsync(classes[group], parallel, async (one, _) =>
             {
                 // The tests of a class run one after another.
-                TestReport.Begin();
+                TestReport.Begin(TimeProvider.System);
                 RunSummary summary = await RunTestCollectionAsync(messageBus, one.Collection, one.Cases, cancellationTokenSource);
                 lock (totalLock)
                 {

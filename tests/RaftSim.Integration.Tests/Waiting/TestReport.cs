@@ -23,6 +23,9 @@ internal sealed class TestReport
     /// <summary>The report of the test that runs in this asynchronous flow.</summary>
     public static TestReport Current => _current.Value ??= new();
 
+    /// <summary>The clock by which waits time out.</summary>
+    public TimeProvider Clock { get; private init; } = TimeProvider.System;
+
     /// <summary>All events so far, in order for each server.</summary>
     public IEnumerable<ReportedEvent> Events => _events;
 
@@ -30,7 +33,7 @@ internal sealed class TestReport
     public Task NextChange => Volatile.Read(ref _nextChange).Task;
 
     /// <summary>Gives this asynchronous flow a report of its own.</summary>
-    public static void Begin() => _current.Value = new();
+    public static void Begin(TimeProvider clock) => _current.Value = new() { Clock = clock };
 
     /// <summary>Adds a server that has not started yet, and returns it.</summary>
     public ServerHost Add(ServerHost host)

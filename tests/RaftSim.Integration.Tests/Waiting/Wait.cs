@@ -17,7 +17,7 @@ internal static class Wait
     /// <summary>Waits for a task.</summary>
     public static async Task DefaultTimeout(this Task task, [CallerArgumentExpression(nameof(task))] string what = "")
     {
-        using CancellationTokenSource timeout = new(Timeout);
+        using CancellationTokenSource timeout = new(Timeout, TestReport.Current.Clock);
         await WaitAsync(task, () => what, timeout.Token);
     }
 
@@ -60,7 +60,7 @@ internal static class Wait
     private static async Task<T> PollAsync<T>(Func<Task<T>> read, Func<T, bool> holds, TimeSpan interval, string what)
     {
         TestReport report = TestReport.Current;
-        using CancellationTokenSource timeout = new(Timeout);
+        using CancellationTokenSource timeout = new(Timeout, TestReport.Current.Clock);
         T? latest = default;
         while (true)
         {
