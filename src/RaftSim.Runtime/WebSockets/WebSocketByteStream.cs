@@ -13,7 +13,7 @@ internal sealed class WebSocketByteStream(WebSocket socket, CancellationToken re
     // A receive completes only when its buffer or its frame is full, and a slow link must show progress to the keepalives.
     private const int ReceiveBytesMax = 16 << 10;
 
-    private readonly CancellationTokenRegistration _revocation = revoked.Register(socket.Abort);
+    private readonly CancellationTokenRegistration _revocation = revoked.Register(() => Abort(socket));
     private int _isDisposed;
 
     /// <summary>Called once, when the stream is disposed.</summary>
@@ -57,12 +57,24 @@ internal sealed class WebSocketByteStream(WebSocket socket, CancellationToken re
         if (disposing && Interlocked.Exchange(ref _isDisposed, 1) == 0)
         {
             _revocation.Unregister();
-            socket.Abort();
-            socket.Dispose();
+            Abort(socket);
             Disposed?.Invoke();
         }
 
         base.Dispose(disposing);
+    }
+
+    private static void Abort(WebSocket socket)
+    {
+        try
+        {
+            socket.Abort();
+            socket.Dispose();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The abort ends the socket's reader and with it the request, whose HttpContext ASP.NET Core then tries to abort.
+        }
     }
 
     // An aborted WebSocket cancels its pending operations.
