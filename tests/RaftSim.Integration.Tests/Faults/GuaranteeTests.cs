@@ -169,7 +169,7 @@ public abstract class GuaranteeTests(FaultTarget target)
 
 [Deterministic]
 [Schedules(quick: 20, full: 1_000)]
-[TestGroup(TestGroup.CpuBound)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
 
 [Extended]
@@ -178,4 +178,5 @@ public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simul
 public sealed class GuaranteeBuiltinTests() : GuaranteeTests(FaultTarget.Builtin(TestTransports.Tcp));
 
 [Schedules(quick: 2, full: 60)]
+[TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeDotNextTests() : GuaranteeTests(FaultTarget.DotNext(TestTransports.WebSockets));
