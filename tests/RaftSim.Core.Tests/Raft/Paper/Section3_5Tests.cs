@@ -280,6 +280,9 @@ public sealed class Section3_5Tests
 
         server.Step(SingleServer.Heartbeat(2, 1));
         Assert.Equal(TestCluster.Id(2), server.Propose(1).Server);
+        ConfigurationChange removal = new(ConfigurationChangeKind.Remove, TestCluster.Id(3));
+        ProposeOutcome change = server.Node.ChangeConfiguration(removal, server.Now);
+        Assert.Equal((ProposeResult.NotLeader, TestCluster.Id(2)), (change.Result, change.Server));
         Assert.Throws<ArgumentException>(() => server.Node.Propose([], server.Now));
     }
 
