@@ -50,16 +50,16 @@ public sealed partial class LargeStateTests
     [InlineData("12", "\"12\"", false)]
     [InlineData("12", "12", true)]
     [InlineData("/* saved */ [1,2,]", "[1,/* loaded */2]", true)]
-    public void The_digest_of_a_copy_ignores_only_the_order_of_keys(string saved, string loaded, bool isEqual)
+    public void The_hash_of_a_copy_ignores_only_the_order_of_keys(string saved, string loaded, bool isEqual)
     {
-        JsonDigestWriter writer = new(depthMax: 0);
+        JsonHashingWriter writer = new(depthMax: 0);
         foreach (byte next in Encoding.UTF8.GetBytes(loaded))
         {
             writer.GetSpan(1)[0] = next;
             writer.Advance(1);
         }
 
-        Assert.Equal(isEqual, writer.Complete() == JsonDigestWriter.Of(Encoding.UTF8.GetBytes(saved), depthMax: 0));
+        Assert.Equal(isEqual, writer.Complete() == JsonHashingWriter.Of(Encoding.UTF8.GetBytes(saved), depthMax: 0));
     }
 
     [Fact]

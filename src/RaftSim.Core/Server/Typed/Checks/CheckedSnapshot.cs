@@ -121,8 +121,8 @@ internal sealed class CheckedSnapshot<TState>(
 
     private bool DiffersOnlyInKeyOrder(TState copy, int depthMax)
     {
-        JsonDigestWriter savedAgain = new(depthMax);
+        JsonHashingWriter savedAgain = new(depthMax);
         serializer.Write(copy, savedAgain);
-        return savedAgain.Complete() == JsonDigestWriter.Of(snapshot.Span, depthMax);
+        return savedAgain.Complete() == JsonHashingWriter.Of(snapshot.Span, depthMax);
     }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// which may be a dictionary's hash order. Unlike <see cref="Digest.OfJson"/>, it depends on the order of an array's items.
 /// </summary>
 /// <param name="depthMax">The serializer's limit on nesting.</param>
-internal sealed class JsonDigestWriter(int depthMax) : IBufferWriter<byte>
+internal sealed class JsonHashingWriter(int depthMax) : IBufferWriter<byte>
 {
     private readonly ArrayBufferWriter<byte> _scratch = new(4_096);
     private readonly Stack<Container> _enclosing = new();
@@ -22,7 +22,7 @@ internal sealed class JsonDigestWriter(int depthMax) : IBufferWriter<byte>
     /// <summary>Returns the checksum of a whole document.</summary>
     public static ulong Of(ReadOnlySpan<byte> json, int depthMax)
     {
-        JsonDigestWriter writer = new(depthMax);
+        JsonHashingWriter writer = new(depthMax);
         writer.AddTokens(json, isFinalBlock: true);
         return writer._current.Sum;
     }
