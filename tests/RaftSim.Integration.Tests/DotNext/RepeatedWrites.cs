@@ -1,3 +1,4 @@
+using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -7,7 +8,7 @@ namespace RaftSim.Integration.Tests.DotNext;
 internal static class RepeatedWrites
 {
     public static Task<CommandReply> CommitAsync(this LocalServer through, ProposeRequest command) =>
-        Wait.ForAsync(async () => await through.RequestAsync(command) as CommandReply);
+        TestBed.ReplyAsync<CommandReply>(through, command);
 
     /// <summary>Adds to a <see cref="SumMachine"/>, and returns its sum.</summary>
     public static async Task<long> AddAtLeastOnceAsync(this LocalServer through, long number) =>

@@ -36,8 +36,7 @@ public sealed class RemoteServerTests
         }
 
         AssertEach(replies, reply => Assert.IsType<CommandReply>(reply.Result));
-        ServerReply sum = await Wait.ForAsync(async () =>
-            await ports[0].Remote.RequestAsync(new QueryRequest(new byte[] { 1 })) as QueryReply);
+        QueryReply sum = await TestBed.ReplyAsync<QueryReply>(ports[0].Remote, new QueryRequest(new byte[] { 1 }));
         Assert.Equal(2 * 1_275, SumMachine.SumOf(sum));
         await session.DisposeAsync();
         foreach (GrpcPort port in ports)

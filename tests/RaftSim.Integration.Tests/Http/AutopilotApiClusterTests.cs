@@ -26,8 +26,8 @@ public sealed class AutopilotApiClusterTests
                 () => api.SendAsync("PUT", Prefix + "configuration", $$"""{"MaxTrailingLogs":{{logs}}}"""));
 
             Assert.Equal((200, "true"), (reply.Status, reply.Text));
-            AutopilotConfigReply stored = await Wait.ForAsync(
-                async () => await server.RequestAsync(new GetAutopilotConfigRequest(false)) as AutopilotConfigReply);
+            AutopilotConfigReply stored =
+                await TestBed.ReplyAsync<AutopilotConfigReply>(server, new GetAutopilotConfigRequest(Stale: false));
             Assert.Equal(AutopilotConfig.Default with { MaxTrailingLogs = logs }, stored.Config);
             logs += 500;
         }

@@ -341,8 +341,8 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         _servers = [.. addresses.Select((address, i) => Open($"s{i + 1}", new(address)))];
         await Task.WhenAll(_servers.Select(static server => server.StartAsync())).DefaultTimeout();
         await _servers.StabilizeAsync();
-        AutopilotConfigReply settings = await Wait.ForAsync(
-            async () => await _servers[0].RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
+        AutopilotConfigReply settings =
+            await TestBed.ReplyAsync<AutopilotConfigReply>(_servers[0], new GetAutopilotConfigRequest(Stale: false));
         Assert.Equal((ulong)_before["AutopilotIfAllApplied"]!["ModifyIndex"]!, settings.ModifyIndex.Value);
         Assert.Equal(
             addresses.Select(static address => $"{address} Voter"),

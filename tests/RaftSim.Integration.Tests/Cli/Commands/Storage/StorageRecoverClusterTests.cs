@@ -156,8 +156,8 @@ public sealed class StorageRecoverClusterTests : IDisposable
         Assert.True(Assert.IsType<SetAutopilotConfigReply>(written).Applied);
     }
 
-    private static Task<AutopilotConfigReply> ConfigurationAsync(LocalServer through) => Wait.ForAsync(
-        async () => await through.RequestAsync(new GetAutopilotConfigRequest(Stale: false)) as AutopilotConfigReply);
+    private static Task<AutopilotConfigReply> ConfigurationAsync(LocalServer through) =>
+        TestBed.ReplyAsync<AutopilotConfigReply>(through, new GetAutopilotConfigRequest(Stale: false));
 
     private static async Task StuckAsync(LocalCluster cluster, LocalServer survivor)
     {
