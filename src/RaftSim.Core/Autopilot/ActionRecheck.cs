@@ -52,8 +52,8 @@ internal static class ActionRecheck
             // Another voter has failed since the plan was made, so it is demoted first. Demoting the healthy voter first would
             // temporarily lower the failure tolerance. This adds little delay: whenever the unhealthy voter cannot be demoted,
             // the healthy one cannot be either.
-            if (action.Kind == AutopilotActionKind.Demote && planned.Kind == AutopilotActionKind.Demote
-                && server.Health.Healthy && state.Find(planned.Server) is { Health.Healthy: false } failed)
+            bool areBothDemotions = action.Kind == AutopilotActionKind.Demote && planned.Kind == AutopilotActionKind.Demote;
+            if (areBothDemotions && server.Health.Healthy && state.Find(planned.Server) is { Health.Healthy: false } failed)
             {
                 return new(
                     ReasonCode.AnotherFirst,
@@ -131,7 +131,8 @@ internal static class ActionRecheck
             return new(ReasonCode.IsBack, "it is alive again");
         }
 
-        if (isKnown != (action.Kind == AutopilotActionKind.RemoveFailed))
+        bool wasKnown = action.Kind == AutopilotActionKind.RemoveFailed;
+        if (isKnown != wasKnown)
         {
             return isKnown
                 ? new(ReasonCode.IsBack, "it is in the member list again")

@@ -81,7 +81,8 @@ public sealed partial class AutopilotDriver
         ReconcilePlan plan = OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter));
         IReadOnlyList<DelayedRemoval> delays = PruneDelayRule.InEffect(inputs);
         plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => delays.All(delay => delay.Server != refusal.Server))] };
-        ExplainDelayedRemovals(delays, DryRun(plan, inputs, state, result, NextRound), result);
+        AutopilotInputs afterRound = DryRun(plan, inputs, state, result, NextRound);
+        ExplainDelayedRemovals(delays, afterRound, result);
         if (state is null || !inputs.ReconciliationEnabled || inputs.Config is not { } config)
         {
             return;
@@ -143,8 +144,9 @@ public sealed partial class AutopilotDriver
         Duration required = AutopilotEngine.EffectiveStabilizationTime(config, inputs.Now, state.FirstStateTime);
         foreach (AutopilotAction action in AutopilotEngine.Reconcile(inputs, healthy, _promoter).Actions)
         {
-            if (action.Kind == AutopilotActionKind.Promote && result.PendingPromotions.Add(action.Server)
-                && result.Of(action.Server).Length == 0 && state.Find(action.Server) is { Health: var health }
+            bool isNewPromotion = action.Kind == AutopilotActionKind.Promote && result.PendingPromotions.Add(action.Server);
+            bool needsExplanation = isNewPromotion && result.Of(action.Server).Length == 0;
+            if (needsExplanation && state.Find(action.Server) is { Health: var health }
                 && !AutopilotEngine.IsStable(health, inputs.Now, required))
             {
                 result.Add(action.Server, health.Healthy

@@ -123,7 +123,8 @@ public sealed partial class AutopilotDriver
         }
 
         _wakeAt = MonoTime.Never;
-        if (_roundOpen && (_pendingReplies == 0 || now >= RoundDeadline) && !RetryLagging(now))
+        bool mayEndRound = _roundOpen && (_pendingReplies == 0 || now >= RoundDeadline);
+        if (mayEndRound && !RetryLagging(now))
         {
             EndRound(view, now);
         }
@@ -173,6 +174,9 @@ public sealed partial class AutopilotDriver
     internal void SetState(AutopilotState state) => State = state;
 
     // Schedules at a fixed rate and skips missed ticks.
-    private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now) =>
-        due + (interval * (((now - due).Nanos / interval.Nanos) + 1));
+    private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now)
+    {
+        long missedTicks = (now - due).Nanos / interval.Nanos;
+        return due + (interval * (missedTicks + 1));
+    }
 }

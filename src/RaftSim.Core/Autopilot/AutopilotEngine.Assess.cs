@@ -46,7 +46,8 @@ public static partial class AutopilotEngine
 
         // Pruning waits for a round without promotions, demotions or transfers.
         List<AutopilotAction> changes = Recheck(round.PlanChanges(), round, refusals);
-        return new(state, unhealthy, changes.Count > 0 ? changes : Recheck(round.PlanRemovals(), round, refusals), refusals);
+        List<AutopilotAction> actions = changes.Count > 0 ? changes : Recheck(round.PlanRemovals(), round, refusals);
+        return new(state, unhealthy, actions, refusals);
     }
 
     // Returns the actions that a real round would issue, and adds the others to the refusals.

@@ -21,7 +21,7 @@ public static partial class AutopilotEngine
             return ReconcilePlan.Empty;
         }
 
-        if (state?.Leader.IsNone != false)
+        if (state is not { Leader.IsNone: false })
         {
             return new() { Error = "cannot reconcile: the autopilot state has no leader yet" };
         }

@@ -64,7 +64,7 @@ public static partial class AutopilotEngine
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static WallTime FirstStateTime(AutopilotState? previous, WallTime now) =>
-        previous?.FirstStateTime.IsNone == false ? previous.FirstStateTime : now;
+        previous is { FirstStateTime.IsNone: false } ? previous.FirstStateTime : now;
 
     /// <summary>
     /// Whether stats are fetched from a server. True for all servers, even failed and unknown ones, except those that left.
@@ -105,9 +105,11 @@ public static partial class AutopilotEngine
     {
         ArgumentNullException.ThrowIfNull(left);
         ArgumentNullException.ThrowIfNull(right);
-        if (left.State == RaftState.Leader != (right.State == RaftState.Leader))
+        bool leftLeads = left.State == RaftState.Leader;
+        bool rightLeads = right.State == RaftState.Leader;
+        if (leftLeads != rightLeads)
         {
-            return left.State == RaftState.Leader ? -1 : 1;
+            return leftLeads ? -1 : 1;
         }
 
         if (left.HasVotingRights != right.HasVotingRights)

@@ -44,6 +44,7 @@ internal sealed class AutopilotHistory
             return text;
         }
 
-        return text[..(char.IsHighSurrogate(text[Length - 1]) ? Length - 1 : Length)] + "…";
+        int end = char.IsHighSurrogate(text[Length - 1]) ? Length - 1 : Length;
+        return text[..end] + "…";
     }
 }

@@ -35,17 +35,15 @@ internal sealed class PublishedStatsTracker
     }
 
     /// <summary>Returns the state with <see cref="AutopilotServerState.PublishedStats"/> filled in.</summary>
-    public AutopilotState Publish(AutopilotState state) => state with
-    {
-        Servers =
-        [
-            .. state.Servers.Select(server => _entries.TryGetValue(server.Server.Id, out Entry entry)
-                && entry.Stats != server.Stats ? server with { PublishedStats = entry.Stats } : server),
-        ],
-    };
+    public AutopilotState Publish(AutopilotState state) => state with { Servers = [.. state.Servers.Select(WithPublishedStats)] };
 
     /// <summary>Forgets all servers.</summary>
     public void Clear() => _entries.Clear();
+
+    private AutopilotServerState WithPublishedStats(AutopilotServerState server) =>
+        _entries.TryGetValue(server.Server.Id, out Entry entry) && entry.Stats != server.Stats
+            ? server with { PublishedStats = entry.Stats }
+            : server;
 
     private readonly record struct Entry(ServerStats Stats, MonoTime At)
     {

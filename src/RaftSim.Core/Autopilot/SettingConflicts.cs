@@ -13,7 +13,8 @@ internal static class SettingConflicts
     public static IEnumerable<string> Of(
         AutopilotConfig settings, AutopilotState state, Duration heartbeatInterval, Duration? contactIntervalMax)
     {
-        if (settings.LastContactThreshold <= heartbeatInterval && !(settings.LastContactThreshold > contactIntervalMax))
+        bool isContactedInTime = settings.LastContactThreshold > contactIntervalMax;
+        if (settings.LastContactThreshold <= heartbeatInterval && !isContactedInTime)
         {
             yield return $"LastContactThreshold {settings.LastContactThreshold} is not above HeartbeatInterval "
                 + $"{heartbeatInterval}, so working servers are reported as unhealthy and are not promoted";

@@ -103,10 +103,14 @@ internal sealed class UpgradePlan
     }
 
     // The voter plan covers only one side of the upgrade, but the zone may have a voter on the other side.
-    private SuffrageChange WithVersionInReason(SuffrageChange change) => change.Reason.Code == ReasonCode.ZoneWithoutVoter
-        && HealthyZonesOf(_view.Eligible.Where(static server => server.IsVoter)).Contains(change.Server.Zone)
+    private SuffrageChange WithVersionInReason(SuffrageChange change)
+    {
+        bool hasVoterOnOtherSide = change.Reason.Code == ReasonCode.ZoneWithoutVoter
+            && HealthyZonesOf(_view.Eligible.Where(static server => server.IsVoter)).Contains(change.Server.Zone);
+        return hasVoterOnOtherSide
             ? change with { Reason = change.Reason with { Text = $"{change.Reason.Text} that runs {change.Server.Version}" } }
             : change;
+    }
 
     // Returns why the newer servers cannot take over yet; empty if they can.
     private string FindBlockedReason()
@@ -140,8 +144,10 @@ internal sealed class UpgradePlan
         SortedSet<string> alive = HealthyZonesOf(_view.Eligible);
         bool isZoneLost = PolicyView.ByZone(_view.Eligible).Any(zone => !alive.Contains(zone.Key));
         bool areVotersMissing = UpgradeVoters.AreMissing(_view);
-        return _view.Eligible.Where(server => !server.IsNewest || server.IsVoter
-            || (server.Zone.Length > 0 ? isZoneLost || !healthyZones.Contains(server.Zone) : areVotersMissing));
+        return _view.Eligible.Where(server => !server.IsNewest || server.IsVoter || MayFillGap(server));
+
+        bool MayFillGap(PolicyServer server) =>
+            server.Zone.Length > 0 ? isZoneLost || !healthyZones.Contains(server.Zone) : areVotersMissing;
     }
 
     // Includes the older servers of a zone that has no healthy newer server, so that the zone keeps a vote.
@@ -201,10 +207,12 @@ internal sealed class UpgradePlan
             return true;
         }
 
-        return !_view.Config.EnableRedundancyZones
-            ? _newer.Count(IsReady) < _older.Length
-            : _older.GroupBy(static server => server.Zone, StringComparer.Ordinal).Any(zone => zone.Count() > _newer.Count(
-                server => IsReady(server) && string.Equals(server.Zone, zone.Key, StringComparison.Ordinal)));
+        return _view.Config.EnableRedundancyZones
+            ? _older.GroupBy(static server => server.Zone, StringComparer.Ordinal).Any(zone => zone.Count() > ReadyIn(zone.Key))
+            : _newer.Count(IsReady) < _older.Length;
+
+        int ReadyIn(string zone) =>
+            _newer.Count(server => IsReady(server) && string.Equals(server.Zone, zone, StringComparison.Ordinal));
     }
 
     private static UpgradeSide SideOf(IEnumerable<PolicyServer> servers)

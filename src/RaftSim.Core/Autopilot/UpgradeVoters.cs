@@ -70,7 +70,8 @@ internal sealed class UpgradeVoters(
         // with, and those that an earlier upgrade has lost are still missing.
         int replicas = servers.Count(static server => server.IsVoter && server.IsReplica);
         int present = servers.Count(static server => server.IsVoter) - replicas;
-        return new(hasVersion ? Math.Max(read.Voters, present) : Math.Max(1, read.Voters - replicas), newest?.Text ?? "");
+        int target = hasVersion ? Math.Max(read.Voters, present) : Math.Max(1, read.Voters - replicas);
+        return new(target, newest?.Text ?? "");
     }
 
     /// <summary>Returns the upgrade that a state reports for the next record; the default if all run one version.</summary>
@@ -112,7 +113,9 @@ internal sealed class UpgradeVoters(
     public static bool HasShortfall(PolicyView view, int ready, bool couldTakeOver) =>
         view.Eligible.All(static server => server.Zone.Length == 0)
         && ready < NeededToDemote(view)
-        && (AreMissing(view) || (couldTakeOver && view.Eligible.Any(static server => server.IsVoter && !server.IsNewest)));
+        && (AreMissing(view) || (couldTakeOver && HasOlderVoter(view)));
+
+    private static bool HasOlderVoter(PolicyView view) => view.Eligible.Any(static server => server.IsVoter && !server.IsNewest);
 
     // The last one of an even number of voters does not add to the failure tolerance, so it needs no replacement.
     private static int Needed(int voters) => voters > 3 && voters % 2 == 0 ? voters - 1 : voters;

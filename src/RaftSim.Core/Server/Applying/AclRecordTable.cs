@@ -29,7 +29,8 @@ internal sealed class AclRecordTable
     public RecordsReply Read(GetRecordsRequest request)
     {
         // A client may be ahead of this follower, because it has read from the leader.
-        if (request.Known != LogIndex.Zero && (Index == request.Known || (request.OnlyChanges && Index < request.Known)))
+        bool isUpToDate = Index == request.Known || (request.OnlyChanges && Index < request.Known);
+        if (request.Known != LogIndex.Zero && isUpToDate)
         {
             return new(Index, null);
         }

@@ -60,10 +60,13 @@ internal sealed class AddedMachineAdapter
         !entry.RequiresVersion && VersionMin(machine) > 0 && SessionMachine.IsForMachine(entry, default);
 
     /// <summary>Returns whether a request needs a state machine that a leader of an older version lacks.</summary>
-    public static bool IsNeededBy(IStateMachine? machine, ServerRequest request) => VersionMin(machine) > 0
-        && (request is ProposeRequest or QueryRequest
-            || (request is RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin
-                && begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(machine!.SnapshotName))));
+    public static bool IsNeededBy(IStateMachine? machine, ServerRequest request) => VersionMin(machine) > 0 && request switch
+    {
+        ProposeRequest or QueryRequest => true,
+        RestoreSnapshotRequest { Step.Verb: RestoreVerb.Begin } begin =>
+            begin.Payload.Span.SequenceEqual(Encoding.UTF8.GetBytes(machine!.SnapshotName)),
+        _ => false,
+    };
 
     /// <summary>Returns the rejection of a request for the state machine, while a server may lack it.</summary>
     /// <param name="machine">The state machine.</param>

@@ -142,7 +142,8 @@ internal sealed class Applier
         }
 
         _isApplying = through < _lastDispatched;
-        _applied = LogIndex.Max(_applied, _isApplying ? through : LogIndex.Max(through, Submitted));
+        LogIndex reached = _isApplying ? through : LogIndex.Max(through, Submitted);
+        _applied = LogIndex.Max(_applied, reached);
         _self.Raft.Applied(_applied, now);
         ReportSnapshotIfApplied(now);
     }
@@ -225,8 +226,9 @@ internal sealed class Applier
     private ServerReply ReplyTo(PendingRequest pending, in ApplyResult result, ulong indexOffset)
     {
         ServerReply reply = CommandReplies.Of(pending.Request, result, indexOffset);
-        return reply is ErrorReply error
-            && pending is { Stage: PendingStage.Forwarded, Request: RestoreSnapshotRequest { Step.Verb: not RestoreVerb.Begin } }
+        bool isForwardedRestoreStep =
+            pending is { Stage: PendingStage.Forwarded, Request: RestoreSnapshotRequest { Step.Verb: not RestoreVerb.Begin } };
+        return reply is ErrorReply error && isForwardedRestoreStep
             ? error with { Text = RestoreStatus.DescribeRejection(_self.Options.Name, error.Text) }
             : reply;
     }

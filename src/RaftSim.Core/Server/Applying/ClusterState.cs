@@ -125,7 +125,8 @@ public sealed class ClusterState
     {
         AdvanceClock(saved.Clock);
         ulong firstIndex = (ulong)UInt128.Min((UInt128)savedIndex.Value + saved.RestoreIndexOffset + 1, StoredMax);
-        RestoreIndexOffset = Math.Max(RestoreIndexOffset, firstIndex - Math.Min(firstIndex, index.Value));
+        ulong neededOffset = firstIndex - Math.Min(firstIndex, index.Value);
+        RestoreIndexOffset = Math.Max(RestoreIndexOffset, neededOffset);
     }
 
     /// <summary>Replaces the state with that of a snapshot.</summary>

@@ -76,8 +76,8 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
 
     private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> openSessions)
     {
-        SnapshotManifest manifest = checkpoint.Manifest;
-        return (checkpoint with { Manifest = manifest with { Checksum = checksum, Skips = [.. manifest.Skips.Union(_skips)] } })
-            .Encode(openSessions);
+        Skip[] skips = [.. checkpoint.Manifest.Skips.Union(_skips)];
+        SnapshotManifest manifest = checkpoint.Manifest with { Checksum = checksum, Skips = skips };
+        return (checkpoint with { Manifest = manifest }).Encode(openSessions);
     }
 }

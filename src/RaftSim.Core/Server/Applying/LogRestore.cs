@@ -35,7 +35,8 @@ internal sealed class LogRestore(LogIndex id, Term term)
     public bool TryAccept(RestoreStep step, LogIndex index, Term stepTerm, ref ReadOnlyMemory<byte> payload)
     {
         // A write has the number of the next part. The steps after the last write have the total number of parts.
-        if (step.Restore != Id || stepTerm != Term || (step.Verb != RestoreVerb.Abandon && step.Number != _partsWritten))
+        bool isOutOfOrder = step.Verb != RestoreVerb.Abandon && step.Number != _partsWritten;
+        if (step.Restore != Id || stepTerm != Term || isOutOfOrder)
         {
             return false;
         }

@@ -120,8 +120,12 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
     private void ReadPart()
     {
         _hasAllSessions = _part is { Bytes.IsEmpty: true, IsDiscarded: false };
-        Invariant.Require(_hasAllSessions || ++_count <= Limits.SessionsMax,
-            "a snapshot must not contain more sessions than can be open");
+        if (!_hasAllSessions)
+        {
+            _count++;
+            Invariant.Require(_count <= Limits.SessionsMax, "a snapshot must not contain more sessions than can be open");
+        }
+
         if (!_part.Bytes.IsEmpty)
         {
             Session session = SessionMap.Decode(_part.Bytes);

@@ -145,10 +145,11 @@ public sealed class SessionMachine(IStateMachine machine)
     /// <summary>
     /// Captures the sessions and the state of the state machine; null if the state machine does not support snapshots.
     /// </summary>
-    public ISnapshotSource? Capture() =>
-        (Inner is IDiskStateMachine disk ? disk.Capture() : ActiveMachine.Capture()) is { } source
-            ? new SessionSource(_sessions.Capture(), source)
-            : null;
+    public ISnapshotSource? Capture()
+    {
+        ISnapshotSource? source = Inner is IDiskStateMachine disk ? disk.Capture() : ActiveMachine.Capture();
+        return source is null ? null : new SessionSource(_sessions.Capture(), source);
+    }
 
     /// <summary>Begins to restore a captured state.</summary>
     public ISnapshotSink BeginRestore() => BeginRestore(_sessions);
@@ -205,8 +206,8 @@ public sealed class SessionMachine(IStateMachine machine)
                 TakeRestore()?.Dispose();
                 _restoreSink = BeginRestore(null);
                 string name = Encoding.UTF8.GetString(entry.Payload.Span);
-                if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal)
-                    && (_adapter is null || name is not NoStateMachine.Name))
+                bool predatesMachine = _adapter is not null && name is NoStateMachine.Name;
+                if (!string.Equals(name, Inner.SnapshotName, StringComparison.Ordinal) && !predatesMachine)
                 {
                     return new ApplyResult(
                         entry.Index,

@@ -68,9 +68,9 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     internal string? SkipValueFor(in AppliedEntry entry)
     {
         LogIndex index = entry.Index;
-        return machine.WakingAt is not null || (SessionMachine.IsForMachine(entry, default) && !Skip.OmitsCommand(entry))
-            ? Skip.Join((entry.Skips ?? []).Where(skip => skip.Index <= index).Append(Skip.Of(entry, machine.WakingAt)))
-            : null;
+        bool canSkip = machine.WakingAt is not null || (SessionMachine.IsForMachine(entry, default) && !Skip.OmitsCommand(entry));
+        IEnumerable<Skip> earlier = (entry.Skips ?? []).Where(skip => skip.Index <= index);
+        return canSkip ? Skip.Join(earlier.Append(Skip.Of(entry, machine.WakingAt))) : null;
     }
 
     /// <summary>Executes a query. A query changes nothing, so a failure affects only its client.</summary>

@@ -25,7 +25,8 @@ internal sealed class ClusterAvailability(
             return problem;
         }
 
-        if (voters.Any(voter => (servers[voter].Responds || servers[voter].IsHealthy) && !AreConnected(candidate, voter)))
+        IEnumerable<ServerId> reachedByLeader = voters.Where(voter => servers[voter].Responds || servers[voter].IsHealthy);
+        if (reachedByLeader.Any(voter => !AreConnected(candidate, voter)))
         {
             return "does not reach every voter that the leader reaches";
         }

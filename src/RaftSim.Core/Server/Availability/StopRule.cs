@@ -64,7 +64,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             return new(withoutQuorum, DescribeLeader(state.Leader));
         }
 
-        // Unless a working state machine is lost, the others only need to commit. So hung ones do not block each other's repair.
+        // A voter with a hung state machine counts only if the lost ones hang, too. Otherwise none could be restarted.
         bool losesStateMachine = lost.Any(id => servers[id].CanApply || !isFinal);
         ServerId[] usable =
             [.. state.Voters.Where(id => Remains(id) && servers[id].CanCommit && (servers[id].CanApply || !losesStateMachine))];
@@ -136,7 +136,8 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
 
         foreach (ServerId id in state.Voters.Where(Remains))
         {
-            if (servers[id].Responds ? servers[id].MayLeadWithoutApplying : MayRespondToOthers(id))
+            bool mayBeUnfitLeader = servers[id].Responds ? servers[id].MayLeadWithoutApplying : MayRespondToOthers(id);
+            if (mayBeUnfitLeader)
             {
                 return $"{NameOf(id)} may become the leader, but {servers[id].Problem}";
             }

@@ -72,7 +72,8 @@ internal sealed class InputQueue
     public bool Defer(in ServerInput input)
     {
         Post(input);
-        return _deferredCount++ == 0;
+        _deferredCount++;
+        return _deferredCount == 1;
     }
 
     /// <summary>

@@ -46,7 +46,8 @@ internal sealed class ReadRounds<TServer, TRound>(Func<TServer, TRound> create)
     /// </summary>
     public bool Leave(TRound round)
     {
-        if (--round.Waiters > 0)
+        round.Waiters--;
+        if (round.Waiters > 0)
         {
             return false;
         }

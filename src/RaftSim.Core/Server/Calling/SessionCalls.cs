@@ -190,6 +190,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
             call.Denials++;
         }
 
-        return call.Denials >= servers() || now - call.StartedAt >= retryFor ? call.LastUnknownOutcome ?? error : null;
+        bool givesUp = call.Denials >= servers() || now - call.StartedAt >= retryFor;
+        return givesUp ? call.LastUnknownOutcome ?? error : null;
     }
 }

@@ -18,7 +18,8 @@ internal sealed record ChecksumSample(RunningChecksum Results, ulong? State, ulo
             return State == other.State;
         }
 
-        return Results.Since > LogIndex.Zero && Results.Since == other.Results.Since ? Results.Sum == other.Results.Sum : null;
+        bool haveSameStart = Results.Since > LogIndex.Zero && Results.Since == other.Results.Since;
+        return haveSameStart ? Results.Sum == other.Results.Sum : null;
     }
 }
 

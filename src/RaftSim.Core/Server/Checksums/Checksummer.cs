@@ -55,9 +55,10 @@ internal sealed class Checksummer(IStateMachine machine)
         }
         else if (entry.Restore is null)
         {
+            LogIndex since = Running.Since > LogIndex.Zero ? Running.Since : entry.Index;
             Running = entry.ClusterTime == TimeSpan.Zero
                 ? RunningChecksum.NotStarted(entry.Index)
-                : new(Running.Since > LogIndex.Zero ? Running.Since : entry.Index, entry.Index, Add(Running.Sum, result));
+                : new(since, entry.Index, Add(Running.Sum, result));
         }
     }
 

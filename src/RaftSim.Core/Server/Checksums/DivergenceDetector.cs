@@ -36,7 +36,8 @@ internal sealed class DivergenceDetector(Func<ConfiguredServer, int?>? versionOf
                 return new(sample, default);
             }
 
-            if (votes.Count(vote => vote.AgreesWith(sample) == false) * 2 >= voters)
+            int disagreeing = votes.Count(vote => vote.AgreesWith(sample) == false);
+            if (disagreeing * 2 >= voters)
             {
                 bool isTie = !votes.Exists(vote => HasMajority(vote, votes, voters));
                 (int own, int other) = VersionsOf(server, sample, configuration);
@@ -50,18 +51,16 @@ internal sealed class DivergenceDetector(Func<ConfiguredServer, int?>? versionOf
     private static bool HasMajority(ChecksumSample sample, List<ChecksumSample> votes, int voters) =>
         votes.Count(vote => vote.AgreesWith(sample) == true) * 2 > voters;
 
-    // Returns the server's version and that of one that disagrees with it. They are equal unless no such server has its version.
+    // Returns the server's version and that of one that disagrees with it; zeros if version skew cannot explain the difference.
     private (int Own, int Other) VersionsOf(ServerId server, ChecksumSample sample, Configuration configuration)
     {
         int? own = configuration.TryFind(server, out ConfiguredServer configured) ? versionOf?.Invoke(configured) : null;
-        int?[] others =
-        [
-            .. configuration.Servers.ToArray()
-                .Where(other => _samples.GetValueOrDefault(other.Id, [])
-                    .Any(vote => vote.Index == sample.Index && vote.AgreesWith(sample) == false))
-                .Select(other => versionOf?.Invoke(other)),
-        ];
-        return own is null || others.Contains(own) || others.Contains(null) ? default : (own.Value, others[0]!.Value);
+        int?[] others = [.. configuration.Servers.ToArray().Where(Disagrees).Select(other => versionOf?.Invoke(other))];
+        bool isVersionSkew = own is not null && !others.Contains(own) && !others.Contains(null);
+        return isVersionSkew ? (own!.Value, others[0]!.Value) : default;
+
+        bool Disagrees(ConfiguredServer other) =>
+            _samples.GetValueOrDefault(other.Id, []).Any(vote => vote.Index == sample.Index && vote.AgreesWith(sample) == false);
     }
 
     private List<ChecksumSample> VotesAt(LogIndex index, Configuration configuration)

@@ -16,8 +16,9 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
         Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
         Divergence divergence = Latest.Divergence;
         self.HasDiverged = divergence.IsInMinority;
-        if (divergence.IsDetected
-            && (!before.Divergence.IsDetected || before.Divergence with { Index = divergence.Index } != divergence))
+        bool isSameExceptForIndex = before.Divergence with { Index = divergence.Index } == divergence;
+        bool wasReported = before.Divergence.IsDetected && isSameExceptForIndex;
+        if (divergence.IsDetected && !wasReported)
         {
             events.Raise(ServerEventKind.HealthChanged, new(EventAction.CompareState, EventPhase.Done, ReasonCode.StateDiffers),
                 divergence.DescribeFor(self.Options.Name));

@@ -56,9 +56,9 @@ internal sealed class ClusterBootstrap(
     /// </summary>
     public bool TryBegin(bool canBootstrap)
     {
-        if (log.IsBootstrapping || !self.Cluster.IsNone || !self.HasEmptyLog || !canBootstrap || !_hasDelayElapsed
-            || First.TryForm(out _) is not { } configuration || !CheckDistinctNames(configuration)
-            || !(self.Options.BootstrapsWithoutVoter || CheckHasVoter(configuration)))
+        bool isFresh = !log.IsBootstrapping && self.Cluster.IsNone && self.HasEmptyLog;
+        bool mayForm = isFresh && canBootstrap && _hasDelayElapsed;
+        if (!mayForm || First.TryForm(out _) is not { } configuration || !CheckServers(configuration))
         {
             return false;
         }
@@ -92,6 +92,9 @@ internal sealed class ClusterBootstrap(
                 + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same", envelope.From);
         }
     }
+
+    private bool CheckServers(Configuration configuration) =>
+        CheckDistinctNames(configuration) && (self.Options.BootstrapsWithoutVoter || CheckHasVoter(configuration));
 
     // Every initial peer votes at first, and autopilot can demote a read replica only in favour of another server.
     private bool CheckHasVoter(Configuration configuration)

@@ -233,11 +233,11 @@ internal sealed class Discovery
 
         foreach (ListedPeer peer in _self.Options.Peers)
         {
-            bool isUndiscovered = !_bootstrap.First.HasMet(peer.Address);
-            if (!peer.Address.IsSameAs(_self.Options.Address)
-                && (isPeriodic || isUndiscovered || peer.Address.IsSameAs(_bootstrap.First.Writer)))
+            bool isDue = !_bootstrap.First.HasMet(peer.Address) || isPeriodic;
+            bool isSelf = peer.Address.IsSameAs(_self.Options.Address);
+            if (!isSelf && (isDue || peer.Address.IsSameAs(_bootstrap.First.Writer)))
             {
-                Announcer.Announce(peer.Address, wantsResponse && (isPeriodic || isUndiscovered));
+                Announcer.Announce(peer.Address, wantsResponse && isDue);
             }
         }
 
@@ -251,7 +251,12 @@ internal sealed class Discovery
     private void ReportDuplicateName(in Envelope envelope, Announcement announcement)
     {
         Configuration configuration = _self.Raft.Configuration;
-        foreach (ConfiguredServer server in configuration.Contains(envelope.From) ? configuration.Servers : [])
+        if (!configuration.Contains(envelope.From))
+        {
+            return;
+        }
+
+        foreach (ConfiguredServer server in configuration.Servers)
         {
             if (server.Id != envelope.From
                 && string.Equals(_members.NameOf(server), announcement.MemberName, StringComparison.Ordinal))

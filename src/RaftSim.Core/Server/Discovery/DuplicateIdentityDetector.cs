@@ -22,8 +22,8 @@ internal sealed class DuplicateIdentityDetector(
         // The process with the newer configuration entry is better informed about which of the two is the original.
         Announcement announcement = (Announcement)envelope.Message.Body!;
         ConfiguredServer localEntry = members.LocalEntry;
-        RecordDuplicate(envelope.FromAddress,
-            members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt, now);
+        bool isOriginal = members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt;
+        RecordDuplicate(envelope.FromAddress, isOriginal, now);
         if (announcement.WantsAnswer)
         {
             announcer.Announce(envelope.FromAddress, wantsResponse: false);

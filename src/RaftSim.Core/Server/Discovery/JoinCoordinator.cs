@@ -19,8 +19,9 @@ internal sealed class JoinCoordinator(
     private JoinAttempt? _startupJoin;
 
     /// <summary>Whether this server may bootstrap a cluster, because it is not meant to join one.</summary>
-    public bool CanBootstrap =>
-        !self.Options.WaitToJoin && (self.Options.Join.Count == 0 || IsProbing) && !joinState.IsJoining && _attempts.Count == 0;
+    public bool CanBootstrap => !IsConfiguredToJoin && !joinState.IsJoining && _attempts.Count == 0;
+
+    private bool IsConfiguredToJoin => self.Options.WaitToJoin || (self.Options.Join.Count > 0 && !IsProbing);
 
     // An initial peer with join addresses probes them first, and bootstraps a cluster only if no member responds.
     private bool IsProbing =>
@@ -91,9 +92,12 @@ internal sealed class JoinCoordinator(
     /// </summary>
     public void AnnounceToContacts(bool wantsResponse)
     {
-        foreach (ServerAddress address in IsProbing ? self.Options.Join : [])
+        if (IsProbing)
         {
-            announcer.RequestJoinAsInitialPeer(address);
+            foreach (ServerAddress address in self.Options.Join)
+            {
+                announcer.RequestJoinAsInitialPeer(address);
+            }
         }
 
         foreach (ServerAddress contact in _contacts)

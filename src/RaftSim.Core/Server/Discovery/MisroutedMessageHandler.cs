@@ -110,13 +110,15 @@ internal sealed class MisroutedMessageHandler(
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && (members.Find(server) is not { } member
-                || now - member.HeardAt > self.Options.AnnounceInterval * 2))
+            if (server.Id != self.Id && IsSilent(server, now))
             {
                 outbox.SendTo(server.Id, Lane.Datagram, ServerMessage.Of(new StatsRequest(0)));
             }
         }
     }
+
+    private bool IsSilent(in ConfiguredServer server, MonoTime now) =>
+        members.Find(server) is not { } member || now - member.HeardAt > self.Options.AnnounceInterval * 2;
 
     private void Respond(in Envelope envelope, ServerAddress misrouted, MonoTime now)
     {

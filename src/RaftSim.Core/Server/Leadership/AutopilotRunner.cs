@@ -139,10 +139,13 @@ internal sealed class AutopilotRunner(
         }
 
         int voters = configuration.VoterCount + (isPromotion ? 1 : -1);
-        int responsive = 1 + self.Raft.GetProgress().Count(other => now - other.LastContact <= self.Options.ElectionTimeout
-            && (other.Server == action.Server ? isPromotion : configuration.IsVoter(other.Server)));
+        int responsive = 1 + self.Raft.GetProgress().Count(other => Responds(other) && WillVote(other.Server));
         return responsive >= AutopilotEngine.Quorum(voters) ? null : string.Create(
             CultureInfo.InvariantCulture, $"only {responsive} of the resulting {voters} voters respond, which is not a majority");
+
+        bool Responds(ProgressStatus other) => now - other.LastContact <= self.Options.ElectionTimeout;
+
+        bool WillVote(ServerId server) => server == action.Server ? isPromotion : configuration.IsVoter(server);
     }
 
     private void Execute(AutopilotAction action, MonoTime now)
@@ -209,9 +212,12 @@ internal sealed class AutopilotRunner(
     private void ReportIgnoredSettings()
     {
         // By the time it computes its first state, a new leader knows which servers support non-voters.
-        foreach (string text in autopilot.State is null ? [] : autopilot.IgnoredSettings)
+        if (autopilot.State is not null)
         {
-            events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
+            foreach (string text in autopilot.IgnoredSettings)
+            {
+                events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
+            }
         }
 
         foreach (string text in autopilot.ConflictingSettings)

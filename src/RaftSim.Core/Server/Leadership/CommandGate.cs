@@ -106,8 +106,9 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             return AddedMachineAdapter.Rejection(self.Machine!, version is null ? unknown : $"upgrade {server} first");
         }
 
-        return Refusal($"the {(request is ProposeRequest ? "command" : "saved state")} requires version {required} of the state "
-            + $"machine, but {(version is null ? unknown : $"{server} has version {version}: upgrade it first")}");
+        string subject = request is ProposeRequest ? "command" : "saved state";
+        string obstacle = version is null ? unknown : $"{server} has version {version}: upgrade it first";
+        return Refusal($"the {subject} requires version {required} of the state machine, but {obstacle}");
     }
 
     private ErrorReply? CheckVersion(PendingRequest pending, int required)
@@ -157,7 +158,8 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
             // A member that runs may just have been downgraded, and will announce itself.
             Member? member = members.Find(server);
             int? version = server.Id == self.Id ? self.CodeVersion : member?.Announcement?.CodeVersion;
-            if ((version ?? (member is null ? common : 0)) < required)
+            int assumed = member is null ? common : 0;
+            if ((version ?? assumed) < required)
             {
                 return (server.Id, version);
             }

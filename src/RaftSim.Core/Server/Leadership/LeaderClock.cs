@@ -38,7 +38,8 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
             return _base;
         }
 
-        Duration time = _base + new Duration((long)((Int128)(now - _baseAt).Nanos * Million / DriftDivisor));
+        Int128 elapsedNanos = (now - _baseAt).Nanos;
+        Duration time = _base + new Duration((long)(elapsedNanos * Million / DriftDivisor));
         if (state.Clock > time)
         {
             // Entries of earlier leaders, or a restore, were committed since.

@@ -146,13 +146,16 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
 
         return explanation with { Servers = [.. explanation.Servers.Select(WithLine)] };
 
-        ServerExplanation WithLine(ServerExplanation server) => (server.Outlook, ExplainIneligible(server, state)) switch
+        ServerExplanation WithLine(ServerExplanation server)
         {
-            (ServerExplanation.NothingToDo, var line) =>
-                server with { Outlook = line ?? lines.GetValueOrDefault(server.Id, server.Outlook) },
-            (_, { } line) => server with { Outlook = $"{server.Outlook}; {line}" },
-            _ => server,
-        };
+            string? line = ExplainIneligible(server, state);
+            if (server.Outlook is ServerExplanation.NothingToDo)
+            {
+                return server with { Outlook = line ?? lines.GetValueOrDefault(server.Id, server.Outlook) };
+            }
+
+            return line is null ? server : server with { Outlook = $"{server.Outlook}; {line}" };
+        }
     }
 
     // The setting has no upper limit, and multiples of it must not overflow.

@@ -18,9 +18,8 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
         // The consensus engine detects only stalled writes. Followers may be waiting for an idle leader to read old entries or a
         // snapshot.
         bool isStalled = self.IsDiskHung(now);
-        if (!(isStalled || self.HasDiverged) || now < _notBefore
-            || state?.Servers.Where(IsEligible).MaxBy(static server => server.Stats.LastIndex) is not { Server.Id: var successor }
-            || !self.Raft.TransferLeadership(successor, now).IsAccepted)
+        bool isDue = (isStalled || self.HasDiverged) && now >= _notBefore;
+        if (!isDue || FindSuccessor(state) is not { } successor || !self.Raft.TransferLeadership(successor, now).IsAccepted)
         {
             return false;
         }
@@ -34,6 +33,9 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
             successor);
         return true;
     }
+
+    private static ServerId? FindSuccessor(AutopilotState? state) =>
+        state?.Servers.Where(IsEligible).MaxBy(static server => server.Stats.LastIndex)?.Server.Id;
 
     // Healthy implies that no divergence was detected.
     private static bool IsEligible(AutopilotServerState server) => server is { State: RaftState.Voter, Health.Healthy: true };

@@ -134,7 +134,8 @@ internal sealed class Leadership
 
         // Autopilot pauses while new settings are committed but not yet applied, so that it does not act on the old ones.
         _awaitsSettings = Proposer.HasSettingsAfter(_applier.Submitted);
-        return (!_awaitsSettings && _runner.Run(now)) || acted;
+        acted |= !_awaitsSettings && _runner.Run(now);
+        return acted;
     }
 
     /// <summary>Handles the announcement of a server in the configuration.</summary>
@@ -166,13 +167,16 @@ internal sealed class Leadership
             return false;
         }
 
-        IReadOnlyList<ServerMove> moves =
-            _members.Addresses.AddressUpdates(
-                now, _self.Listening.Elapsed(_members.LeaderSince, now) >= _self.Options.FailureTimeout);
-        return moves.Count > 0 && (Removals.TryEvictAddressOwner(moves, now) || _configuration.TryPropose(
-            new ConfigurationChange(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves },
-            default, now, new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress),
-            "new addresses: "
-                + $"{string.Join(", ", moves.Select(move => $"{_members.DisplayName(move.Server)} at {move.Address}"))}"));
+        bool hasWaited = _self.Listening.Elapsed(_members.LeaderSince, now) >= _self.Options.FailureTimeout;
+        IReadOnlyList<ServerMove> moves = _members.Addresses.AddressUpdates(now, isComplete: hasWaited);
+        return moves.Count > 0 && (Removals.TryEvictAddressOwner(moves, now) || TryProposeMoves(moves, now));
+    }
+
+    private bool TryProposeMoves(IReadOnlyList<ServerMove> moves, MonoTime now)
+    {
+        ConfigurationChange change = new(ConfigurationChangeKind.Readdress, _self.Id) { Moves = moves };
+        EventCode code = new(EventAction.ChangeConfiguration, EventPhase.Issued, ReasonCode.NewAddress);
+        string addresses = string.Join(", ", moves.Select(move => $"{_members.DisplayName(move.Server)} at {move.Address}"));
+        return _configuration.TryPropose(change, default, now, code, $"new addresses: {addresses}");
     }
 }

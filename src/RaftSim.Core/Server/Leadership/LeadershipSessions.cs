@@ -138,7 +138,8 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
 
         _nextConfirmAt = now + new Duration((self.Options.ElectionTimeout.Nanos / ConfirmationsPerTimeout) + 1);
         ulong number = identities.NextNumber();
-        if ((self.BuiltIn?.RequestReadWithoutLease(number, now) ?? self.Raft.RequestRead(number, now)) != ProposeResult.Accepted)
+        ProposeResult result = self.BuiltIn?.RequestReadWithoutLease(number, now) ?? self.Raft.RequestRead(number, now);
+        if (result != ProposeResult.Accepted)
         {
             return false;
         }

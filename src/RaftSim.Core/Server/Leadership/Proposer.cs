@@ -152,11 +152,12 @@ internal sealed class Proposer(
     }
 
     /// <summary>Proposes a command that this server originates. Returns its index; null if it was not accepted.</summary>
-    public LogIndex? ProposeInternal(ClusterCommand command, MonoTime now) =>
-        self.Raft.Propose([new Proposal(WireCodec.EncodeCommand(command)) { BypassesLimits = command is SkipCommand }], now)
-            is { IsAccepted: true } outcome
-            ? outcome.First
-            : null;
+    public LogIndex? ProposeInternal(ClusterCommand command, MonoTime now)
+    {
+        Proposal proposal = new(WireCodec.EncodeCommand(command)) { BypassesLimits = command is SkipCommand };
+        ProposeOutcome outcome = self.Raft.Propose([proposal], now);
+        return outcome.IsAccepted ? outcome.First : null;
+    }
 
     /// <summary>
     /// Advances the session time by the time elapsed on this leader's clock, and at least to the committed session time. It may

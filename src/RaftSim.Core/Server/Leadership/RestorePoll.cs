@@ -47,7 +47,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     {
         bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
             && server.Disk == envelope.FromDisk && members.Addresses.IsAt(server, envelope.FromAddress);
-        if (!isMember || (_responses.ContainsKey(server.Id) && (StatusOf(server) == status || ErrorOf(server) is not null)))
+        if (!isMember || IsRedundant(server, status))
         {
             return false;
         }
@@ -90,8 +90,9 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
         {
             MonoTime progressAt = _progress.GetValueOrDefault(server.Id).At;
             Duration timeout = StatusOf(server) is { IsApplying: true } ? _applyTimeout : self.Options.FailureTimeout;
-            if (!HasAccepted(server, parts) && members.IsAlive(server, now)
-                && self.Listening.Elapsed(MonoTime.Max(progressAt, _commitRequestedAt ?? now), now) < timeout)
+            MonoTime waitingSince = MonoTime.Max(progressAt, _commitRequestedAt ?? now);
+            bool isAwaited = !HasAccepted(server, parts) && members.IsAlive(server, now);
+            if (isAwaited && self.Listening.Elapsed(waitingSince, now) < timeout)
             {
                 return true;
             }
@@ -117,6 +118,9 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
 
     private IEnumerable<ConfiguredServer> Followers() =>
         self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id);
+
+    private bool IsRedundant(in ConfiguredServer server, RestoreStatus? status) =>
+        _responses.ContainsKey(server.Id) && (StatusOf(server) == status || ErrorOf(server) is not null);
 
     private RestoreStatus? StatusOf(in ConfiguredServer server) => _responses.GetValueOrDefault(server.Id);
 

@@ -79,7 +79,8 @@ internal sealed class RestoreSteps(
         }
 
         bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
-        LogIndex saved = request.Step.SavedIndex + (commits && IsFromOtherCluster(restores.Current!.Manifest) ? IndexGap : 0);
+        ulong gap = commits && IsFromOtherCluster(restores.Current!.Manifest) ? IndexGap : 0;
+        LogIndex saved = request.Step.SavedIndex + gap;
         RestoreCommand step = new(request.Step with { SavedIndex = saved }, request.Payload)
         {
             Id = pending.Command,
@@ -184,9 +185,8 @@ internal sealed class RestoreSteps(
     {
         try
         {
-            return !WireCodec.Configurations.Decode(saved?.Configuration ?? default).Servers.ToArray().Any(
-                savedServer =>
-                    self.Raft.Configuration.TryFind(savedServer.Id, out ConfiguredServer now) && now.Disk == savedServer.Disk);
+            ConfiguredServer[] savedServers = WireCodec.Configurations.Decode(saved?.Configuration ?? default).Servers.ToArray();
+            return !savedServers.Any(IsCurrentMember);
         }
         catch (InvariantException)
         {
@@ -194,12 +194,16 @@ internal sealed class RestoreSteps(
         }
     }
 
+    private bool IsCurrentMember(ConfiguredServer saved) =>
+        self.Raft.Configuration.TryFind(saved.Id, out ConfiguredServer current) && current.Disk == saved.Disk;
+
     // An on-disk state cannot be snapshotted during a restore. If the quorum came to depend on a voter that needs a snapshot, the
     // restore could never finish.
     private ServerId? VoterNeedingSnapshot() => self.HasStateOnDisk
         ? self.Raft.GetProgress()
             .Where(other => other.Match < self.Raft.LogStart.Index && other.Server != self.Id)
-            .Select(static other => (ServerId?)other.Server).FirstOrDefault(id => self.Raft.Configuration.IsVoter(id!.Value))
+            .Where(other => self.Raft.Configuration.IsVoter(other.Server))
+            .Select(static other => (ServerId?)other.Server).FirstOrDefault()
         : null;
 
     // The free space reported by a failed server may be stale.

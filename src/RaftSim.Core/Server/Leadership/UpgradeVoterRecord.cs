@@ -18,8 +18,8 @@ internal static class UpgradeVoterRecord
     /// </param>
     /// <param name="isReplica">Whether a server that is added is a read replica.</param>
     public static ConfigurationChange AttachTo(
-        in ConfigurationChange change, Configuration configuration, AutopilotState? state, bool isRequested, bool isReplica =
-            false)
+        in ConfigurationChange change, Configuration configuration, AutopilotState? state, bool isRequested,
+        bool isReplica = false)
     {
         UpgradeVoters voters = new(
             configuration.Upgrade,

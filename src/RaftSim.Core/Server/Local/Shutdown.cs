@@ -73,7 +73,9 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
             return false;
         }
 
-        _isFinished |= !self.HasConsensus || now >= _stopDeadline || !(IsPersisting || ShouldWait(self.Raft));
+        bool canWait = self.HasConsensus && now < _stopDeadline;
+        bool keepsWaiting = canWait && (IsPersisting || ShouldWait(self.Raft));
+        _isFinished |= !keepsWaiting;
         return true;
     }
 

@@ -12,6 +12,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     // cluster's tokens, or has halted already.
     private int UsedLevel => state.AclRecords.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
 
+    private int LevelOf(in ConfiguredServer server) => members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server);
+
     // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
     // the state machine, and no server without one is admitted once a version was used.
     private int AssumedLevelOf(in ConfiguredServer server) => Math.Max(
@@ -104,7 +106,7 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     {
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && (members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server)) < level)
+            if (server.Id != self.Id && LevelOf(server) < level)
             {
                 return false;
             }
@@ -117,15 +119,15 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     public ErrorReply? CheckLeaderSupport(ServerRequest request)
     {
         bool needsAddedMachine = AddedMachineAdapter.IsNeededBy(self.Machine, request);
-        if ((request.Level == 0 && !needsAddedMachine)
-            || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
+        bool suitsAnyLeader = request.Level == 0 && !needsAddedMachine;
+        if (suitsAnyLeader || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
         {
             return null;
         }
 
         // A query needs only a read index, if the leader supports those.
-        if (needsAddedMachine && announcement.CodeVersion == 0
-            && (request is not QueryRequest || announcement.CommandLevel < ClusterCommand.ClockLevel))
+        bool needsOnlyReadIndex = request is QueryRequest && announcement.CommandLevel >= ClusterCommand.ClockLevel;
+        if (needsAddedMachine && announcement.CodeVersion == 0 && !needsOnlyReadIndex)
         {
             return AddedMachineAdapter.Rejection(self.Machine!, $"upgrade {members.DisplayName(self.Raft.Leader)} first");
         }

@@ -90,8 +90,10 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
 
         // A server whose log has its entry from the stable configuration, or a newer one, is the one that was at the old address.
         // Otherwise it may be an outdated clone.
-        LogIndex oldest = stable is not null && stable.TryFind(server.Id, out ConfiguredServer before)
-            && before.Disk == server.Disk ? before.AddedAt : server.AddedAt;
+        LogIndex oldest =
+            stable is not null && stable.TryFind(server.Id, out ConfiguredServer before) && before.Disk == server.Disk
+                ? before.AddedAt
+                : server.AddedAt;
         if (member.Announcement is not { } announcement || announcement.AddedAt < oldest || !IsInitialPeer(member.Address))
         {
             return false;

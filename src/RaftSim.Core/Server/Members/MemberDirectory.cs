@@ -118,7 +118,8 @@ internal sealed class MemberDirectory
     {
         string name = id == _self.Id ? Names.Own : Names.At(AddressOf(id));
         int dot = name.LastIndexOf('.');
-        return name.Length == 0 ? id.ToString() : name[..(dot < 0 ? name.Length : dot)];
+        string withoutRegion = dot < 0 ? name : name[..dot];
+        return name.Length == 0 ? id.ToString() : withoutRegion;
     }
 
     /// <summary>Whether this server has not heard from a leader for the failure timeout.</summary>

@@ -25,8 +25,8 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     {
         // A new leader, and a follower that has lost its leader, need some time to hear from the others directly.
         bool isLeader = status.Role == RaftRole.Leader;
-        bool trustsLeader = (isLeader ? leaderSince : status.LeaderContact) is { } contact
-            && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
+        MonoTime? leaderContact = isLeader ? leaderSince : status.LeaderContact;
+        bool trustsLeader = leaderContact is { } contact && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
         SortedDictionary<ServerId, Observation> observations = [];
         foreach ((AgentMember member, MonoTime at, _) in roster.All)
         {
@@ -70,18 +70,22 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     private Observation Merge(Observation? reported, Member heard, MonoTime now)
     {
         bool isNewer = heard.AnnouncedAt >= reported?.At && (reported is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
-        bool preferLocal =
-            reported is null || (heard.Announcement is not null && (isNewer || reported.Member.Version.Length == 0));
+        bool isBetter = isNewer || reported is { Member.Version.Length: 0 };
+        bool preferLocal = reported is null || (heard.Announcement is not null && isBetter);
         return new(
             preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member,
             reported is { IsAlive: true } || IsRecent(heard.HeardAt, now),
             reported?.At > heard.HeardAt ? reported.At : heard.HeardAt);
     }
 
-    private static bool Replaces(Observation later, Observation left) =>
-        (later.Member.Status != NodeStatus.Left || later.At > left.At)
-        && (later.Member.Address.IsSameAs(left.Member.Address)
-            || (left.Member.Node is not Unknown && string.Equals(later.Member.Node, left.Member.Node, StringComparison.Ordinal)));
+    private static bool Replaces(Observation later, Observation left)
+    {
+        bool isLater = later.Member.Status != NodeStatus.Left || later.At > left.At;
+        return isLater && (later.Member.Address.IsSameAs(left.Member.Address) || HaveSameName(later.Member, left.Member));
+    }
+
+    private static bool HaveSameName(AgentMember one, AgentMember other) =>
+        other.Node is not Unknown && string.Equals(one.Node, other.Node, StringComparison.Ordinal);
 
     private static NodeStatus StatusOf(Observation server, Configuration configuration)
     {

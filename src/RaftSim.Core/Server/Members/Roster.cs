@@ -72,7 +72,8 @@ internal sealed class Roster(ulong firstVersion)
     /// <summary>On the leader: returns the oldest changes that a follower does not have.</summary>
     public RosterDelta DeltaFor(ServerId follower)
     {
-        ulong since = _followers.TryFind(follower, out ulong known) && known >= _termVersion && known <= _lastVersion ? known : 0;
+        bool isOfThisTerm = _followers.TryFind(follower, out ulong known) && known >= _termVersion && known <= _lastVersion;
+        ulong since = isOfThisTerm ? known : 0;
         Entry[] changed = since == _lastVersion
             ? []
             : [.. All.Where(entry => entry.Version > Math.Max(since, _termVersion)).OrderBy(static entry => entry.Version)
@@ -132,12 +133,17 @@ internal sealed class Roster(ulong firstVersion)
         _unconfirmed.Remove(entry.Member.Id);
         if (_entries.Count > EntriesMax)
         {
-            _entries.Remove(All.MinBy(static one => (one.Member.Status == NodeStatus.Alive, one.At))!.Member.Id);
+            // Evicts the oldest entry, if possible of a server that is not alive.
+            Entry evicted = All.MinBy(static one => (one.Member.Status == NodeStatus.Alive, one.At))!;
+            _entries.Remove(evicted.Member.Id);
         }
     }
 
     private static bool AreEqual(AgentMember one, AgentMember other) =>
-        one with { Meta = other.Meta } == other && one.Meta.Count == other.Meta.Count && one.Meta.All(tag =>
+        one with { Meta = other.Meta } == other && HaveSameTags(one, other);
+
+    private static bool HaveSameTags(AgentMember one, AgentMember other) =>
+        one.Meta.Count == other.Meta.Count && one.Meta.All(tag =>
             other.Meta.TryGetValue(tag.Key, out string? value) && string.Equals(value, tag.Value, StringComparison.Ordinal));
 
     /// <summary>A server as reported by a leader.</summary>

@@ -39,7 +39,9 @@ internal sealed class MessageGate(
     /// </summary>
     public ServerAddress EquivalentAddressOf(in Envelope envelope) =>
         self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
-        && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress) ? server.Address : default;
+        && server.Address != envelope.FromAddress && server.Address.IsSameAs(envelope.FromAddress)
+            ? server.Address
+            : default;
 
     /// <summary>Returns whether a message comes from this cluster, and if so, records contact with the sender.</summary>
     public bool TryAccept(in Envelope envelope, MonoTime now)

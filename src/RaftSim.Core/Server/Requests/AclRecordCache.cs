@@ -78,11 +78,12 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
         }
 
         T kept = reply.Deleted?.Aggregate(View, static (rest, name) => rest.Without(name)) ?? Empty;
-        return cache with
+        foreach (ClusterRecord record in reply.Records)
         {
-            View = reply.Records.Aggregate(kept, (all, one) => all.Without(one.Name).With(one, reply.RestoreIndexOffset)),
-            Index = reply.Index,
-        };
+            kept = kept.Without(record.Name).With(record, reply.RestoreIndexOffset);
+        }
+
+        return cache with { View = kept, Index = reply.Index };
     }
 
     /// <summary>

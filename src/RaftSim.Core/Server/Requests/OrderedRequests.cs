@@ -32,7 +32,8 @@ internal sealed class OrderedRequests
     {
         if (_slots[_first] == pending)
         {
-            _slots[_first++] = null!;
+            _slots[_first] = null!;
+            _first++;
         }
         else
         {

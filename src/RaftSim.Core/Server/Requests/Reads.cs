@@ -17,8 +17,10 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
     public void Begin(PendingRequest pending, MonoTime now)
     {
         ulong number = identities.NextNumber();
-        ProposeResult result = pending is { Request: ReadIndexRequest, ForwardedBy: { } by } && IsFromEffectiveAddress(by)
-            && self.BuiltIn is { } raft ? raft.RequestReadFor(by.Id, number, now) : self.Raft.RequestRead(number, now);
+        ProposeResult result = pending is { Request: ReadIndexRequest, ForwardedBy: { } by }
+            && IsFromEffectiveAddress(by) && self.BuiltIn is { } raft
+                ? raft.RequestReadFor(by.Id, number, now)
+                : self.Raft.RequestRead(number, now);
         if (result == ProposeResult.Accepted)
         {
             requests.MarkInProgress(pending, PendingStage.Reading);
@@ -54,7 +56,8 @@ internal sealed class Reads(ThisServer self, IdGenerator identities, MemberDirec
         while (_awaitingApply.TryPeek(out PendingRequest? waiting)
             && (waiting.Index <= submitted || waiting.Stage != PendingStage.Reading))
         {
-            if (_awaitingApply.Dequeue().Stage == PendingStage.Reading)
+            _awaitingApply.Dequeue();
+            if (waiting.Stage == PendingStage.Reading)
             {
                 return waiting;
             }

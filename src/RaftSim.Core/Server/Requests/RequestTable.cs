@@ -155,14 +155,19 @@ internal sealed class RequestTable(
     // An on-disk state may have to be copied before its first part can be read. A follower leaves the timeout to the leader, and
     // keeps retrying.
     private bool IsReadingStateOnDisk(PendingRequest pending) => pending.Request is SaveSnapshotRequest && self.HasStateOnDisk
-        && (pending.Stage == PendingStage.Querying
-            ? !applier.Gate.IsBlocked
-            : !pending.SentTo.IsNone && pending.SentTo == self.Raft.Leader && pending.Term == self.Raft.Term);
+        && (pending.Stage == PendingStage.Querying ? !applier.Gate.IsBlocked : WasSentToCurrentLeader(pending));
 
     private bool IsEndingRestore(PendingRequest pending) => pending.Request is RestoreSnapshotRequest restore
-        && (pending.IsCommitted || (restore.Step.Verb is RestoreVerb.Verify or RestoreVerb.Commit
-            && applier.Restores.IsOpen(restore.Step.Restore) && self.HasConsensus && self.Raft is { Leader.IsNone: false } raft
-            && (pending.SentTo.IsNone || (pending.SentTo == raft.Leader && pending.Term == raft.Term))));
+        && (pending.IsCommitted || (EndsOpenRestore(restore.Step) && StillHasLeader(pending)));
+
+    private bool EndsOpenRestore(RestoreStep step) =>
+        step.Verb is RestoreVerb.Verify or RestoreVerb.Commit && applier.Restores.IsOpen(step.Restore);
+
+    private bool StillHasLeader(PendingRequest pending) =>
+        self.HasConsensus && !self.Raft.Leader.IsNone && (pending.SentTo.IsNone || WasSentToCurrentLeader(pending));
+
+    private bool WasSentToCurrentLeader(PendingRequest pending) =>
+        !pending.SentTo.IsNone && pending.SentTo == self.Raft.Leader && pending.Term == self.Raft.Term;
 
     /// <summary>Returns the partial result of a request that has timed out; <see langword="null"/> for most kinds.</summary>
     public ServerReply? PartialResult(PendingRequest pending) => pending switch
@@ -174,8 +179,9 @@ internal sealed class RequestTable(
 
     /// <summary>Returns the no-leader error: Nomad's message, plus the causes if the client requested an explanation.</summary>
     public ErrorReply NoLeaderFor(PendingRequest pending, MonoTime now) =>
-        pending.Request is GetAutopilotExplanationRequest
-            && self.IsStarted ? reports.ExplainNoLeader(now) : ClientRequests.NoLeader;
+        pending.Request is GetAutopilotExplanationRequest && self.IsStarted
+            ? reports.ExplainNoLeader(now)
+            : ClientRequests.NoLeader;
 
     // Converts the check-and-set index to a log index. One below the restore index offset becomes 0, which matches no entry.
     private ulong? CasOf(SetAutopilotConfigRequest set) =>

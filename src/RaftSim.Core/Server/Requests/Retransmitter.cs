@@ -62,7 +62,8 @@ internal sealed class Retransmitter(ThisServer self, IdGenerator identities, Ser
     private void CountRoundTrip(PendingRequest pending)
     {
         pending.RoundTrips++;
-        if (pending.RoundTrips >= RoundTripsMin << pending.Retransmissions
+        int backoff = RoundTripsMin << pending.Retransmissions;
+        if (pending.RoundTrips >= backoff
             && outbox.SendToLeader(pending.SentTo, Lane.Bulk, ServerMessage.Of(pending.Message!)))
         {
             pending.RoundTrips = 0;

@@ -47,13 +47,21 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
     public static Skip? Parse(string text)
     {
         string[] parts = text.Split('-');
-        ulong ticks = 0;
-        return parts is [_, { Length: 8 }] or [_, { Length: 8 }, _]
-            && ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
-            && uint.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint checksum)
-            && (parts.Length == 2 || ulong.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out ticks))
-                ? new Skip(new(index), checksum, parts.Length == 2 ? null : new TimeSpan(unchecked((long)ticks)))
-                : null;
+        if (parts.Length is not (2 or 3) || parts[1].Length != 8
+            || !ulong.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
+            || !uint.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out uint checksum))
+        {
+            return null;
+        }
+
+        if (parts.Length == 2)
+        {
+            return new Skip(new(index), checksum, WakeAt: null);
+        }
+
+        return ulong.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out ulong ticks)
+            ? new Skip(new(index), checksum, new TimeSpan(unchecked((long)ticks)))
+            : null;
     }
 
     /// <summary>Whether the entry's command is skipped.</summary>

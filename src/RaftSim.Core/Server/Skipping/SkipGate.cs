@@ -202,7 +202,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
         {
             Skip skip = _configured[i];
             bool isPast = skip.Index <= _submitted;
-            if (!State.Agreed.Contains(skip) && (isPast || (_submitted > LogIndex.Zero && skip.Index > self.Raft.LastIndex)))
+            if (!State.Agreed.Contains(skip) && (isPast || IsBeyondLog(skip)))
             {
                 events.ReportRefusal(EventAction.Start, ReasonCode.None, $"{self.Options.SkipSetting}={skip} has no effect: "
                     + $"{self.Options.Name} has no such entry to apply", self.Id);
@@ -214,6 +214,8 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
             }
         }
     }
+
+    private bool IsBeyondLog(Skip skip) => _submitted > LogIndex.Zero && skip.Index > self.Raft.LastIndex;
 
     private void FailAsApplied(Skip skip) =>
         Failure ??= $"{self.Options.Name} has not skipped {skip.Description}, but the cluster has: "

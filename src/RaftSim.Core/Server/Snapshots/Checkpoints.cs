@@ -66,7 +66,8 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
             return;
         }
 
-        _dueAt = MonoTime.Min(_dueAt, now + (_period * (1 + (_checkpointBytes / SizeStep))));
+        int periods = 1 + (_checkpointBytes / SizeStep);
+        _dueAt = MonoTime.Min(_dueAt, now + (_period * periods));
         if (hasChanged && (now >= _dueAt || IsOverThreshold()))
         {
             Persist();

@@ -122,11 +122,15 @@ internal sealed class LogCompactor(
         return IsLogTooLong(now) ? durable : null;
     }
 
-    private bool IsCompactionDue(Checkpoints.CheckpointInfo durable) =>
-        (store.Current is { } current ? current.Id != taker.MetadataSnapshotId : _startIndex > LogIndex.Zero)
-        || (_startIndex > LogIndex.Zero && StoredEnd == _startIndex && durable.Index > StoredEnd)
-        || durable.Index - StoredEnd >= self.Options.SnapshotEntries
-        || durable.Bytes - _bytesAtSnapshot >= self.Options.SnapshotBytes;
+    private bool IsCompactionDue(Checkpoints.CheckpointInfo durable)
+    {
+        bool hasResumed = _startIndex > LogIndex.Zero;
+        bool lacksMetadataSnapshot = store.Current is { } current ? current.Id != taker.MetadataSnapshotId : hasResumed;
+        bool isFirstSinceStart = hasResumed && StoredEnd == _startIndex && durable.Index > StoredEnd;
+        return lacksMetadataSnapshot || isFirstSinceStart
+            || durable.Index - StoredEnd >= self.Options.SnapshotEntries
+            || durable.Bytes - _bytesAtSnapshot >= self.Options.SnapshotBytes;
+    }
 
     private bool IsLogTooLong(MonoTime now)
     {
@@ -136,8 +140,8 @@ internal sealed class LogCompactor(
         // By default only bytes count, because many small entries cost far less than a full snapshot.
         bool isLong = bytes / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotBytes
             || (self.Options.HasSnapshotEntries && entries / SnapshotSchedule.LogGrowthFactorMax >= self.Options.SnapshotEntries);
-        return (isLong && bytes / 2 >= _fullSnapshotBytes && !schedule.MayRetainLog(entries, bytes, now))
-            || (!self.IsLogPaged && entries >= SnapshotSchedule.CustomEngineEntriesMax);
+        bool isTooCostly = isLong && bytes / 2 >= _fullSnapshotBytes && !schedule.MayRetainLog(entries, bytes, now);
+        return isTooCostly || (!self.IsLogPaged && entries >= SnapshotSchedule.CustomEngineEntriesMax);
     }
 
     private bool IsAnyBehind(LogIndex index, MonoTime now)
@@ -149,7 +153,8 @@ internal sealed class LogCompactor(
         }
 
         IReadOnlyList<ProgressStatus> progress = self.Raft.GetProgress();
-        return self.Raft.Configuration.Servers.ToArray().Any(
-            server => server.Id != self.Id && !progress.Any(peer => peer.Server == server.Id && peer.Match >= index));
+        return self.Raft.Configuration.Servers.ToArray().Any(server => server.Id != self.Id && !HasReached(server.Id));
+
+        bool HasReached(ServerId id) => progress.Any(peer => peer.Server == id && peer.Match >= index);
     }
 }

@@ -106,7 +106,8 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
 
         string? error = SnapshotFormat.CheckChunk(
             chunk.Bytes.Span, snapshot, chunk.Number, out int length, out bool isLast);
-        if (error is null && length == chunk.Bytes.Length && chunk.Number >= _nextToWrite && chunk.Number < _nextToRequest)
+        bool isAwaited = chunk.Number >= _nextToWrite && chunk.Number < _nextToRequest;
+        if (error is null && length == chunk.Bytes.Length && isAwaited)
         {
             Snapshot = snapshot;
             if (_arrived.TryAdd(chunk.Number, chunk.Bytes))

@@ -34,10 +34,12 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     {
         ServerOptions options = self.Options;
         bool isWorthwhile = bytes >= StoredBytes || (!self.IsLogPaged && entries >= CustomEngineEntriesMax);
-        bool isDue = (entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile))
-            || (bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes));
+        bool isDueByEntries = entries >= options.SnapshotEntries && (options.HasSnapshotEntries || isWorthwhile);
+        bool isDueByBytes = bytes >= options.SnapshotBytes && (options.HasSnapshotBytes || bytes >= StoredBytes);
         bool isLong = bytes / LogGrowthFactorMax >= Math.Max(options.SnapshotBytes, StoredBytes);
-        return isDue && !(isLong ? MayRetainLog(entries, bytes, now) : PollCatchingUp(now));
+        bool isDue = isDueByEntries || isDueByBytes;
+        bool isPostponed = isDue && (isLong ? MayRetainLog(entries, bytes, now) : PollCatchingUp(now));
+        return isDue && !isPostponed;
     }
 
     /// <summary>
@@ -99,6 +101,8 @@ internal sealed class SnapshotSchedule(ThisServer self, SnapshotStore store)
     private void DropCaughtUp(LogIndex target, MonoTime now)
     {
         IReadOnlyList<ProgressStatus> all = self.Raft.GetProgress();
-        _fetchers.RemoveAll(id => !all.Any(p => p.Server == id && p.Match < target && IsRecent(p.LastContact, now)));
+        _fetchers.RemoveAll(id => !IsCatchingUp(id));
+
+        bool IsCatchingUp(ServerId id) => all.Any(p => p.Server == id && p.Match < target && IsRecent(p.LastContact, now));
     }
 }

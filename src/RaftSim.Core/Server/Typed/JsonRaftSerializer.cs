@@ -113,7 +113,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         {
             // An initializer may depend on the constructor's arguments, so only reading shows that nothing has changed.
             ReadOnlyMemory<byte> shorter = UnsetMembers.RemoveFrom(command, root.Shape);
-            return shorter.Length < command.Length && Reread(shorter).AsSpan().SequenceEqual(Reread(command)) ? shorter : command;
+            bool canShorten = shorter.Length < command.Length && Reread(shorter).AsSpan().SequenceEqual(Reread(command));
+            return canShorten ? shorter : command;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -116,7 +116,8 @@ internal sealed class EventBuffer
             _batches[_first] = null!;
         }
 
-        if (_first > _batches.Count - _first)
+        int retained = _batches.Count - _first;
+        if (_first > retained)
         {
             _batches.RemoveRange(0, _first);
             _first = 0;

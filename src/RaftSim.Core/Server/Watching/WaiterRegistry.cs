@@ -42,7 +42,8 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
         EventBuffer buffer = applier.Events;
         buffer.AdvanceTo(applier.Applied);
         bool isIsolated = PollIsolationTimer(now);
-        if (_minAwaited > buffer.Applied && _minWatched >= buffer.Latest && now < NextDeadline && !isIsolated)
+        bool isAnyReady = _minAwaited <= buffer.Applied || _minWatched < buffer.Latest;
+        if (!isAnyReady && now < NextDeadline && !isIsolated)
         {
             return;
         }

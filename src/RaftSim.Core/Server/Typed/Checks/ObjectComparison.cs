@@ -123,7 +123,12 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
     {
         _visitsMax = visitsMax;
         _isLive = isLive;
-        _allSites.ForEach(static site => (site.Visits, site.Total) = (0, default));
+        foreach (Site site in _allSites)
+        {
+            site.Visits = 0;
+            site.Total = default;
+        }
+
         Visit(state, SiteOf(null, root, Storage.Saved));
         _seenSaved.Clear();
         _seenUnsaved.Clear();

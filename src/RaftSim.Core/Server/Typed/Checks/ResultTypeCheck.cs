@@ -71,7 +71,8 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         foreach (JsonPropertyInfo property in shape.LoadedMembers.Select(member => member.Json!))
         {
             bool isOptional = property.IsGetNullable || property.AssociatedParameter is { HasDefaultValue: true };
-            bool isExpected = isOptional ? known == 0 && hasUnknown : known == 0 || hasUnknown;
+            bool sharesNoMember = known == 0;
+            bool isExpected = isOptional ? sharesNoMember && hasUnknown : sharesNoMember || hasUnknown;
             if (isExpected && !names.Contains(property.Name, comparer) && !MayBeOmitted(property))
             {
                 throw Mismatch(shape, $"it has the members [{string.Join(", ", names)}], but no {property.Name}");

@@ -111,8 +111,8 @@ internal sealed class TypeProblems(TypeShapes shapes)
         object? initial = member.GetInitialValue(owner.Prototype);
         bool isRandom = initial is IComparable && !initial.Equals(member.GetInitialValue(owner.Construct()));
         bool mayChange = initial is JsonNode || (member.HasConverter && initial is not (ValueType or string));
-        bool isLeftUnset = owner.Info.CreateObject is not null && owner.Info.Type.GetConstructors().Any(HasParameters)
-            && (initial is null || (initial is ValueType && IsZero(initial)));
+        bool bypassesParameters = owner.Info.CreateObject is not null && owner.Info.Type.GetConstructors().Any(HasParameters);
+        bool isLeftUnset = bypassesParameters && (initial is null || (initial is ValueType && IsZero(initial)));
         return isParameter || isRandom || mayChange || isLeftUnset || member.Json!.IsExtensionData;
 
         static bool HasParameters(ConstructorInfo constructor) => constructor.GetParameters().Length > 0;

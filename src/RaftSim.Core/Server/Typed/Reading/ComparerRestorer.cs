@@ -14,6 +14,7 @@ internal sealed class ComparerRestorer(TypeShapes shapes)
         if (info.Properties.Count > 0 && shapes.Find(info.Type) is { } shape && NestedMembers(shape).Any()
             && For(shape.Prototype, info.Type) is { } restore)
         {
+            // The user's callback runs second, so that it finds the comparers restored.
             info.OnDeserialized = (value => restore(value)) + info.OnDeserialized;
         }
     }

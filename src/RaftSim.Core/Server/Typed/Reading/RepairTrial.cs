@@ -16,8 +16,7 @@ internal static class RepairTrial
 
     /// <summary>Whether reading a type runs code of the user that could repair it.</summary>
     public static bool IsNeeded(TypeShape root, TypeShapes shapes) => root.Reachable(member => member.IsLoaded)
-        .Exists(shape => JsonReadOptions.HasRepairs(shape, shapes)
-            && (shape.Info.OnDeserialized is not null || shape.Members.Any(one => one.IsLoaded && MayRepair(shape, one))));
+        .Exists(shape => JsonReadOptions.HasRepairs(shape, shapes) && MayRepair(shape));
 
     /// <summary>A contract modifier for the trial. A computed member may read a clock, and all servers must agree.</summary>
     public static void RemoveUnloadedMembers(JsonTypeInfo info, TypeShapes shapes)
@@ -55,11 +54,16 @@ internal static class RepairTrial
         return IsCloser(() => write(value), plainBytes, stored) ? value : plain();
     }
 
+    private static bool MayRepair(TypeShape shape) =>
+        shape.Info.OnDeserialized is not null || shape.Members.Any(member => member.IsLoaded && MayRepair(shape, member));
+
     // An initializer may build a constant that JSON describes only in part.
     private static bool MayRepair(TypeShape owner, MemberShape member) =>
         !member.HasPlainAccessors || member.HasConverter || member.Json!.AssociatedParameter is not null
-        || (member.Role != MemberRole.Settable && member.GetInitialValue(owner.Prototype)
-            is not (null or IComparable or (not ValueType and ICollection { Count: 0 })));
+        || (member.Role != MemberRole.Settable && !IsScalarOrEmpty(member.GetInitialValue(owner.Prototype)));
+
+    private static bool IsScalarOrEmpty(object? value) =>
+        value is null or IComparable or (not ValueType and ICollection { Count: 0 });
 
     private static bool IsCloser(Func<ReadOnlyMemory<byte>> write, ReadOnlyMemory<byte> plain, ReadOnlyMemory<byte> stored)
     {

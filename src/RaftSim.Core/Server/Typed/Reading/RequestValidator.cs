@@ -53,8 +53,7 @@ internal static class RequestValidator
         {
             ValidateMembers(value, RuntimeTypeInfo(value, info, name));
         }
-        else if (info.ElementType is { } element
-            && (info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value) is IEnumerable items)
+        else if (info.ElementType is { } element && ItemsOf(value, info) is { } items)
         {
             JsonTypeInfo itemInfo = info.Options.GetTypeInfo(element);
             string itemName = $"an item of {name}";
@@ -64,6 +63,9 @@ internal static class RequestValidator
             }
         }
     }
+
+    private static IEnumerable? ItemsOf(object value, JsonTypeInfo info) =>
+        info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value as IEnumerable;
 
     private static void ValidateMembers(object value, JsonTypeInfo info)
     {

@@ -11,8 +11,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal static class UnsetMembers
 {
-    public static bool MayOccurIn(TypeShape root) => root.Reachable(static member => member.IsLoaded).Exists(static shape =>
-        shape.Members.Any(member => MayBeUnset(member, shape)));
+    public static bool MayOccurIn(TypeShape root) => root.Reachable(static member => member.IsLoaded).Exists(MayHaveUnset);
 
     public static ReadOnlyMemory<byte> RemoveFrom(ReadOnlyMemory<byte> command, TypeShape root)
     {
@@ -26,6 +25,8 @@ internal static class UnsetMembers
         });
         return editor.ToBytes();
     }
+
+    private static bool MayHaveUnset(TypeShape shape) => shape.Members.Any(member => MayBeUnset(member, shape));
 
     private static bool MayBeUnset(MemberShape member, TypeShape owner) =>
         member.Json is not null && (IsSkipped(member, owner) || owner.DefaultsOf(member).Unset is not null);

@@ -34,14 +34,15 @@ internal sealed record MemberDefaults
         object? ifMissing = parameter is null ? initial : parameter.DefaultValue ?? zero;
         bool isInitOnly = parameter?.IsMemberInitializer == true;
         bool hasInitializer = !Equals(initial, zero);
-        bool isConstant = parameter is null ? IsConstant(initial, shape) : !(isInitOnly && hasInitializer);
+        bool isInitOnlyWithValue = isInitOnly && hasInitializer;
+        bool isConstant = parameter is null ? IsConstant(initial, shape) : !isInitOnlyWithValue;
         byte[]? json = JsonValues.TryWrite(ifMissing, shape);
         return new()
         {
             IfMissing = json,
             Unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null,
             LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
-            InitialProperty = isInitOnly && hasInitializer ? PropertyOf(member, owner, shape) : null,
+            InitialProperty = isInitOnlyWithValue ? PropertyOf(member, owner, shape) : null,
         };
     }
 

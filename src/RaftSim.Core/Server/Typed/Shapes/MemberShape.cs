@@ -27,10 +27,12 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
     public bool HasSetter => Member is FieldInfo { IsInitOnly: false } or PropertyInfo { CanWrite: true };
 
     /// <summary>Whether neither its getter nor its setter runs the user's code.</summary>
-    public bool HasPlainAccessors =>
-        HasStorage && (Member as PropertyInfo)?.SetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) != false;
+    public bool HasPlainAccessors => HasStorage && !HasCustomSetter;
 
-    /// <summary>Whether it can be assigned after its object is constructed.</summary>
+    private bool HasCustomSetter =>
+        Member is PropertyInfo { SetMethod: { } setter } && !setter.IsDefined(typeof(CompilerGeneratedAttribute));
+
+    /// <summary>Whether it can be assigned after its object is constructed. A required modifier marks an init accessor.</summary>
     public bool IsAssignable { get; } = Member is FieldInfo { IsInitOnly: false }
         || (Member as PropertyInfo)?.SetMethod?.ReturnParameter.GetRequiredCustomModifiers().Length == 0;
 

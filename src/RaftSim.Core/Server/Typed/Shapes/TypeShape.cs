@@ -170,6 +170,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     private static bool IsIgnored(MemberInfo member) => member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
         is JsonIgnoreCondition.Always or JsonIgnoreCondition.WhenReading or JsonIgnoreCondition.WhenWriting;
 
+    private static bool MayHoldData(MemberShape member) =>
+        (member.HasSetter && member.Type == typeof(object)) || !TypeFacts.HoldsNoData(member.Type);
+
     private MemberShape? FindIgnoringCase(string name) =>
         Array.Find(Members, member => string.Equals(member.Json?.Name, name, StringComparison.OrdinalIgnoreCase));
 
@@ -177,8 +180,8 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
-            if (property.Get is not null && (!property.IsExtensionData || property.Set is null)
-                && property.AttributeProvider is MemberInfo declaration && !IsIgnored(declaration))
+            bool isWritten = property.Get is not null && (!property.IsExtensionData || property.Set is null);
+            if (isWritten && property.AttributeProvider is MemberInfo declaration && !IsIgnored(declaration))
             {
                 MemberShape member = new(declaration, property, MemberRole.Computed);
                 yield return member with { Role = RoleOf(member, property) };
@@ -196,8 +199,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             foreach (MemberInfo declaration in properties.Concat(type.GetFields(Declared | BindingFlags.Public)))
             {
                 MemberShape member = new(declaration, null, MemberRole.Unwritten);
-                if (member.HasStorage && !known.Contains(member.Name) && !IsIgnored(declaration)
-                    && ((member.HasSetter && member.Type == typeof(object)) || !TypeFacts.HoldsNoData(member.Type)))
+                if (member.HasStorage && !known.Contains(member.Name) && !IsIgnored(declaration) && MayHoldData(member))
                 {
                     yield return member;
                 }
@@ -280,7 +282,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         return [.. types.SelectMany(type => type.GetFields(Declared | BindingFlags.NonPublic))
             .Where(stored => !IsIgnored(stored) && !TypeFacts.HoldsNoData(stored.FieldType))
             .Select(stored => new MemberShape(stored, null, MemberRole.Unwritten))
-            .Where(hidden => !owners.Contains(hidden.Name) && !owners.Contains(hidden.Name.Split('_')[^1])
-                && !Members.Any(one => one.HasStorage && string.Equals(one.Name, hidden.Name, StringComparison.Ordinal)))];
+            .Where(hidden => !BelongsToMember(hidden.Name))];
+
+        bool BelongsToMember(string name) => owners.Contains(name) || owners.Contains(name.Split('_')[^1])
+            || Members.Any(one => one.HasStorage && string.Equals(one.Name, name, StringComparison.Ordinal));
     }
 }
