@@ -65,16 +65,17 @@ internal sealed class WorldCheckers(SimWorld world)
         Order = new CommandOrder(
             () => world.Now,
             () => Array.TrueForAll(world.Servers, one => one.Options.ClockDriftPpmMax >= world.Options.DriftPpmMax));
-        Results = world.HasUserMachine
-            ? new(
+        if (world.HasUserMachine)
+        {
+            Results = new(
                 ReplicaFactory.Of(world.Options.StateMachine, world.Options.UpgradedStateMachine, world.StateDirectories.Scratch),
-                () => world.Commands.AreUserSupplied)
-            : null;
-        _all.AddRange(world.Has(
-            Profile.Checked) ? [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsClone)] : []);
-        _all.AddRange(world.Has(Profile.RecordOnly) ? [History, Elections, Times] : []);
-        _all.AddRange(world.Has(Profile.Checked) ? LogCheckers() : []);
-        _all.AddRange(world.Has(Profile.Service) ? StateMachineCheckers() : []);
+                () => world.Commands.AreUserSupplied);
+        }
+
+        AddFor(Profile.Checked, () => [new ServerRegistry(world.Membership.GroundTruthOf), new SingleVotePerTerm(world.IsClone)]);
+        AddFor(Profile.RecordOnly, () => [History, Elections, Times]);
+        AddFor(Profile.Checked, LogCheckers);
+        AddFor(Profile.Service, StateMachineCheckers);
         if (world.Has(Profile.Checked))
         {
             SettingsHistory settings = new(History, _lastObserved) { Codec = world.Configurations };
@@ -82,8 +83,7 @@ internal sealed class WorldCheckers(SimWorld world)
                 [settings, .. AutopilotCheckers(settings), .. StepCheckers(), .. LivenessCheckers(), .. ReplyCheckers(settings)]);
         }
 
-        _all.AddRange(
-            world.Has(Profile.Service) ? [.. world.Options.Checkers.Select(custom => new UserCheckerGuard(custom)), States] : []);
+        AddFor(Profile.Service, () => [.. world.Options.Checkers.Select(custom => new UserCheckerGuard(custom)), States]);
         _all.AddRange(world.Options.CheckersOf(world));
         _listeners = new(_all);
         _cloneListeners = new([.. _all.Where(ObservesClones)]);
@@ -94,6 +94,14 @@ internal sealed class WorldCheckers(SimWorld world)
     public TChecker? Find<TChecker>() => _all.OfType<TChecker>().FirstOrDefault();
 
     public Listeners ListenersTo(SimServer server) => world.IsClone(server.Number) ? _cloneListeners : _listeners;
+
+    private void AddFor(Profile profile, Func<IChecker[]> create)
+    {
+        if (world.Has(profile))
+        {
+            _all.AddRange(create());
+        }
+    }
 
     private IChecker[] LogCheckers() =>
     [

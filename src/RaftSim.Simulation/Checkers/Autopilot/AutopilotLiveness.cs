@@ -55,12 +55,12 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         LeaderState state = _leaders[current.Server];
         LiveServerState clocks = contacts.ViewOf(current.Server);
         ExpectedChange? expected = ReferenceEquals(view, state.View) ? state.Expected : ExpectedChange.Find(view);
-        (Term, LogIndex, bool) epoch = (
-            current.Status.Term, current.Status.ConfigurationIndex,
-                AutopilotModel.IsWarmingUp(current.State, current.Config, clocks.Wall));
-        bool isSame = expected == state.Expected && epoch == state.Epoch && ReferenceEquals(current.Config, state.View?.Config);
+        bool isWarmingUp = AutopilotModel.IsWarmingUp(current.State, current.Config, clocks.Wall);
+        (Term Term, LogIndex Configuration, bool) epoch = (current.Status.Term, current.Status.ConfigurationIndex, isWarmingUp);
+        bool hasSameSettings = ReferenceEquals(current.Config, state.View?.Config);
+        bool isSame = expected == state.Expected && epoch == state.Epoch && hasSameSettings;
         bool isBusy = current.Status.ConfigurationIndex > current.Status.Commit || !current.Status.TransferTarget.IsNone;
-        string? dead = ReferenceEquals(current.Config, state.View?.Config) && !isBusy ? state.DueRemoval : null;
+        string? dead = hasSameSettings && !isBusy ? state.DueRemoval : null;
         state.View = view;
         state.Expected = expected;
         state.Epoch = epoch;
@@ -72,14 +72,14 @@ internal sealed class AutopilotLiveness(AutopilotModel model, Contacts contacts,
         }
 
         HasJudged = true;
-        if (dead is not null && state.Admission == (epoch.Item1, epoch.Item2)
+        if (dead is not null && state.Admission == (epoch.Term, epoch.Configuration)
             && string.Equals(dead, ExpectedChange.DeadServer(view), StringComparison.Ordinal))
         {
             throw new ViolationException(
                 "dead-removed", $"the autopilot of server {current.Server} did nothing after an admission, although {dead}");
         }
 
-        MonoTime since = (isSame ? state.Since : null) ?? clocks.Now;
+        MonoTime since = isSame && state.Since is { } earlier ? earlier : clocks.Now;
         state.Since = since;
         if (clocks.Now - since > interval)
         {

@@ -131,11 +131,11 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
     }
 
     private static AutopilotStepKind KindOf(in ConfiguredServer subject, in RaftStatus now, bool isConfigChange) =>
-        (now.Configuration.Contains(subject.Id), subject.Suffrage == Suffrage.Voter, now.Configuration.IsVoter(subject.Id)) switch
+        subject.Suffrage switch
         {
-            (false, _, _) => AutopilotStepKind.Removal,
-            (_, false, true) => AutopilotStepKind.Promotion,
-            (_, true, false) => AutopilotStepKind.Demotion,
+            _ when !now.Configuration.Contains(subject.Id) => AutopilotStepKind.Removal,
+            not Suffrage.Voter when now.Configuration.IsVoter(subject.Id) => AutopilotStepKind.Promotion,
+            Suffrage.Voter when !now.Configuration.IsVoter(subject.Id) => AutopilotStepKind.Demotion,
             _ => !isConfigChange && now.TransferTarget == subject.Id ? AutopilotStepKind.Transfer : AutopilotStepKind.None,
         };
 

@@ -80,7 +80,8 @@ internal sealed class AutopilotSafety(
         }
 
         // Autopilot removes fewer than half of the voters in a round, so it removes neither of two.
-        return !isVoter ? null : QuorumViolation(observation) ?? (left < 2 ? "one of only two voters" : null);
+        string? tooFew = left < 2 ? "one of only two voters" : null;
+        return isVoter ? QuorumViolation(observation) ?? tooFew : null;
     }
 
     // The removal must lower the quorum: by itself, or with that of a second dead voter, if two later voters replace both.
@@ -127,16 +128,23 @@ internal sealed class AutopilotSafety(
         // An autopilot that has run for less than the stabilization time promotes servers without waiting. It may then promote
         // a server in the very step in which the server responds again, before any state has shown it as healthy.
         int leader = observation.Server;
-        bool isAllowed = SettingsAt(observation).Any(config => since is { } healthy
-            ? IsWarmingUp(leader, now, config) || now - healthy >= config.ServerStabilizationTime
-            : state?.Find(promoted) is { Stats: var stats } && IsWarmingUp(leader, now, config)
-                && stats.LastContact >= Duration.Zero && stats.LastContact <= config.LastContactThreshold);
-        if (isAllowed)
+        if (SettingsAt(observation).Any(IsAllowed))
         {
             return null;
         }
 
         return since is { } time ? $"which was healthy for only {(now - time).Rounded()}" : "which was not healthy";
+
+        bool IsAllowed(AutopilotConfig config)
+        {
+            if (since is { } healthy)
+            {
+                return IsWarmingUp(leader, now, config) || now - healthy >= config.ServerStabilizationTime;
+            }
+
+            return state?.Find(promoted) is { Stats: var stats } && IsWarmingUp(leader, now, config)
+                && stats.LastContact >= Duration.Zero && stats.LastContact <= config.LastContactThreshold;
+        }
     }
 
     private bool IsWarmingUp(int leader, MonoTime now, AutopilotConfig config) =>

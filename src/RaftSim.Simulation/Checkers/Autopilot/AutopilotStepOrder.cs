@@ -27,13 +27,13 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
         step.Require(Name, (view, subject) =>
         {
             bool isOdd = view.Voters.Length % 2 == 1;
+            bool isOlderWithoutZone = subject.Zone.Length == 0 && view.IsOlder(subject) && !subject.IsReadReplica;
             string? error = step.Kind switch
             {
                 AutopilotStepKind.Promotion => isOdd && step.BeginsRound ? ExpectedChange.UnhealthyVoter(view) : null,
                 AutopilotStepKind.Demotion when !subject.IsHealthy => isOdd ? null : ExpectedChange.MissingVoter(view),
                 AutopilotStepKind.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
-                    ?? (subject.Zone.Length == 0 && view.IsOlder(subject)
-                        && !subject.IsReadReplica ? UnhealthyOlder(view) : null),
+                    ?? (isOlderWithoutZone ? UnhealthyOlder(view) : null),
                 _ when subject.Priority > view.Leader?.Priority && subject is { IsVoter: true, IsReadReplica: false } => null,
                 _ => TransferError(view, subject) ?? ExpectedChange.MissingVoter(view),
             };

@@ -93,7 +93,12 @@ internal sealed class Contacts(Func<int, LiveServerState> viewOf, Func<int, Auto
     /// </summary>
     public void RecordAdmissions(int leader, Configuration before, Configuration now)
     {
-        foreach (ConfiguredServer server in ReferenceEquals(before, now) ? [] : now.Servers)
+        if (ReferenceEquals(before, now))
+        {
+            return;
+        }
+
+        foreach (ConfiguredServer server in now.Servers)
         {
             if (!before.Contains(server.Id))
             {

@@ -21,12 +21,13 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             return new("votes-given", missing);
         }
 
-        if ((isWaiting ? null : OlderVoter(view)) is { } older)
+        if (!isWaiting && OlderVoter(view) is { } older)
         {
             return new("upgrade-ends", older);
         }
 
-        if ((UnhealthyVoter(view) ?? (isWaiting ? null : ExtraVoter(view))) is { } extra)
+        string? extra = isWaiting ? UnhealthyVoter(view) : UnhealthyVoter(view) ?? ExtraVoter(view);
+        if (extra is not null)
         {
             return new("one-voter-per-zone", extra);
         }
@@ -42,11 +43,14 @@ internal sealed record ExpectedChange(string Checker, string Reason)
     /// <summary>Returns why an unhealthy server must be demoted; <see langword="null"/> if none must.</summary>
     public static string? UnhealthyVoter(ModelCluster view)
     {
-        return view.IsAboveMinQuorum && !view.IsMigrating
-            && Array.Find(
-                view.Voters, one => !one.IsHealthy && view.CanDemote(one) && MustDemote(one, view.ZoneOf(one))) is { } found
-            ? $"{found.Id} is unhealthy and still votes"
-            : null;
+        if (!view.IsAboveMinQuorum || view.IsMigrating)
+        {
+            return null;
+        }
+
+        ModelMember? found =
+            Array.Find(view.Voters, one => !one.IsHealthy && view.CanDemote(one) && MustDemote(one, view.ZoneOf(one)));
+        return found is null ? null : $"{found.Id} is unhealthy and still votes";
 
         bool MustDemote(ModelMember one, ModelMember[] zone) =>
             one.IsReadReplica || Array.Exists(zone, static other => other.IsHealthyVoter)
@@ -128,11 +132,11 @@ internal sealed record ExpectedChange(string Checker, string Reason)
         // A round removes fewer than half of the voters, so with two voters it removes none.
         bool mayRemoveVoter = view.IsAboveMinQuorum && view.Voters.Length > 2
             && view.Voters.Count(static one => one.IsAlive) >= ReferenceRules.Majority(view.Voters.Length - 1);
-        return view.Config.CleanupDeadServers && Array.Find(
-            view.Members, one =>
-                one.IsDead && (mayRemoveVoter || !one.IsVoter) && (one.IsReadReplica || view.ZoneOf(one).Length != 1))
-            is { } dead
-            ? $"{dead.Id} is dead and may be removed"
-            : null;
+        ModelMember? dead = view.Config.CleanupDeadServers ? Array.Find(view.Members, MayRemove) : null;
+        return dead is null ? null : $"{dead.Id} is dead and may be removed";
+
+        bool MayRemove(ModelMember one) => one.IsDead && (mayRemoveVoter || !one.IsVoter) && !IsLastInZone(one);
+
+        bool IsLastInZone(ModelMember one) => !one.IsReadReplica && view.ZoneOf(one).Length == 1;
     }
 }

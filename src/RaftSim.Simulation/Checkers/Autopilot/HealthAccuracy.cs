@@ -316,12 +316,16 @@ internal sealed class HealthAccuracy(SettingsHistory settings, Contacts contacts
         {
             RaftState role = one.Suffrage == Suffrage.Voter ? RaftState.Voter : RaftState.NonVoter;
 
+            if (state.Find(one.Id) is not { } listed || listed.Server.Address != one.Address)
+            {
+                return false;
+            }
+
             // Once the leader has accepted a move, responses count from the new address, and late ones from the old do not.
-            if (state.Find(one.Id) is not { } listed || listed.Server.Address != one.Address
-                || (listed.Server.NodeStatus == NodeStatus.Alive
-                    ? !contacts.IsAlive(server, self, one) && !contacts.HasResponded(server, one)
-                    : contacts.IsAlive(server, self, one with { Address = contacts.EffectiveAddress(server, one) }))
-                || listed.State != (one.Id == self ? RaftState.Leader : role))
+            bool isStatusAccurate = listed.Server.NodeStatus == NodeStatus.Alive
+                ? contacts.IsAlive(server, self, one) || contacts.HasResponded(server, one)
+                : !contacts.IsAlive(server, self, one with { Address = contacts.EffectiveAddress(server, one) });
+            if (!isStatusAccurate || listed.State != (one.Id == self ? RaftState.Leader : role))
             {
                 return false;
             }

@@ -52,8 +52,8 @@ internal sealed class StallChecker
 
             // Stats polls may begin late, but of any three, the first and the last are more than an interval apart.
             Duration leaderStalls = leader.Now - lag.Since - listened;
-            if (stats.StalledFor == Duration.Zero
-                && (Int128)((lag.Reports - UncountedReports) / 2) * leader.StateInterval.Nanos >= timeout + leaderStalls.Nanos)
+            Int128 intervals = (lag.Reports - UncountedReports) / 2;
+            if (stats.StalledFor == Duration.Zero && intervals * leader.StateInterval.Nanos >= timeout + leaderStalls.Nanos)
             {
                 return $"does not show {id} as stalled, which has reported index {lag.Index} {lag.Reports} times";
             }

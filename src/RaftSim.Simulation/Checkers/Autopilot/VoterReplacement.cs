@@ -46,11 +46,12 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
         }
 
         // While newer servers wait, they vote only where older ones cannot.
-        bool isNeeded = zone.Length == 0
-            ? view.LiveVoters < view.VoterTarget.Max
-            : !Array.Exists(zone, one => one.IsHealthy && view.IsOlder(one))
-                || Array.Exists(view.Zones, static other => other.All(static one => !one.IsHealthy));
+        bool isNeeded = zone.Length == 0 ? view.LiveVoters < view.VoterTarget.Max : !HasHealthyOlder() || IsAnyZoneDown();
         return isNeeded || view.MayTakeOver ? null : "although the newer servers are too few to take over";
+
+        bool HasHealthyOlder() => Array.Exists(zone, one => one.IsHealthy && view.IsOlder(one));
+
+        bool IsAnyZoneDown() => Array.Exists(view.Zones, static other => other.All(static one => !one.IsHealthy));
     }
 
     private static string? DemotionError(ModelCluster view, ModelMember demoted)
@@ -66,11 +67,11 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
             return $"which is healthy and was the only voter of zone {demoted.Zone}";
         }
 
-        bool isSpareInZone = zone.Length > 0 && (demoted.IsHealthy
+        bool isPrunable = !demoted.IsAlive && view.Config.CleanupDeadServers;
+        bool IsSpareInZone() => demoted.IsHealthy
             ? view.ExtraVoters > view.ZonesWithoutVoter
-            : Array.Exists(zone, static one => one.IsReady)
-                || (ModelCluster.IsLost(zone) && !demoted.IsAlive && view.Config.CleanupDeadServers));
-        if (isSpareInZone)
+            : Array.Exists(zone, static one => one.IsReady) || (ModelCluster.IsLost(zone) && isPrunable);
+        if (zone.Length > 0 && IsSpareInZone())
         {
             return null;
         }

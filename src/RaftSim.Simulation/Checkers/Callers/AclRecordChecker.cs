@@ -106,9 +106,14 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
         return version;
     }
 
-    private static string Describe(IReadOnlyList<RecordWrite> writes) => "the write of " + string.Join(", ", writes.Select(
-        static write => $"{write.Name} = {(write.Value is { } value ? $"#{TraceHash.Of(value.Span, 0):x}" : "nothing")}"
-            + (write.Cas is { } cas ? $" if at {cas}" : "")));
+    private static string Describe(IReadOnlyList<RecordWrite> writes) =>
+        "the write of " + string.Join(", ", writes.Select(DescribeOne));
+
+    private static string DescribeOne(RecordWrite write)
+    {
+        string content = write.Value is { } value ? $"#{TraceHash.Of(value.Span, 0):x}" : "nothing";
+        return write.Cas is { } cas ? $"{write.Name} = {content} if at {cas}" : $"{write.Name} = {content}";
+    }
 
     private void Replay(in LogEntry entry)
     {
@@ -185,7 +190,7 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
         bool hasChanges = !hasCache || reply.Index > request.Known || (reply.Index < request.Known && !request.OnlyChanges);
         if (reply.Records is null || !hasChanges)
         {
-            Require(claim, hasChanges == reply.Records is not null
+            Require(claim, reply.Records is null && !hasChanges
                 ? null
                 : $"{(hasChanges ? "no " : "")}records of index {reply.Index} to a client that has those of {request.Known}");
             return;

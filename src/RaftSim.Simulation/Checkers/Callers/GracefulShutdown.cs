@@ -79,10 +79,10 @@ internal sealed class GracefulShutdown(
         }
 
         bool canReply = leads ? ReferenceRules.VoterCount(status.Configuration) == 1 : !status.Leader.IsNone;
-        return isStopping && canReply
-            && server.PendingRequests.Find(open => open.Request is not WaitRequest && isAccepted(open.Id)) is { } pending
-            ? $"stops before it has replied to request {pending.Id}, although there is time left"
+        SimRequest? pending = isStopping && canReply
+            ? server.PendingRequests.Find(open => open.Request is not WaitRequest && isAccepted(open.Id))
             : null;
+        return pending is null ? null : $"stops before it has replied to request {pending.Id}, although there is time left";
     }
 
     private sealed class PendingShutdown(MonoTime since)

@@ -246,7 +246,8 @@ public static class HistorySearch
                     continue;
                 }
 
-                for (_probed.TryFind((operation, at), out int i); i < states.Count; _probed[(operation, at)] = ++i)
+                _probed.TryFind((operation, at), out int probed);
+                for (int i = probed; i < states.Count; i++)
                 {
                     if (_probesLeft == 0)
                     {
@@ -258,6 +259,8 @@ public static class HistorySearch
                     {
                         return true;
                     }
+
+                    _probed[(operation, at)] = i + 1;
                 }
             }
 

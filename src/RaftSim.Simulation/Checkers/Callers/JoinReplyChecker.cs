@@ -52,7 +52,11 @@ internal sealed class JoinReplyChecker : IReplyChecker
         int accepted = requested.Count(address => join.Accepted.Exists(peer => peer.Address == address));
         bool mayFail = join.MayBeRejected || requested.Contains(call.Server.Options.Address);
         bool isComplete = joined == requested.Length && warning.Length == 0;
-        if (error.Length > 0 != (joined == 0 && !isComplete) || (joined > 0 && !isComplete) != warning.Length > 0)
+        bool isFailure = !isComplete && joined == 0;
+        bool isPartial = !isComplete && joined > 0;
+        bool errorFits = isFailure ? error.Length > 0 : error.Length == 0;
+        bool warningFits = isPartial ? warning.Length > 0 : warning.Length == 0;
+        if (!errorFits || !warningFits)
         {
             return $"its error and its warning do not fit {joined} of {requested.Length} addresses";
         }
@@ -64,16 +68,17 @@ internal sealed class JoinReplyChecker : IReplyChecker
 
         if (!isComplete)
         {
-            return call.IsExpired
-                || (mayFail && joined < requested.Length) ? null : "there is time left, and nothing rejected it";
+            bool mayGiveUp = call.IsExpired || (mayFail && joined < requested.Length);
+            return mayGiveUp ? null : "there is time left, and nothing rejected it";
         }
 
         // The last pending address completed at this moment, so the current status applies.
         RaftStatus now = call.Status;
-        bool isAdmitted = !now.Leader.IsNone && now.Configuration.Contains(now.Self) && join.Accepted.Exists(peer =>
-            requested.Contains(peer.Address) && now.Configuration.TryFind(peer.Id, out ConfiguredServer server)
-            && server.Disk == peer.Disk);
+        bool isAdmitted = !now.Leader.IsNone && now.Configuration.Contains(now.Self) && join.Accepted.Exists(IsRequestedMember);
         return isAdmitted || joined == 0 ? null : "the two servers are not in one cluster with a leader";
+
+        bool IsRequestedMember(PeerIdentity peer) => requested.Contains(peer.Address)
+            && now.Configuration.TryFind(peer.Id, out ConfiguredServer server) && server.Disk == peer.Disk;
     }
 
     private sealed class Join(TrackedCall call)

@@ -58,10 +58,16 @@ internal sealed class ReadQuorum(SimWorld world) : IChecker
     {
         long requestedAt = observation.AskedAt.Nanos;
         SimServer receiver = world.At(observation.Server);
-        if (observation is not { Request: QueryRequest { Stale: false }, Reply: QueryReply } || requestedAt <= _ambiguousAt
-            || world.Leader is not int leader || world.Status(leader).ConfigurationIndex != receiver.Status.ConfigurationIndex
-            || receiver.Status.Commit < receiver.Status.ConfigurationIndex
-            || (receiver.Options.ReadLease && receiver.Options.ClockDriftPpmMax < world.Options.DriftPpmMax))
+        if (observation is not { Request: QueryRequest { Stale: false }, Reply: QueryReply } || requestedAt <= _ambiguousAt)
+        {
+            return;
+        }
+
+        bool isConfigSettled = world.Leader is int leader
+            && world.Status(leader).ConfigurationIndex == receiver.Status.ConfigurationIndex
+            && receiver.Status.Commit >= receiver.Status.ConfigurationIndex;
+        bool hasUnsafeLease = receiver.Options.ReadLease && receiver.Options.ClockDriftPpmMax < world.Options.DriftPpmMax;
+        if (!isConfigSettled || hasUnsafeLease)
         {
             return;
         }

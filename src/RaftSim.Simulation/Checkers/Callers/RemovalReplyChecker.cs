@@ -100,8 +100,9 @@ internal sealed class RemovalReplyChecker(
     private static bool IsAbsent(ServerId id, Configuration configuration) => configuration.Absent.Any(one => one.Id == id);
 
     private static bool Targets(ServerRequest request, ServerId self, in ConfiguredServer server) =>
-        request is RemoveServerRequest remove ? ReferenceRules.IsIdentifiedBy(
-            server, remove.Id, remove.Address) : server.Id == self;
+        request is RemoveServerRequest remove
+            ? ReferenceRules.IsIdentifiedBy(server, remove.Id, remove.Address)
+            : server.Id == self;
 
     // A server that starts in the step in which it is asked to leave had no id before.
     private static bool MayTarget(TrackedCall call, in ConfiguredServer server) =>
@@ -116,7 +117,8 @@ internal sealed class RemovalReplyChecker(
     {
         bool isPending = now.ConfigurationIndex > now.Commit && server.IsObserved
             && ReferenceEquals(server.Status.Configuration, now.Configuration);
-        for (LogIndex index = now.ConfigurationIndex; isPending && index.Value > 1;)
+        LogIndex index = now.ConfigurationIndex;
+        while (isPending && index.Value > 1)
         {
             index = index.Previous;
             if (server.Log.EntryAt(index) is { Kind: EntryKind.Configuration } entry)
@@ -158,8 +160,8 @@ internal sealed class RemovalReplyChecker(
 
         // Servers respond only to their leader, so silence from before its election means nothing.
         bool isSilent = call.Now - MonoTime.Max(call.At, tracker.LeaderTerm.Since) >= options.ElectionTimeout;
-        bool isAlive = removed.Id == before.Self || respondedAt > call.At
-            || (!isSilent && (respondedAt >= recent || tracker.LeaderTerm.Since >= recent));
+        bool isWithinTimeout = respondedAt >= recent || tracker.LeaderTerm.Since >= recent;
+        bool isAlive = removed.Id == before.Self || respondedAt > call.At || (!isSilent && isWithinTimeout);
         return IsForced(call) && isAlive ? "force-leave must not remove it: it has neither failed nor been silent since" : null;
     }
 

@@ -266,14 +266,19 @@ internal sealed class ReplyValidity : IChecker
             // The limits on open sessions and waiting requests cannot be reached with fewer requests.
             ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax
                 || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
-            ServerErrorKind.Refused => error.Reason == ReasonCode.CommandSkipped
-                || (call.Request is ProposeRequest or QueryRequest && _world.HasUserMachine)
-                || (call.Request is ProposeRequest one
-                    && KnownCommands.RejectionReason(_world.Versions.Validator, one.Payload) is not null)
-                || (call.Request is ProposeRequest && _world.Options.UpgradedStateMachine is not null),
+            ServerErrorKind.Refused => error.Reason == ReasonCode.CommandSkipped || MayMachineRefuse(call.Request),
             _ => false,
         };
     }
+
+    private bool MayMachineRefuse(ServerRequest request) => request switch
+    {
+        QueryRequest => _world.HasUserMachine,
+        ProposeRequest propose => _world.HasUserMachine
+            || KnownCommands.RejectionReason(_world.Versions.Validator, propose.Payload) is not null
+            || _world.Options.UpgradedStateMachine is not null,
+        _ => false,
+    };
 
     // Entries count until they are committed, applied and on the leader's own disk.
     private static bool HasBacklog(SimServer server, in RaftStatus now)

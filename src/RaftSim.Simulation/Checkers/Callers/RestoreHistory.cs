@@ -35,6 +35,8 @@ internal sealed class RestoreHistory
     public CompletedRestore? Replay(in LogEntry entry, RestoreCommand command)
     {
         RestoreStep step = command.Step;
+        bool isOfOpenRestore = _restoreId != LogIndex.Zero && step.Restore == _restoreId && entry.Term == _term;
+        bool isInOrder = step.Verb == RestoreVerb.Abandon || step.Number == _parts;
         if (step.Verb == RestoreVerb.Begin)
         {
             _restoreId = entry.Index;
@@ -42,8 +44,7 @@ internal sealed class RestoreHistory
             _parts = 0;
             _written = new();
         }
-        else if (_restoreId == LogIndex.Zero || step.Restore != _restoreId || entry.Term != _term
-            || (step.Verb != RestoreVerb.Abandon && step.Number != _parts))
+        else if (!isOfOpenRestore || !isInOrder)
         {
             return null;
         }

@@ -190,9 +190,9 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
         }
 
         ReadOnlyMemory<byte> written = entry.Written;
-        if (!open.MayHaveFailed && saves.Completed.Any(saved => verb == RestoreVerb.Write
-            ? saved.AsSpan().StartsWith(written.Span)
-            : saved.AsSpan().SequenceEqual(written.Span)))
+        bool Matches(byte[] saved) =>
+            verb == RestoreVerb.Write ? saved.AsSpan().StartsWith(written.Span) : saved.AsSpan().SequenceEqual(written.Span);
+        if (!open.MayHaveFailed && saves.Completed.Any(Matches))
         {
             return true;
         }
@@ -206,10 +206,10 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
     private void RequireOpen(int server, in RaftStatus now)
     {
         LogIndex applied = now.Applied;
-        if (applied == now.HandedOut && applied <= history.Last
-            && history.Restores.Steps.LastOrDefault(step => step.Index <= applied) is { } last
-            && (last.Command.Step.Verb is RestoreVerb.Commit or RestoreVerb.Abandon
-                || last.Term != history.EntryAt(applied).Term))
+        bool isCaughtUp = applied == now.HandedOut && applied <= history.Last;
+        RestoreHistory.Step? last = isCaughtUp ? history.Restores.Steps.LastOrDefault(step => step.Index <= applied) : null;
+        bool isFinalStep = last is { Command.Step.Verb: RestoreVerb.Commit or RestoreVerb.Abandon };
+        if (last is not null && (isFinalStep || last.Term != history.EntryAt(applied).Term))
         {
             throw new ViolationException(Name, $"server {server} keeps a restore that has ended before index {applied.Next}");
         }
@@ -219,9 +219,13 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
     {
         RestoreStep step = ((RestoreSnapshotRequest)rejection.Request).Step;
         (LogIndex lowerBound, Term term) = _calls[rejection.Request];
-        if (_open is { MayHaveFailed: false, Verified: var (parts, index) } open
-            && (open.Name, parts) == (step.Restore, step.Number)
-            && index <= lowerBound && index == open.Steps[^1] && term == open.Term && _newestTerm == open.Term)
+        if (_open is not { MayHaveFailed: false, Verified: var (parts, index) } open || open.Name != step.Restore)
+        {
+            return;
+        }
+
+        bool wasJustVerified = parts == step.Number && index <= lowerBound && index == open.Steps[^1];
+        if (wasJustVerified && term == open.Term && _newestTerm == open.Term)
         {
             throw new ViolationException(
                 Name, $"server {rejection.Server} refused to commit restore {open.Name}, which is under way and verified");

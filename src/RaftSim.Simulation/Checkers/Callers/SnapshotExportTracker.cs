@@ -39,7 +39,7 @@ internal sealed class SnapshotExportTracker
     }
 
     /// <summary>Returns how many exports were in use at or after a time.</summary>
-    public int UsedSince(Duration time) => _exports.Count(export => !(export.UsedAt < time));
+    public int UsedSince(Duration time) => _exports.Count(export => export.UsedAt is null || export.UsedAt >= time);
 
     /// <summary>Returns whether an export is still held that was last used before a time.</summary>
     public bool HasUnusedSince(Duration time)

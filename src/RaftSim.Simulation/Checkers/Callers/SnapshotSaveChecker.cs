@@ -96,7 +96,8 @@ internal sealed class SnapshotSaveChecker(
         SnapshotExportTracker? holder = HolderOf(observation.Server, request, call);
         if (observation.Reply is SavedPartReply part)
         {
-            CheckPart(observation.Server, request, call, request.Save == 0 ? Begin(observation, call, holder) : null, part);
+            Save? begun = request.Save == 0 ? Begin(observation, call, holder) : null;
+            CheckPart(observation.Server, request, call, begun, part);
         }
         else if (observation.Reply is ErrorReply { Kind: ServerErrorKind.NotFound or ServerErrorKind.Refused } error
             && !world.HasUserMachine && holder is not null && MustServe(observation, request, call, holder))
@@ -176,10 +177,14 @@ internal sealed class SnapshotSaveChecker(
     {
         HasJudged = true;
         ulong expected = request.Save == 0 ? 0 : request.Part;
-        if ((save is null && !_saves.TryFind(request.Save, out save)) || part.Part != expected || expected < call.LastPart
-            || (expected > 0 && !save.RequestedAt.ContainsKey(expected - 1))
-            || save.Parts.Values.Any(known => known.IsLast && known.Part < expected)
-            || (part.Save, part.Last, part.StateMachine) != (save.First.Save, save.First.Last, save.First.StateMachine))
+        bool IsInOrder(Save open) => part.Part == expected && expected >= call.LastPart
+            && (expected == 0 || open.RequestedAt.ContainsKey(expected - 1))
+            && !open.Parts.Values.Any(known => known.IsLast && known.Part < expected);
+        bool BelongsTo(Save open) =>
+            (part.Save, part.Last, part.StateMachine) == (open.First.Save, open.First.Last, open.First.StateMachine);
+
+        save ??= _saves.TryFind(request.Save, out Save found) ? found : null;
+        if (save is null || !IsInOrder(save) || !BelongsTo(save))
         {
             throw NewViolation(
                 server, $"replied to a request for part {expected} of save {request.Save} with part {part.Part} of save "
@@ -213,7 +218,7 @@ internal sealed class SnapshotSaveChecker(
     private string? FindError(ReadOnlyMemory<byte> state, LogIndex index)
     {
         List<ReadOnlyMemory<byte>> blocks = [];
-        while (blocks is not [_, .., { IsEmpty: true }])
+        while (blocks.Count < 2 || !blocks[^1].IsEmpty)
         {
             if (!BinaryPrimitives.TryReadInt32LittleEndian(state.Span, out int length)
                 || (uint)length > state.Length - sizeof(int))

@@ -68,9 +68,7 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
         }
 
         AutopilotState? state = call.Server.Node!.AutopilotState;
-        if (state is not null && (explanation.FirstStateTime != state.FirstStateTime || explanation.StateTime > explanation.Time
-            || explanation.StateTime < state.FirstStateTime || explanation.NextRound < explanation.Time
-            || explanation.NextRound > explanation.Time + call.Server.Options.AutopilotReconcileInterval))
+        if (state is not null && !HasValidTimes(explanation, state, call.Server.Options.AutopilotReconcileInterval))
         {
             return "its times are not those of autopilot's first state, latest state and next round";
         }
@@ -89,6 +87,11 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
             _ => RaftState.NonVoter,
         };
     }
+
+    private static bool HasValidTimes(AutopilotExplanation explanation, AutopilotState state, Duration interval) =>
+        explanation.FirstStateTime == state.FirstStateTime
+        && state.FirstStateTime <= explanation.StateTime && explanation.StateTime <= explanation.Time
+        && explanation.Time <= explanation.NextRound && explanation.NextRound <= explanation.Time + interval;
 
     private static bool IsAccurate(TrackedCall call, AgentReply agent, RaftStatus now) => agent.Status == now
         && agent.LeaderContact == call.Now - now.LeaderContact && (agent.Leader.IsNone || !now.Leader.IsNone);

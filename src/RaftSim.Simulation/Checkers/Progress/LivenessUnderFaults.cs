@@ -109,7 +109,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
             long stable = Math.Max(reached, _caughtUpAt[server.Number]);
             HasChecked |= now - reached >= _bound.Nanos && _progressAt > reached;
-            long since = Math.Max(stable, hasLeader ? PendingSince(server, now) : Math.Max(_progressAt, _idleAt));
+            long waiting = hasLeader ? PendingSince(server, now) : Math.Max(_progressAt, _idleAt);
+            long since = Math.Max(stable, waiting);
             if (now - since >= _bound.Nanos)
             {
                 throw new ViolationException(Name, $"for {_bound.Rounded()} nothing was committed, although all that time server "
@@ -172,7 +173,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
                 followed = now;
             }
 
-            long reached = _reachableSince[(leader.Number * world.ServerCount) + other.Number];
+            long reached = ReachableSince(leader.Number, other.Number);
             HasCheckedFollowers |= other != leader && now - Math.Max(reached, stable) >= _bound.Nanos;
             if (other != leader && now - Math.Max(followed, Math.Max(reached, stable)) >= _bound.Nanos)
             {
@@ -241,14 +242,21 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
             foreach (SimServer server in world.Servers)
             {
-                if (_reachableSince[(server.Number * world.ServerCount) + request.Server] < _lastPollAt
-                    && ++_writes[server.Number] == WritesRequired)
+                if (ReachableSince(server.Number, request.Server) >= _lastPollAt)
+                {
+                    continue;
+                }
+
+                _writes[server.Number]++;
+                if (_writes[server.Number] == WritesRequired)
                 {
                     _pendingSince[server.Number] = now;
                 }
             }
         }
     }
+
+    private ref long ReachableSince(int server, int other) => ref _reachableSince[(server * world.ServerCount) + other];
 
     private long PendingSince(SimServer server, long now) =>
         _writes[server.Number] >= WritesRequired ? _pendingSince[server.Number] : now;
@@ -262,7 +270,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         ulong slowest = ulong.MaxValue;
         foreach (SimServer other in world.Servers)
         {
-            ref long since = ref _reachableSince[(server.Number * world.ServerCount) + other.Number];
+            ref long since = ref ReachableSince(server.Number, other.Number);
             bool isEligible = IsVoter(configuration, other) && IsFaultFree(other, now)
                 && (other == server || (Reaches(server, other) && Reaches(other, server) && IsUpToDate(server, other)));
             since = isEligible ? Math.Max(since, other.DisturbedAt) : now;
@@ -284,7 +292,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
         Span<long> stable = _stableSince.AsSpan(0, count);
         stable.Sort();
-        long own = _reachableSince[(server.Number * world.ServerCount) + server.Number];
+        long own = ReachableSince(server.Number, server.Number);
         return Math.Max(Math.Max(own, _unreliableAt), quorum.MajoritySince(stable));
     }
 
@@ -332,7 +340,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
                 return new(size, now, Size, Since);
             }
 
-            return size >= SizeBefore ? new(size, SizeBefore > 0 ? SinceBefore : Since, 0, 0) : this with { Size = size };
+            long earliest = SizeBefore > 0 ? SinceBefore : Since;
+            return size >= SizeBefore ? new(size, earliest, 0, 0) : this with { Size = size };
         }
 
         /// <summary>

@@ -43,8 +43,9 @@ internal sealed class ResponseLiveness(
 
         ref readonly RaftMessage message = ref envelope.Message.Raft;
         bool isStale = message.Kind == RaftMessageKind.Heartbeat && message.Term < follower.Term;
-        if (!(isStale || (message.Term == follower.Term && message.From == follower.Leader)) || message.To != follower.Self
-            || !Senders.IsMember(follower.Configuration, envelope))
+        bool isFromLeader = message.Term == follower.Term && message.From == follower.Leader;
+        bool needsResponse = (isStale || isFromLeader) && message.To == follower.Self;
+        if (!needsResponse || !Senders.IsMember(follower.Configuration, envelope))
         {
             return;
         }

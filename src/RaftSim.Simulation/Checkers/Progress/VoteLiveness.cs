@@ -51,10 +51,10 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         // If several messages come in one step, it is not known which one the server handled first.
         ref readonly RaftMessage message = ref envelope.Message.Raft;
         bool isFirstInStep = at > voter.HeardAt;
-        bool mustGrant = message.Kind == RaftMessageKind.Vote && isFirstInStep
-            && message.To == voter.Status.Self && (envelope.ToDisk.IsNone || envelope.ToDisk == voter.Disk)
-            && Senders.IsMember(voter.Status.Configuration, envelope) && MustGrant(server, voter, message, at)
-            && !(voter.NewAddresses.TryFind(envelope.FromDisk, out ServerAddress other) && other != envelope.FromAddress);
+        bool isRequestToVoter = message.Kind == RaftMessageKind.Vote
+            && message.To == voter.Status.Self && (envelope.ToDisk.IsNone || envelope.ToDisk == voter.Disk);
+        bool mustGrant = isRequestToVoter && isFirstInStep && Senders.IsMember(voter.Status.Configuration, envelope)
+            && MustGrant(server, voter, message, at) && !IsFromFormerAddress(voter, envelope);
         voter.Request = mustGrant ? (message.Term, message.From, new(message.Index, message.LogTerm)) : null;
         voter.HeardAt = at;
         if (message.Kind is RaftMessageKind.Append or RaftMessageKind.Heartbeat or RaftMessageKind.Snapshot)
@@ -79,6 +79,9 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         Require(observation.Server, voter, observation.Now);
         voter.LastStatus = observation.SharedNow;
     }
+
+    private static bool IsFromFormerAddress(Voter voter, in Envelope envelope) =>
+        voter.NewAddresses.TryFind(envelope.FromDisk, out ServerAddress newest) && newest != envelope.FromAddress;
 
     private bool MustGrant(int server, Voter voter, in RaftMessage message, MonoTime at)
     {

@@ -112,9 +112,9 @@ public sealed class LeasePromises(Func<int, MonoTime> clock, Func<int, Duration?
         HasJudged = true;
         if (at < since + duration && !promise.IsAllowed(now.Term, now.Vote))
         {
-            throw new ViolationException(Name, $"server {seen.Server} "
-                + (now.Vote == now.Self ? "campaigns" : $"votes for {now.Vote}") + $" in term {now.Term}, but "
-                + (promise.Leader.IsNone ? "started" : $"heard from its leader {promise.Leader}")
+            string action = now.Vote == now.Self ? "campaigns" : $"votes for {now.Vote}";
+            string cause = promise.Leader.IsNone ? "started" : $"heard from its leader {promise.Leader}";
+            throw new ViolationException(Name, $"server {seen.Server} {action} in term {now.Term}, but {cause}"
                 + $" {(at - since).RoundedAgainst(duration)} ago, by its clock, and has promised not to for {duration}");
         }
     }

@@ -134,7 +134,9 @@ public sealed partial class Refinement
 
         Term term = log.TermAt(now.Commit);
         bool hasLed = before.Role == RaftRole.Leader && term == before.Term;
-        if (now.Role == RaftRole.Leader ? term == now.Term : hasLed || model.Received.IsIncomplete)
+        bool mayCommitItself = now.Role == RaftRole.Leader ? term == now.Term : hasLed;
+        bool isUndecidable = now.Role != RaftRole.Leader && model.Received.IsIncomplete;
+        if (mayCommitItself || isUndecidable)
         {
             return;
         }

@@ -152,9 +152,8 @@ public sealed partial class Refinement : IChecker
         bool isNext = last == before.Term;
         bool isSoleVoter = (IsSoleVoter(before) || IsSoleVoter(now))
             && (isNext || model.Received.HasTerm(last) || IsBootstrapping(before, last));
-        bool wonPreVote = isSoleVoter || (isNext && before.Role == RaftRole.PreCandidate
-            && (model.HasPreVoteQuorum || model.HasPreVoteQuorumIn(before.Configuration)
-                || model.HasPreVoteQuorumIn(now.Configuration)));
+        bool wasPreCandidate = isNext && before.Role == RaftRole.PreCandidate;
+        bool wonPreVote = isSoleVoter || (wasPreCandidate && HasAnyPreVoteQuorum(model, now));
         bool hasLed = isNext && before.Role == RaftRole.Leader;
         bool isTransfer = !hasLed && model.Received.HasTimeoutNow(last, isNext ? before.Leader : default);
         if (!isTransfer && !wonPreVote)
@@ -166,6 +165,9 @@ public sealed partial class Refinement : IChecker
         RequireMayCampaign(model, now);
         model.RecordCampaign(isTransfer || model.Received.IsIncomplete, wonPreVote || model.Received.IsIncomplete);
     }
+
+    private static bool HasAnyPreVoteQuorum(ModelServer model, in RaftStatus now) => model.HasPreVoteQuorum
+        || model.HasPreVoteQuorumIn(model.Status.Configuration) || model.HasPreVoteQuorumIn(now.Configuration);
 
     private static bool IsSoleVoter(in RaftStatus status) =>
         status.Configuration.VoterCount == 1 && status.Configuration.IsVoter(status.Self);
@@ -192,7 +194,9 @@ public sealed partial class Refinement : IChecker
     {
         ref readonly RaftStatus before = ref model.Status;
         bool isNewTerm = now.Term > before.Term;
-        if (isNewTerm ? now.Vote.IsNone || now.Vote == now.Self : now.Vote == before.Vote)
+        bool votesForOther = !now.Vote.IsNone && now.Vote != now.Self;
+        bool isNewVote = isNewTerm ? votesForOther : now.Vote != before.Vote;
+        if (!isNewVote)
         {
             return;
         }

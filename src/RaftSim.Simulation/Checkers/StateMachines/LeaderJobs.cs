@@ -78,7 +78,9 @@ internal sealed class LeaderJobs(CommitHistory history) : IChecker
     {
         foreach (JobRun run in _runs)
         {
-            if (run.Term <= seen.Status.Term ? run.FencingToken >= seen.FencingToken : run.FencingToken <= seen.FencingToken)
+            bool isEarlier = run.Term <= seen.Status.Term;
+            bool isInOrder = isEarlier ? run.FencingToken < seen.FencingToken : run.FencingToken > seen.FencingToken;
+            if (!isInOrder)
             {
                 Require(false, seen, $"a job of term {run.Term} had {run.FencingToken}");
             }

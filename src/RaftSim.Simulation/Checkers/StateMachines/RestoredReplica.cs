@@ -76,7 +76,8 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
         try
         {
             CultureInfo.CurrentCulture = kind == ReplicaKind.OtherCulture ? OtherCulture : _own;
-            if (ReplayLog(log, new(kind == ReplicaKind.OtherVersion ? [] : queries), end))
+            Queue<ObservedQuery> pending = kind == ReplicaKind.OtherVersion ? new() : new(queries);
+            if (ReplayLog(log, pending, end))
             {
                 Restore(toOlder: false, beforeReading: null);
                 Require(end);
@@ -108,7 +109,8 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
     private bool ReplayLog(IReadOnlyList<AppliedResult> log, Queue<ObservedQuery> queries, FinalState end)
     {
         bool isOnDisk = _replica.Machine is IDiskStateMachine;
-        int interval = 1 + (log.Count(static one => one.IsCommand) / (isOnDisk ? DiskRestoresMax + 1 : RestoresMax));
+        int sections = isOnDisk ? DiskRestoresMax + 1 : RestoresMax;
+        int interval = 1 + (log.Count(static one => one.IsCommand) / sections);
         int commands = 0;
         bool isInRestore = false;
         foreach (AppliedResult applied in log)
@@ -129,10 +131,15 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
                 isInRestore = step.Verb < RestoreVerb.Commit;
             }
 
-            if (applied.IsCommand && commands++ > 0 && !isInRestore
-                && ((commands <= FirstCommands && !isOnDisk) || (commands - 1) % interval == 0))
+            if (applied.IsCommand)
             {
-                RestoreBefore(applied.Entry, end);
+                bool isDue = (commands < FirstCommands && !isOnDisk) || commands % interval == 0;
+                if (commands > 0 && isDue && !isInRestore)
+                {
+                    RestoreBefore(applied.Entry, end);
+                }
+
+                commands++;
             }
 
             ReadOnlyMemory<byte> result = _replica.Apply(applied.Entry);
@@ -167,9 +174,8 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
                 break;
             case ReplicaKind.AbandonedRestore:
                 _spare ??= replicas.Create();
-                _restoredFrom = _spare.CopyTo(source, beforeReading: null, _own, commits: false).IsRestored
-                    ? _spare.LastEntry.Index
-                    : null;
+                bool isRestored = _spare.CopyTo(source, beforeReading: null, _own, commits: false).IsRestored;
+                _restoredFrom = isRestored ? _spare.LastEntry.Index : null;
                 source.CopyTo(_spare, beforeReading: null, _own);
                 break;
             default:
@@ -223,8 +229,8 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
     private void Require(ReadOnlyMemory<byte> query, QueryResult expected)
     {
         QueryResult actual = _replica.Query(query);
-        if (!ResultDeterminism.Same(actual, expected)
-            && (kind, actual.Result, expected.Result) is not (ReplicaKind.OtherCulture, null, null))
+        bool mayDiffer = kind == ReplicaKind.OtherCulture && actual.Result is null && expected.Result is null;
+        if (!ResultDeterminism.Same(actual, expected) && !mayDiffer)
         {
             throw Mismatch($"responds to the query {formatter.FormatRequest(query, isQuery: true)} with "
                 + $"{ResultDeterminism.Format(actual, formatter)}, but the original state machine returned "

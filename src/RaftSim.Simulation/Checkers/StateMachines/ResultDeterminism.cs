@@ -202,7 +202,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
 
     private void CatchUp(MachineReplica replica, LogIndex? through = null)
     {
-        for (; replica.AppliedCount < _log.Count && !(_indexes[replica.AppliedCount] > through); replica.AppliedCount++)
+        LogIndex last = through ?? Last;
+        for (; replica.AppliedCount < _log.Count && _indexes[replica.AppliedCount] <= last; replica.AppliedCount++)
         {
             AppliedResult applied = _log[replica.AppliedCount];
             ReadOnlyMemory<byte> result = replica.Apply(applied.Entry);

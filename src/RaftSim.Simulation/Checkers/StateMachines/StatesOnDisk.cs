@@ -54,9 +54,14 @@ internal sealed class StatesOnDisk(SimWorld world) : IChecker
     public void Captured(int server, LogIndex index)
     {
         IncarnationState state = _incarnations[server];
-        if (state.IsOpen && state.SnapshotRequests-- == 0)
+        if (state.IsOpen)
         {
-            throw Error(server, $"takes a snapshot of index {index}, although no server has asked for one");
+            bool isUnrequested = state.SnapshotRequests == 0;
+            state.SnapshotRequests--;
+            if (isUnrequested)
+            {
+                throw Error(server, $"takes a snapshot of index {index}, although no server has asked for one");
+            }
         }
 
         state.SnapshotIndex = LogIndex.Max(state.SnapshotIndex, index);
