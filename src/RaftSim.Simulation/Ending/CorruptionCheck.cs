@@ -71,8 +71,8 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
                 return $"the server starts, but the tool finds that {found}";
             }
 
-            if (!Preserves(after, before)
-                || (loaded.Count > 0 && !loaded.SequenceEqual(snapshot) && !FallsBack(intact, corrupt, inspection)))
+            bool hasOtherSnapshot = loaded.Count > 0 && !loaded.SequenceEqual(snapshot);
+            if (!Preserves(after, before) || (hasOtherSnapshot && !FallsBack(intact, corrupt, inspection)))
             {
                 return "the server starts without all that it had";
             }

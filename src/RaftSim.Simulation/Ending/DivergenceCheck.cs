@@ -84,12 +84,16 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         bool diverges = !HasMajority(ServicesOf(server).InjectedDivergence);
         bool isTie = !Array.Exists(votes, HasMajority);
         Divergence reported = observed.Stats.Divergence;
-        return (reported.Index > LogIndex.Zero, reported.IsTie, _reportingServers.Contains(server)) == (diverges, isTie, diverges)
-            && !(diverges && observed.Health.Healthy)
-                ? null
-                : $"server {server} {(diverges ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a "
-                    + "majority, but "
-                    + $"its leader finds {reported}, and it {(_reportingServers.Contains(server) ? "warns" : "does not warn")}";
+        bool isReported = reported.Index > LogIndex.Zero;
+        bool warns = _reportingServers.Contains(server);
+        bool isAccurate = diverges ? isReported && warns && !observed.Health.Healthy : !isReported && !warns;
+        if (isAccurate && reported.IsTie == isTie)
+        {
+            return null;
+        }
+
+        return $"server {server} {(diverges ? "diverges" : "is correct")} and {(isTie ? "no" : "a")} state has a majority, but "
+            + $"its leader finds {reported}, and it {(warns ? "warns" : "does not warn")}";
 
         bool HasMajority(ulong variant) => votes.Count(vote => vote == variant) >= ReferenceRules.Majority(votes.Length);
     }

@@ -71,9 +71,12 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
         Retry(
             contacted,
             () => new GetRaftConfigurationRequest(Stale: true),
-            reply => reply is RaftConfigurationReply config && Array.TrueForAll(running, server => config.Servers.Any(one =>
-                (one.Id, one.Address, one.Node, one.RaftProtocol) == (server.Id, server.Address, server.Node, "3"))),
+            reply => reply is RaftConfigurationReply config && ListsAllRunning(config),
             "show the running servers in its configuration, with their names");
+
+        bool ListsAllRunning(RaftConfigurationReply config) => Array.TrueForAll(running, server => config.Servers
+            .Select(static one => (one.Id, one.Address, one.Node, one.RaftProtocol))
+            .Contains((server.Id, server.Address, server.Node, "3")));
 
         (ServerId, ServerAddress, string, string) Describe(int server)
         {
@@ -84,10 +87,14 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
 
     private void SendNoOpRequests(int leader, int follower)
     {
-        List<(SimRequest, ServerErrorKind?)> contacted = [];
-        foreach ((int server, int other) in (ReadOnlySpan<(int, int)>)[(leader, follower), (follower, leader)])
+        List<(SimRequest Request, ServerErrorKind? Error)> contacted = [];
+        SendTo(leader, other: follower);
+        SendTo(follower, other: leader);
+        contacted.ForEach(one => Require(one.Request, one.Error));
+
+        void SendTo(int server, int other)
         {
-            (ServerRequest, ServerErrorKind?)[] requests =
+            (ServerRequest Request, ServerErrorKind? Error)[] requests =
             [
                 (new GetRaftConfigurationRequest(Stale: false), null),
                 (new GetAutopilotConfigRequest(Stale: false), null),
@@ -97,10 +104,8 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
                 (new TransferLeadershipRequest(IdOf(leader).Value, null), null),
                 (Removal(other) with { OnlyFailed = true }, ServerErrorKind.Refused),
             ];
-            contacted.AddRange(requests.Select(one => (world.Request(server, one.Item1), one.Item2)));
+            contacted.AddRange(requests.Select(one => (world.Request(server, one.Request), one.Error)));
         }
-
-        contacted.ForEach(one => Require(one.Item1, one.Item2));
     }
 
     private void ChangeCluster(int leader, int follower, int[] voters)
@@ -236,16 +241,19 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     }
 
     private void Retry(
-        int server, Func<ServerRequest> createRequest, Func<ServerReply?, bool> isExpected, string expectation, int tries =
-            int.MaxValue)
+        int server, Func<ServerRequest> createRequest, Func<ServerReply?, bool> isExpected, string expectation,
+        int tries = int.MaxValue)
     {
-        for (Duration end = world.Now + _bound; world.Now < end && tries-- > 0; world.RunFor(_retryInterval))
+        Duration end = world.Now + _bound;
+        for (int tried = 0; tried < tries && world.Now < end; tried++)
         {
             SimRequest request = world.Request(server, createRequest());
             if (world.RunUntil(() => request.IsOver, _bound) && isExpected(request.Reply))
             {
                 return;
             }
+
+            world.RunFor(_retryInterval);
         }
 
         world.Fail(Name, $"without faults, server {server} does not {expectation}: {Liveness.Describe(world)}");

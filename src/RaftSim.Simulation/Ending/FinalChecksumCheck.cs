@@ -43,8 +43,8 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
         SortedDictionary<(LogIndex Index, int Version), (int Server, ulong Sum)> seen = [];
         foreach (SimServer server in world.Servers)
         {
-            if (server.Apply is not { } stage || (world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew)
-                || stage.Machine.GetStateChecksum() is not { } sum)
+            bool runsOld = world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
+            if (server.Apply is not { } stage || runsOld || stage.Machine.GetStateChecksum() is not { } sum)
             {
                 continue;
             }
@@ -78,10 +78,12 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
         int majority = ReferenceRules.Majority(state.Voters.Count);
         foreach ((AutopilotServerState seen, string own) in members)
         {
-            bool diverges =
-                members.Count(other => ReferenceRules.IsVoter(other.Seen) && own.Equals(other.State, StringComparison.Ordinal))
-                < majority;
-            if (diverges != seen.Stats.Divergence.Index > LogIndex.Zero || (diverges && seen.Health.Healthy))
+            int agreeing =
+                members.Count(other => ReferenceRules.IsVoter(other.Seen) && own.Equals(other.State, StringComparison.Ordinal));
+            bool diverges = agreeing < majority;
+            bool isReported = seen.Stats.Divergence.Index > LogIndex.Zero;
+            bool isAccurate = diverges ? isReported && !seen.Health.Healthy : !isReported;
+            if (!isAccurate)
             {
                 return diverges ? $"{seen.Server.Name} diverged, but is not reported" : $"{seen.Server.Name} is still reported";
             }

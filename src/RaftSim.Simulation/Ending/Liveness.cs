@@ -170,8 +170,9 @@ internal sealed class Liveness(SimWorld world)
         }
 
         TransferUnderLoad transfer = new(world);
-        while (!world.RunUntil(() => transfer.TryTransfer() || (transfer.IsRefused && !VotersAreCorrect()), _leaderBound)
-            || !transfer.TryTransfer())
+        bool PollTransfer() => transfer.TryTransfer() || (transfer.IsRefused && !VotersAreCorrect());
+        bool TryMoveLeadership() => world.RunUntil(PollTransfer, _leaderBound) && transfer.TryTransfer();
+        while (!TryMoveLeadership())
         {
             if (VotersAreCorrect())
             {
@@ -189,7 +190,7 @@ internal sealed class Liveness(SimWorld world)
             () =>
             {
                 // The server may still fail because of an earlier fault, and restart. Then the probe is retried.
-                if (world.IsUp(server) && probe is not { IsOver: false } && probe?.Reply is not CommandReply)
+                if (world.IsUp(server) && probe is null or { IsOver: true, Reply: not CommandReply })
                 {
                     probe = world.Call(server, new ProposeRequest(Encoding.UTF8.GetBytes($"probe {world.Requests.Count}")));
                 }

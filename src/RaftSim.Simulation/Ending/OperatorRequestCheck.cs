@@ -90,9 +90,11 @@ internal sealed class OperatorRequestCheck(SimWorld world)
         return null;
     }
 
-    private LogIndex? Begin(int server) => (Send(
-        server, new RestoreSnapshotRequest(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(nameof(TallyMachine))))
-        as CommandReply)?.Index;
+    private LogIndex? Begin(int server)
+    {
+        RestoreSnapshotRequest request = new(new(RestoreVerb.Begin), Encoding.UTF8.GetBytes(nameof(TallyMachine)));
+        return (Send(server, request) as CommandReply)?.Index;
+    }
 
     private bool Step(int server, RestoreStep step, byte[]? payload = null) =>
         Send(server, new RestoreSnapshotRequest(step, payload)) is CommandReply;

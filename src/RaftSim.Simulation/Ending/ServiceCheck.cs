@@ -65,7 +65,8 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     protected ServerReply Retry(int server, Func<ServerRequest> create, Func<ServerReply?, bool> isExpected)
     {
         SimRequest? sent = null;
-        for (Duration end = world.Now + _bound; world.Now < end; world.RunFor(PollInterval))
+        Duration end = world.Now + _bound;
+        while (world.Now < end)
         {
             world.Addresses.RepairPeerLists();
             if (world.IsUp(server))
@@ -76,6 +77,8 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
                     return sent.Reply!;
                 }
             }
+
+            world.RunFor(PollInterval);
         }
 
         world.Fail(Name, $"for {_bound} without faults, server {server} gives no correct reply to {sent?.Request}; the last one "
@@ -86,12 +89,15 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     /// <summary>Polls a condition after every <see cref="PollInterval"/>, and returns whether it became true in time.</summary>
     protected bool Await(Func<bool> condition, Duration bound)
     {
-        for (Duration end = world.Now + bound; !condition(); world.RunFor(PollInterval))
+        Duration end = world.Now + bound;
+        while (!condition())
         {
             if (world.Now >= end)
             {
                 return false;
             }
+
+            world.RunFor(PollInterval);
         }
 
         return true;

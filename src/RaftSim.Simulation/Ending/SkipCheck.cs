@@ -80,9 +80,9 @@ internal sealed class SkipCheck(SimWorld world, Prng random) : ServiceCheck(worl
         _downServer = stopped;
         World.Kill(stopped);
         int[] others = [.. Members.Where(server => server != stopped)];
-        foreach (int server in others.Take(1))
+        if (others.Length > 0)
         {
-            World.Request(server, poison);
+            World.Request(others[0], poison);
         }
 
         for (int round = 0; round < 6; round++)

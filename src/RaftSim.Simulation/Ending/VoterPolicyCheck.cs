@@ -82,8 +82,8 @@ internal sealed class VoterPolicyCheck(SimWorld world)
         UpgradeStatus? status = world.Node(leader).AutopilotState?.Upgrade?.Status;
         bool isMigrating = status is UpgradeStatus.Promoting or UpgradeStatus.LeaderTransfer
             || (status is UpgradeStatus.Demoting && (ulong)configuration.VoterCount > config.MinQuorum);
-        return isMigrating
-            && _last.Found.Reason.Length == 0 ? (ExpectedChange.Upgrade, $"the upgrade is still at {status}") : _last.Found;
+        bool hasViolation = _last.Found.Reason.Length > 0;
+        return isMigrating && !hasViolation ? (ExpectedChange.Upgrade, $"the upgrade is still at {status}") : _last.Found;
     }
 
     private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsPresent);

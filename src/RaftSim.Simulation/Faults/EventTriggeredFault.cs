@@ -97,7 +97,7 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
             return;
         }
 
-        int part = 2 * ++_count;
+        int part = PartOf(family: 0, ++_count);
         Draw draw = DrawOf(part);
         if (draw.PerMille(ActionKey.IsInjected, 500))
         {
@@ -136,7 +136,8 @@ internal sealed class EventTriggeredFault(FaultContext fault) : IFaultTrigger
         }
 
         Action onEffect = EffectCounter();
-        int action = part % 2 == 0 ? _action : _secondAction ?? _action;
+        bool isSecond = part % 2 != 0;
+        int action = isSecond && _secondAction is int second ? second : _action;
         Duration span = draw.Around(ActionKey.Span, _span);
         switch (action)
         {

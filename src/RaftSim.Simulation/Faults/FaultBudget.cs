@@ -97,7 +97,8 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
 
             (int lost, int suspect) = Count(configuration, losing);
             int voters = Math.Min(configuration.VoterCount, world.Membership.MinVoters);
-            if (2 * lost > voters - suspect - removals - 1)
+            int remaining = voters - suspect - removals;
+            if (2 * lost >= remaining)
             {
                 return false;
             }
@@ -130,10 +131,10 @@ internal sealed class FaultBudget(SimWorld world, bool ignoresSuspects)
         int lost = 0;
         foreach (ConfiguredServer member in configuration.Servers)
         {
-            bool isAvailable =
-                OwnerOf(world, member.Disk) is { PendingLoss: PendingDiskLoss.None, Presence: Presence.Present } owner
-                && ((owner.Options.Address == member.Address && !moved.Contains(owner.Number))
-                    || HasOwnConfigEntry(owner, member));
+            SimServer? owner = OwnerOf(world, member.Disk);
+            bool keepsAddress = owner is not null && owner.Options.Address == member.Address && !moved.Contains(owner.Number);
+            bool isAvailable = owner is { PendingLoss: PendingDiskLoss.None, Presence: Presence.Present }
+                && (keepsAddress || HasOwnConfigEntry(owner, member));
             if (member.Suffrage == Suffrage.Voter && !isAvailable)
             {
                 lost++;

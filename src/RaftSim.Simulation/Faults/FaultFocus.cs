@@ -19,10 +19,17 @@ internal static class FaultFocus
     /// Returns the kind that the world of a seed concentrates on; <see langword="null"/> for a mix. The kinds rotate, so that any
     /// short range of seeds has them all.
     /// </summary>
-    public static FaultKind? Of(ulong seed, FaultPlan plan) => plan.IsSwarm && seed % FocusInterval == 0
-        ? Shuffled(seed, plan.Kinds.Where(kind => (ulong)kind % RotationLength == seed / FocusInterval % RotationLength))
-            .Cast<FaultKind?>().FirstOrDefault()
-        : null;
+    public static FaultKind? Of(ulong seed, FaultPlan plan)
+    {
+        if (!plan.IsSwarm || seed % FocusInterval != 0)
+        {
+            return null;
+        }
+
+        ulong slot = seed / FocusInterval % RotationLength;
+        IEnumerable<FaultKind> inSlot = plan.Kinds.Where(kind => (ulong)kind % RotationLength == slot);
+        return Shuffled(seed, inSlot).Cast<FaultKind?>().FirstOrDefault();
+    }
 
     /// <summary>Returns the kinds of a world with a focus: that one, and up to two others.</summary>
     public static IReadOnlyList<FaultKind> KindsOf(ulong seed, FaultPlan plan, FaultKind focus)

@@ -339,8 +339,10 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         }
 
         long now = world.Timeline.Now;
-        _dueAt[(int)kind] = now + gap.Nanos;
-        Schedule(kind, MustInject(kind) && number > 1 ? Math.Min(now + _retryInterval.Nanos, now + gap.Nanos) : now + gap.Nanos);
+        long due = now + gap.Nanos;
+        _dueAt[(int)kind] = due;
+        bool isRetry = MustInject(kind) && number > 1;
+        Schedule(kind, isRetry ? Math.Min(now + _retryInterval.Nanos, due) : due);
     }
 
     private void Schedule(FaultKind kind, long at) => world.Timeline.Schedule(at, SimEventKind.Fault, slot: (int)kind);

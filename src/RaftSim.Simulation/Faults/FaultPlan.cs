@@ -66,11 +66,8 @@ public sealed record FaultPlan
         int perMille = swarm.Below(PlanKey.Density, 4) switch { 0 => 60, 1 => 120, 2 => 250, _ => 500 };
 
         // Faults aimed at zones and upgrades apply only where these exist, so more worlds have them.
-        return
-        [
-            .. Kinds.Where(kind => swarm.At((int)kind).PerMille(
-                PlanKey.IsIncluded, FaultCatalogue.PerMille(kind) ?? (IsPolicyFault(kind) ? PolicyPerMille : perMille))),
-        ];
+        int ShareOf(FaultKind kind) => FaultCatalogue.PerMille(kind) ?? (IsPolicyFault(kind) ? PolicyPerMille : perMille);
+        return [.. Kinds.Where(kind => swarm.At((int)kind).PerMille(PlanKey.IsIncluded, ShareOf(kind)))];
     }
 
     /// <summary>Returns whether a kind of a swarm applies only to worlds with zones, read replicas or joining servers.</summary>

@@ -16,10 +16,12 @@ internal sealed class MemberChangeTracker(SimWorld world)
         && before.TryFind(member.Id, out ConfiguredServer old) && old.Disk == member.Disk && old.Suffrage != Suffrage.Voter);
 
     /// <summary>Returns the former member that a leader has just added again; <see langword="null"/> for none.</summary>
-    public int? AddedAgainIn(in ServerObservation seen) => FirstNew(seen, static (before, member) =>
-        !before.TryFind(member.Id, out ConfiguredServer old) || old.Disk != member.Disk) is int server && _wasMember[server]
-        ? server
-        : null;
+    public int? AddedAgainIn(in ServerObservation seen)
+    {
+        int? added = FirstNew(seen, static (before, member) =>
+            !before.TryFind(member.Id, out ConfiguredServer old) || old.Disk != member.Disk);
+        return added is int server && _wasMember[server] ? server : null;
+    }
 
     /// <summary>Records the current members. Must be called after each change.</summary>
     public void RecordMembers(in ServerObservation seen)

@@ -57,9 +57,10 @@ internal static class OperatorFaults
     {
         int[] servers = fault.Shuffled();
         bool hasBegun = false;
-        for (int i = 0; i < Math.Min(2 + fault.Draw.Below(RemoveKey.Count, 3), servers.Length); i++)
+        int count = Math.Min(2 + fault.Draw.Below(RemoveKey.Count, 3), servers.Length);
+        for (int i = 0; i < count; i++)
         {
-            hasBegun |= TryRemove(fault, servers[^(i + 1)], servers[i]);
+            hasBegun |= TryRemove(fault, target: servers[^(i + 1)], removed: servers[i]);
         }
 
         if (hasBegun)

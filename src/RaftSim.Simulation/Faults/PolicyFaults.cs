@@ -175,11 +175,14 @@ internal static class PolicyFaults
     {
         SimWorld world = fault.World;
         string zone = world.Membership.ZoneTagOf(fault.LeaderOrServer);
-        int[] alone = fault.AllowsPolicyFaults && !fault.MustInject ? [fault.LeaderOrServer] : [];
-        return zone.Length == 0
-            ? Array.FindAll(alone, world.IsPresent)
-            : [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsPresent(server)
-                && string.Equals(world.Membership.ZoneTagOf(server), zone, StringComparison.Ordinal))];
+        if (zone.Length == 0)
+        {
+            bool countsAsZone = fault.AllowsPolicyFaults && !fault.MustInject && world.IsPresent(fault.LeaderOrServer);
+            return countsAsZone ? [fault.LeaderOrServer] : [];
+        }
+
+        bool IsInZone(int server) => string.Equals(world.Membership.ZoneTagOf(server), zone, StringComparison.Ordinal);
+        return [.. Enumerable.Range(0, world.ServerCount).Where(server => world.IsPresent(server) && IsInZone(server))];
     }
 
     // Draw keys for a lost zone.

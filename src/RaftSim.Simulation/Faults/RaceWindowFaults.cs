@@ -32,7 +32,9 @@ internal sealed class RaceWindowFaults(FaultContext fault, int leader)
         if (fault.World.Leader is int leader && new RaceWindowFaults(fault, leader).ApplicableWindows() is [_, ..] windows)
         {
             // The windows rotate, so that a few injections cover them all.
-            windows[(int)(unchecked(fault.World.Seed + fault.Decision.Number) % (ulong)windows.Count)]();
+            ulong turn = unchecked(fault.World.Seed + fault.Decision.Number);
+            Action widen = windows[(int)(turn % (ulong)windows.Count)];
+            widen();
             fault.CountEffect();
         }
     }

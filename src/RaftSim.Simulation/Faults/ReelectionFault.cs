@@ -36,7 +36,13 @@ internal sealed class ReelectionFault(FaultContext fault, int leader, int next) 
         }
 
         (int winner, int loser) = _transfers == 1 ? (leader, next) : (next, leader);
-        if (seen.BecameLeader && seen.Server == winner && ++_transfers < 3)
+        if (!seen.BecameLeader || seen.Server != winner)
+        {
+            return;
+        }
+
+        _transfers++;
+        if (_transfers < 3)
         {
             fault.Later(fault.World.At(winner).Options.ElectionTimeout / 2, () => Transfer(winner, loser));
         }

@@ -33,9 +33,10 @@ internal static class ReleaseFaults
             CrashUntilRemoved(fault, last);
         }
 
-        foreach (int server in fault.Shuffled().Except(old).Take(1))
+        int[] upgraded = [.. fault.Shuffled().Except(old)];
+        if (upgraded.Length > 0)
         {
-            UseNewFeature(fault, server);
+            UseNewFeature(fault, upgraded[0]);
         }
     }
 

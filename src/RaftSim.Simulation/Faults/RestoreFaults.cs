@@ -113,15 +113,15 @@ internal static class RestoreFaults
             for (int part = 0; part < parts; part++)
             {
                 int from = state.Length / parts * part;
-                int to = state.Length / parts * (part + 1);
-                _steps.Add(new RestoreSnapshotRequest(
-                    new(RestoreVerb.Write, id, (ulong)part), part == parts - 1 ? state[from..] : state[from..to]));
+                int to = part == parts - 1 ? state.Length : from + (state.Length / parts);
+                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, id, (ulong)part), state[from..to]));
             }
 
             _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Verify, id, (ulong)parts)));
             if (_error == OperatorError.WritesAfterVerify)
             {
-                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, id, (ulong)parts++), state.AsMemory(0, 1)));
+                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, id, (ulong)parts), state.AsMemory(0, 1)));
+                parts++;
             }
 
             // One in three states counts as coming from another cluster, with a longer log.

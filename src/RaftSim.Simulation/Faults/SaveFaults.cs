@@ -85,7 +85,9 @@ internal static class SaveFaults
             if (step.PerMille(PartKey.HasExtraRequest, 150))
             {
                 // Of these requests, only a retry of the same part may succeed.
-                ulong[] parts = [part, part, part + (read.IsLast ? 1UL : 1_000UL), part == 0 ? 0 : part - 1];
+                ulong tooFar = part + (read.IsLast ? 1UL : 1_000UL);
+                ulong previous = part == 0 ? 0 : part - 1;
+                ulong[] parts = [part, part, tooFar, previous];
                 fault.Send(server, new SaveSnapshotRequest(isStale, _save, parts[step.Below(PartKey.ExtraPart, parts.Length)]));
             }
 

@@ -78,15 +78,14 @@ internal static class TokenFaults
                     Write(Put(ClusterRecord.FirstToken) with { Cas = 0 }, Put(_token));
                     break;
                 case Operation.Update or Operation.Delete when access.Cache.View.Records.ContainsKey(_token):
-                    access.Update(fault, isStale: false, _ => Write(
-                        operation == Operation.Update && access.Cache.View.Records.TryGetValue(_token, out ClusterRecord? cached)
-                            ? [Put(_token) with { Cas = cached.ModifyIndex.Value }]
-                            : [new(_token, null), Tombstone("token")]));
+                    access.Update(fault, isStale: false, _ => Write(UpdateOrDelete(operation, access)));
                     break;
                 case Operation.Create or Operation.Update or Operation.Delete:
                     // Creating a token deletes the expired ones.
-                    RecordWrite[] expired = [new($"{Tokens}{(name + 1) % NameCount}", null)];
-                    Write([Put(_token) with { Cas = 0 }, .. draw.PerMille(OperatorKey.HasExpired, 300) ? expired : []]);
+                    RecordWrite expired = new($"{Tokens}{(name + 1) % NameCount}", null);
+                    RecordWrite created = Put(_token) with { Cas = 0 };
+                    RecordWrite[] writes = draw.PerMille(OperatorKey.HasExpired, 300) ? [created, expired] : [created];
+                    Write(writes);
                     break;
                 case Operation.PutPolicy:
                     Write(Put(_policy));
@@ -103,13 +102,19 @@ internal static class TokenFaults
             }
         }
 
+        private RecordWrite[] UpdateOrDelete(Operation operation, SimAccessControl access) =>
+            operation == Operation.Update && access.Cache.View.Records.TryGetValue(_token, out ClusterRecord? cached)
+                ? [Put(_token) with { Cas = cached.ModifyIndex.Value }]
+                : [new(_token, null), Tombstone("token")];
+
         // Writes a policy that just fits, or is one byte too large, and then makes room again.
         private void Fill()
         {
             SimServer server = fault.World.At(_server);
-            long free = server.Options.StateLimits.RecordBytes - Encoding.UTF8.GetByteCount(_policy) - AclRecordModel.SizeOf(
-                server.Node!.State.AclRecords.All.Where(
-                    record => !string.Equals(record.Name, _policy, StringComparison.Ordinal)));
+            IEnumerable<ClusterRecord> others =
+                server.Node!.State.AclRecords.All.Where(record => !string.Equals(record.Name, _policy, StringComparison.Ordinal));
+            long used = Encoding.UTF8.GetByteCount(_policy) + AclRecordModel.SizeOf(others);
+            long free = server.Options.StateLimits.RecordBytes - used;
             if (free is >= 0 and <= FilledBytesMax)
             {
                 Write(new RecordWrite(_policy, new byte[free + draw.Below(OperatorKey.Excess, 2)]));

@@ -30,8 +30,8 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         Duration start = _draw.Between(MigrationKey.Start, Duration.Zero, isEarly ? _pollInterval : duration / 4);
         Duration step = _draw.Between(MigrationKey.Step, Duration.Milliseconds(100), isEarly ? _pollInterval / 4 : _pollInterval);
         int spare = world.Options.Newcomers - world.Membership.MinVoters;
-        int late = Math.Clamp(
-            isEarly ? spare : _draw.Below(MigrationKey.Late, 4), 0, Math.Min(LateMax, world.Options.Newcomers - 1));
+        int lateWanted = isEarly ? spare : _draw.Below(MigrationKey.Late, 4);
+        int late = Math.Clamp(lateWanted, 0, Math.Min(LateMax, world.Options.Newcomers - 1));
         if (isEarly)
         {
             // Under heavy faults, few leaders last for long enough to take an upgrade through all of its steps.

@@ -34,10 +34,13 @@ internal sealed class UpgradeReboots(SimWorld world, FaultInjector injector, Dra
 
     private void Await(Func<int[], int[], int[]> choose, Duration deadline)
     {
-        int[] chosen = world.Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit
-            && world.Node(leader).AutopilotState?.Upgrade is { Status: not (UpgradeStatus.Idle or UpgradeStatus.Disabled) } info
-            ? choose(VotersOn(info.Other, leader), VotersOn(info.Target, leader))
-            : [];
+        int[] chosen = [];
+        if (world.Leader is int leader && world.Status(leader).ConfigurationIndex <= world.Status(leader).Commit
+            && world.Node(leader).AutopilotState?.Upgrade is { Status: not (UpgradeStatus.Idle or UpgradeStatus.Disabled) } info)
+        {
+            chosen = choose(VotersOn(info.Other, leader), VotersOn(info.Target, leader));
+        }
+
         foreach (int server in chosen)
         {
             ServerOptions options = world.At(server).Options;

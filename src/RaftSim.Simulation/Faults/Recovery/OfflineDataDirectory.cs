@@ -75,7 +75,7 @@ internal sealed class OfflineDataDirectory
         });
         log.Open();
         bool isDurable = false;
-        while (!isDurable && operations-- > 0)
+        for (int done = 0; done < operations && !isDurable; done++)
         {
             log.Complete(CompleteNextOperation());
             while (log.TryTakeEvent(out WriteAheadLogEvent logEvent))
@@ -85,11 +85,13 @@ internal sealed class OfflineDataDirectory
                     log.Append(batch);
                     log.Flush();
                 }
+                else if (logEvent.Kind == WriteAheadLogEventKind.Durable)
+                {
+                    isDurable = true;
+                }
                 else
                 {
-                    isDurable = logEvent.Kind == WriteAheadLogEventKind.Durable
-                        ? true
-                        : throw new ViolationException(RecoveryRun.Name, $"the log cannot be written: {logEvent.Text}");
+                    throw new ViolationException(RecoveryRun.Name, $"the log cannot be written: {logEvent.Text}");
                 }
             }
         }
