@@ -58,9 +58,9 @@ public sealed class ClusterView<TMachine>
     {
         // The requests are also made without a check, so that adding one does not change a simulated run.
         AutopilotState? health = await run.GetHealthAsync();
-        ServerReply? settings =
-            health is null ? null : await run.RequestAsync(
-                run.Resolve(FaultStep.Leader), new GetAutopilotConfigRequest(Stale: true));
+        ServerReply? settings = health is null
+            ? null
+            : await run.RequestAsync(run.Resolve(FaultStep.Leader), new GetAutopilotConfigRequest(Stale: true));
         run.Cluster.WithStateMachines(() => check?.Invoke(new(run, health, (settings as AutopilotConfigReply)?.Config)));
     }
 }

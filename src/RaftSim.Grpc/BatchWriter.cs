@@ -64,9 +64,11 @@ internal sealed class BatchWriter<T>(Func<IReadOnlyList<T>, Task> write)
         lock (_gate)
         {
             _batch.Clear();
-            for (int bytes = 0; bytes < BatchBytes && _waiting.TryDequeue(out (T Item, int Bytes) next); bytes += next.Bytes)
+            int bytes = 0;
+            while (bytes < BatchBytes && _waiting.TryDequeue(out (T Item, int Bytes) next))
             {
                 _batch.Add(next.Item);
+                bytes += next.Bytes;
             }
 
             if (_batch.Count > 0)

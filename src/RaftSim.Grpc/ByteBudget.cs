@@ -16,7 +16,13 @@ internal sealed class ByteBudget(long bytesMax, ByteBudget? parent = null)
     /// <summary>Reserves bytes; false if that would exceed the limit.</summary>
     public bool TryReserve(long bytes)
     {
-        if (bytes == 0 || (Interlocked.Add(ref _reserved, bytes) <= bytesMax && parent?.TryReserve(bytes) != false))
+        if (bytes == 0)
+        {
+            return true;
+        }
+
+        long total = Interlocked.Add(ref _reserved, bytes);
+        if (total <= bytesMax && (parent?.TryReserve(bytes) ?? true))
         {
             return true;
         }

@@ -76,8 +76,8 @@ internal sealed class CallBody(PipeReader body, CallMemory memory, bool isCompre
     {
         long bytes = _consumed + _read.Buffer.Slice(0, examined).Length;
         _consumed += _read.Buffer.Slice(0, consumed).Length;
-        long charge =
-            CallMemory.ChargeFor(isCompressed ? Math.Max(bytes, Math.Min(bytes * DeflateRatioMax, MessageBytesMax)) : bytes);
+        long inflatedMax = Math.Min(bytes * DeflateRatioMax, MessageBytesMax);
+        long charge = CallMemory.ChargeFor(isCompressed ? Math.Max(bytes, inflatedMax) : bytes);
         if (charge > _reserved)
         {
             _isOverBudget |= !memory.Messages.TryReserve(charge - _reserved);

@@ -82,8 +82,9 @@ internal sealed class CallGuard(IOptions<OperatorApiOptions> options, CallMemory
             IOperator server = context.RequestServices.GetRequiredService<IOperator>();
             AclPermissions perms = await GetPermissionsAsync(context, server, required).ConfigureAwait(false);
             CallMemory share = perms.HasFlag(AclPermissions.Management) ? memory : ShareOf(context, server);
-            if ((AccessControl.Denial(perms, required)
-                ?? (share.Calls.TryReserve(bytes) ? null : CallMemory.Exhausted)) is { } rejection)
+            ErrorReply? denial = AccessControl.Denial(perms, required);
+            ErrorReply? rejection = denial ?? (share.Calls.TryReserve(bytes) ? null : CallMemory.Exhausted);
+            if (rejection is not null)
             {
                 LogDenial(context, rejection);
                 Reject(context.Response, rejection);

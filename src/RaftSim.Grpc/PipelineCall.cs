@@ -151,9 +151,10 @@ internal sealed class PipelineCall
         if (bytes > ReplyBytesMax || !_memory.Replies.TryReserve(replyBytes))
         {
             bool isWrite = message.KindCase == Request.KindOneofCase.Apply;
-            ErrorReply error = bytes <= ReplyBytesMax ? CallMemory.OverBudget(bytes, isWrite) : new(
-                isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused,
-                $"a response of {bytes} bytes: at most {ReplyBytesMax} can be sent");
+            ServerErrorKind tooLarge = isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused;
+            ErrorReply error = bytes <= ReplyBytesMax
+                ? CallMemory.OverBudget(bytes, isWrite)
+                : new(tooLarge, $"a response of {bytes} bytes: at most {ReplyBytesMax} can be sent");
             response = ProtocolMap.ToMessage(message, error);
             bytes = 0;
             replyBytes = 0;

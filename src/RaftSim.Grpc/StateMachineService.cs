@@ -144,7 +144,8 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
                 throw new InvariantException($"{request.GetType().Name} has an unexpected reply type: {other.GetType().Name}"),
         };
         int bytes = message.CalculateSize();
-        return body.TryReserveReply(bytes) ? message : throw ProtocolMap.ToException(
-            CallMemory.OverBudget(bytes, request.IsWrite));
+        return body.TryReserveReply(bytes)
+            ? message
+            : throw ProtocolMap.ToException(CallMemory.OverBudget(bytes, request.IsWrite));
     }
 }

@@ -46,13 +46,16 @@ public static class OperatorWebHost
         string host = colon < 0 ? "" : text[..colon];
         bool isBracketed = host.StartsWith('[') && host.EndsWith(']');
         if (ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
-            && IPAddress.TryParse(isBracketed ? host[1..^1] : host, out IPAddress? address)
-            && isBracketed == (address.AddressFamily == AddressFamily.InterNetworkV6)
-
-            // .NET also accepts "1" and "127.1" as addresses, which are almost certainly typing errors.
-            && (isBracketed || string.Equals(address.ToString(), host, StringComparison.Ordinal)))
+            && IPAddress.TryParse(isBracketed ? host[1..^1] : host, out IPAddress? address))
         {
-            return new(address, port);
+            // .NET also accepts "1" and "127.1" as addresses, which are almost certainly typing errors.
+            bool isWellFormed = address.AddressFamily == AddressFamily.InterNetworkV6
+                ? isBracketed
+                : string.Equals(address.ToString(), host, StringComparison.Ordinal);
+            if (isWellFormed)
+            {
+                return new(address, port);
+            }
         }
 
         throw new ArgumentException($"\"{text}\" is not an IP address and port such as 127.0.0.1:4646.", nameof(text));

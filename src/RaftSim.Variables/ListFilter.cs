@@ -8,7 +8,7 @@ namespace RaftSim.Variables;
 /// <param name="rules">The rules; <see langword="null"/> to show every path.</param>
 internal sealed class ListFilter(ListRule[]? rules)
 {
-    // No path has a character that the matcher treats as special, except for the star. So such a pattern matches nothing.
+    // The matcher treats ? and \ as special. No path contains them, so patterns with them match nothing, and are dropped.
     private readonly (string Pattern, string Start, bool IsShown)[] _rules =
     [
         .. (rules ?? [new("*", IsShown: true)]).Where(static rule => !rule.Pattern.AsSpan().ContainsAny('?', '\\'))

@@ -11,6 +11,9 @@ namespace RaftSim.Variables;
 /// </summary>
 internal static class RenderedQuery
 {
+    private const int NextLengthOffset = sizeof(ulong);
+    private const int NextOffset = NextLengthOffset + 1;
+
     [Flags]
     private enum QueryFlags : byte
     {
@@ -71,18 +74,17 @@ internal static class RenderedQuery
     /// <summary>Parses a result. The body of a missing variable is empty.</summary>
     public static (LogIndex Index, string? Next, ReadOnlyMemory<byte> Body) Parse(ReadOnlyMemory<byte> result)
     {
-        ReadOnlySpan<byte> next = result.Span.Slice(sizeof(ulong) + 1, result.Span[sizeof(ulong)]);
-        return (
-            new(BinaryPrimitives.ReadUInt64LittleEndian(result.Span)), next.IsEmpty ? null : Encoding.UTF8.GetString(next),
-            result[(sizeof(ulong) + 1 + next.Length)..]);
+        ReadOnlySpan<byte> next = result.Span.Slice(NextOffset, result.Span[NextLengthOffset]);
+        LogIndex index = new(BinaryPrimitives.ReadUInt64LittleEndian(result.Span));
+        return (index, next.IsEmpty ? null : Encoding.UTF8.GetString(next), result[(NextOffset + next.Length)..]);
     }
 
     // A path has at most 128 characters, all of them ASCII.
     private static void WriteHeader(IBufferWriter<byte> result, ulong index, string next)
     {
-        Span<byte> header = result.GetSpan(sizeof(ulong) + 1 + next.Length);
+        Span<byte> header = result.GetSpan(NextOffset + next.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(header, index);
-        header[sizeof(ulong)] = (byte)Encoding.ASCII.GetBytes(next, header[(sizeof(ulong) + 1)..]);
-        result.Advance(sizeof(ulong) + 1 + next.Length);
+        header[NextLengthOffset] = (byte)Encoding.ASCII.GetBytes(next, header[NextOffset..]);
+        result.Advance(NextOffset + next.Length);
     }
 }

@@ -101,10 +101,14 @@ internal static class VariableReads
         int length = Math.Min(size, ChunkMax);
         query = query with { Limit = length + 1 };
         FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
-        Variable? end = size is > ChunkMax and < int.MaxValue && found.Variables.Count > length
-            ? (await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false))
-                .Variables.ElementAtOrDefault(0)
-            : found.Variables.ElementAtOrDefault(size);
+        Variable? end = found.Variables.ElementAtOrDefault(size);
+        bool endsInLaterChunk = size is > ChunkMax and < int.MaxValue && found.Variables.Count > length;
+        if (endsInLaterChunk)
+        {
+            FoundVariables afterPage = await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false);
+            end = afterPage.Variables.ElementAtOrDefault(0);
+        }
+
         call.SetIndex(new(found.Index));
         SetNext(call, end?.Path);
         while (true)

@@ -112,7 +112,7 @@ internal static class VariableWrites
             + (text.All(char.IsAsciiDigit) ? "value out of range" : "invalid syntax")),
     };
 
-    // Any value is allowed, and all others mean true.
+    // Every value that is not listed here means true.
     private static bool KeepsItems(ApiCall call) =>
         call.Parameter(KeepItems)?.ToUpperInvariant() is not (null or "FALSE" or "F" or "0" or "NO" or "OFF");
 
@@ -188,7 +188,8 @@ internal static class VariableWrites
     private static IResult ToResponse(
         ApiCall call, ApiCaller client, string ns, VariableCommand command, VariableResult result, LogIndex index)
     {
-        if (command is not RenewLock && (command, result.Outcome) is not (AcquireLock or ReleaseLock, Outcome.Locked))
+        bool isLockRefused = command is AcquireLock or ReleaseLock && result.Outcome is Outcome.Locked;
+        if (command is not RenewLock && !isLockRefused)
         {
             call.SetIndex(result.Outcome is Outcome.Done ? index : new(result.Variable?.Modified.Index ?? 0));
         }

@@ -75,7 +75,12 @@ internal sealed class ClusterPauseCheck(ScheduleRun run)
 
     private void CheckMemberList(int observer, ServerReply reply)
     {
-        foreach (int server in reply is AgentReply agent ? FailedIn(agent) : [])
+        if (reply is not AgentReply agent)
+        {
+            return;
+        }
+
+        foreach (int server in FailedIn(agent))
         {
             _violations.Enqueue($"s{observer} lists s{server} as failed after the pause");
         }

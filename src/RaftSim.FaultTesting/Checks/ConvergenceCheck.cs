@@ -71,8 +71,9 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
 
         int[] members = run.Members;
         LogIndex configuration = _cluster.StateOf(leader).ConfigurationIndex;
-        if (run.ExpectedMembers.Except(members).Any() || !members.Select(_cluster.StateOf)
-            .All(state => state.ConfigurationIndex == configuration && health.Find(state.Id) is { Health.Healthy: true }))
+        bool IsCurrentAndHealthy(NodeState state) =>
+            state.ConfigurationIndex == configuration && health.Find(state.Id) is { Health.Healthy: true };
+        if (run.ExpectedMembers.Except(members).Any() || !members.Select(_cluster.StateOf).All(IsCurrentAndHealthy))
         {
             return false;
         }
@@ -101,9 +102,15 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
         return CommonIndex(members) == index;
     }
 
-    private LogIndex? CommonIndex(int[] members) =>
-        members.All(_cluster.IsRunning) && members.Select(_cluster.StateOf)
-            .SelectMany(static state => (LogIndex[])[state.LastIndex, state.Applied]).Distinct().ToArray() is [var only]
-            ? only
-            : null;
+    private LogIndex? CommonIndex(int[] members)
+    {
+        if (!members.All(_cluster.IsRunning))
+        {
+            return null;
+        }
+
+        HashSet<LogIndex> indexes =
+            [.. members.Select(_cluster.StateOf).SelectMany(static state => new[] { state.LastIndex, state.Applied })];
+        return indexes.Count == 1 ? indexes.Single() : null;
+    }
 }

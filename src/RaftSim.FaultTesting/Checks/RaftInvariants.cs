@@ -59,7 +59,8 @@ internal sealed class RaftInvariants
             from = PreviousSampleOf(server, consensus)?.Commit ?? LogIndex.Zero;
         }
 
-        if ((node.Raft is { } builtIn ? Sample(builtIn, from) : (consensus as ISampledConsensus)?.Sample(from)) is { } sample)
+        RaftSample? sample = node.Raft is { } builtIn ? Sample(builtIn, from) : (consensus as ISampledConsensus)?.Sample(from);
+        if (sample is not null)
         {
             Record(server, node.Disk, consensus, sample);
         }

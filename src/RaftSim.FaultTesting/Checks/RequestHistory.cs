@@ -93,12 +93,21 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     }
 
     /// <summary>Describes a run in which all commands or all queries were refused.</summary>
-    public string? DescribeIfAllRefused() => Locked(() => _refusals.GroupBy(static refusal => refusal.Request.IsQuery)
-        .Where(kind => kind.Skip(RefusalsMin - 1).Any()
-            && !_requests.Exists(request => request.IsQuery == kind.Key && request.Outcome == RequestOutcome.Succeeded))
-        .Select(kind => $"every {(kind.Key ? "query" : "command")} was refused; "
-            + $"{cluster.Setup.Codec.FormatRequest(kind.First().Request.Payload, kind.Key)}: {kind.First().Error}")
-        .FirstOrDefault());
+    public string? DescribeIfAllRefused() => Locked(() =>
+    {
+        foreach ((bool isQuery, int count) in _refusals.CountBy(static refusal => refusal.Request.IsQuery))
+        {
+            bool hasSuccess = _requests.Exists(one => one.IsQuery == isQuery && one.Outcome == RequestOutcome.Succeeded);
+            if (count >= RefusalsMin && !hasSuccess)
+            {
+                (ClientRequest first, string error) = _refusals.Find(refusal => refusal.Request.IsQuery == isQuery);
+                string kind = isQuery ? "query" : "command";
+                return $"every {kind} was refused; {cluster.Setup.Codec.FormatRequest(first.Payload, isQuery)}: {error}";
+            }
+        }
+
+        return null;
+    });
 
     /// <summary>Adds 1 to a counter, if it still has the highest value observed in any response.</summary>
     public void Increment(int server, string counter, Action<ServerReply> responded)

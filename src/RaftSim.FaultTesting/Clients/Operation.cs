@@ -123,7 +123,8 @@ internal sealed class Operation(ScheduleRun run, HistoryEntry called, OperationS
 
         // A state machine that deduplicates a retry repeats the first result.
         CommandReply? effective = Array.Find(applied, reply => reply.Result.Span.SequenceEqual(applied[^1].Result.Span));
-        if (unknown.Select(unacknowledged.Claim).Append(effective?.Index).Max() is { } index)
+        LogIndex? lastApplied = unknown.Select(unacknowledged.Claim).Append(effective?.Index).Max();
+        if (lastApplied is { } index)
         {
             bool hasEffect = !entry.Operation.IsQuery || entry.Operation.Outcome == RequestOutcome.Succeeded;
             return hasEffect ? entry with { Position = new(index, IsQuery: false) } : null;

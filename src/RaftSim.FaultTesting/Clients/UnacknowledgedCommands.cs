@@ -18,8 +18,18 @@ internal sealed class UnacknowledgedCommands(IReadOnlyList<AppliedResult>? log, 
     /// <summary>
     /// Returns the first index of a command that was not claimed yet. For duplicate commands, the index is a guess.
     /// </summary>
-    public LogIndex? Claim(ReadOnlyMemory<byte> command) => IndexesOf(command).Cast<LogIndex?>()
-        .FirstOrDefault(index => _claimed.Add(index!.Value));
+    public LogIndex? Claim(ReadOnlyMemory<byte> command)
+    {
+        foreach (LogIndex index in IndexesOf(command))
+        {
+            if (_claimed.Add(index))
+            {
+                return index;
+            }
+        }
+
+        return null;
+    }
 
     private IEnumerable<LogIndex> IndexesOf(ReadOnlyMemory<byte> command) => _commands
         .Where(applied => applied.Entry.Payload.Span.SequenceEqual(command.Span)).Select(static applied => applied.Entry.Index);

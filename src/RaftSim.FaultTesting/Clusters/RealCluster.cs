@@ -222,7 +222,10 @@ internal class RealCluster : ClusterDriver
     {
         foreach (ServerAddress from in _addresses)
         {
-            Array.ForEach(_addresses, to => Network.Link(from, to).LossPercent = from == to ? 0 : percent);
+            foreach (ServerAddress to in _addresses)
+            {
+                Network.Link(from, to).LossPercent = from == to ? 0 : percent;
+            }
         }
     }
 
@@ -246,10 +249,12 @@ internal class RealCluster : ClusterDriver
         Array.ForEach(_disks, static disk => disk.Heal());
     }
 
-    public override Task CheckConvergedAsync(ScheduleRun run) => run.RequireAsync(
-        "the servers did not agree on the voters",
-        () => Task.FromResult(run.Members.Select(server => _invariants.VotersOf(Nodes.Servers[server].Name))
-            .Distinct(StringComparer.Ordinal).ToArray() is [{ Length: > 0 }]));
+    public override Task CheckConvergedAsync(ScheduleRun run) => run.RequireAsync("the servers did not agree on the voters", () =>
+    {
+        IEnumerable<string> reported = run.Members.Select(server => _invariants.VotersOf(Nodes.Servers[server].Name));
+        string[] voterLists = [.. reported.Distinct(StringComparer.Ordinal)];
+        return Task.FromResult(voterLists.Length == 1 && voterLists[0].Length > 0);
+    });
 
     public override void CompareReplicas() => WithStateMachines(() => _results.RunFinalCheck(
         Enumerable.Range(0, Count).Where(IsRunning).Select(server => _observers[server].AsReplica()), SampleQueries()));

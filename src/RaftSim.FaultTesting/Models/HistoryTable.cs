@@ -14,19 +14,22 @@ internal static class HistoryTable
     /// <summary>Returns the last operations in the order of their calls, each line after a line feed.</summary>
     public static string Of(IReadOnlyList<HistoryEntry> history, IPayloadFormatter formatter)
     {
-        string[][] rows =
+        string[] header = ["client", "called", "returned", "operation", "result"];
+        string[][] rows = [header, .. history.TakeLast(RowsMax).Select(RowOf)];
+        int[] widths = [.. Enumerable.Range(0, header.Length).Select(WidthOf)];
+        string omitted = history.Count > RowsMax ? $"\n  ({history.Count - RowsMax} earlier operations are left out)" : "";
+        return omitted + string.Concat(rows.Select(LineOf));
+
+        string[] RowOf(HistoryEntry entry) =>
         [
-            ["client", "called", "returned", "operation", "result"],
-            .. history.TakeLast(RowsMax).Select(entry => (string[])
-            [
-                entry.Client, Format(entry.Called), entry.Returned is { } returned ? Format(returned) : "never",
-                formatter.FormatRequest(entry.Operation.Payload, entry.Operation.IsQuery), ResultOf(entry.Operation, formatter),
-            ]),
+            entry.Client, Format(entry.Called), entry.Returned is { } returned ? Format(returned) : "never",
+            formatter.FormatRequest(entry.Operation.Payload, entry.Operation.IsQuery), ResultOf(entry.Operation, formatter),
         ];
-        int[] widths = [.. rows[0].Select((_, column) => rows.Max(row => row[column].Length))];
-        return (history.Count > RowsMax ? $"\n  ({history.Count - RowsMax} earlier operations are left out)" : "")
-            + string.Concat(rows.Select(row =>
-                "\n  " + string.Join("  ", row.Zip(widths, static (cell, width) => cell.PadRight(width))).TrimEnd()));
+
+        int WidthOf(int column) => rows.Max(row => row[column].Length);
+
+        string LineOf(string[] row) =>
+            "\n  " + string.Join("  ", row.Zip(widths, static (cell, width) => cell.PadRight(width))).TrimEnd();
     }
 
     /// <summary>Describes the difference between an operation's result and the expected one.</summary>

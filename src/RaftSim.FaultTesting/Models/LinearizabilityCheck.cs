@@ -18,8 +18,9 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
 
     internal override void Check(IReadOnlyList<HistoryEntry> history, IPayloadFormatter formatter)
     {
-        foreach (IGrouping<string, HistoryEntry> key in history
-            .Where(entry => Includes(entry.Operation)).GroupBy(entry => model.ObjectOf(entry.Operation), StringComparer.Ordinal))
+        IEnumerable<IGrouping<string, HistoryEntry>> byKey = history.Where(entry => Includes(entry.Operation))
+            .GroupBy(entry => model.ObjectOf(entry.Operation), StringComparer.Ordinal);
+        foreach (IGrouping<string, HistoryEntry> key in byKey)
         {
             HistoryEntry[] entries = [.. key];
             if (FindMismatchInLogOrder(entries) is not { } mismatch
@@ -45,7 +46,8 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
     // The history as it was at a moment: later calls are missing, and later returns are unknown.
     private static HistoryEntry[] Before(HistoryEntry[] history, long order) =>
     [
-        .. history.Where(entry => entry.Called.Order <= order && (entry.Returned?.Order <= order || !entry.Operation.IsQuery))
+        .. history.Where(entry => entry.Called.Order <= order)
+            .Where(entry => entry.Returned?.Order <= order || !entry.Operation.IsQuery)
             .Select(entry => entry.Returned?.Order <= order
                 ? entry
                 : entry with { Returned = null, Operation = new(entry.Operation.IsQuery, entry.Operation.Payload) }),
@@ -106,9 +108,10 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
     {
         TState state = model.Initial;
         long latestCall = 0;
-        foreach (HistoryEntry entry in WithoutFailed(history)
+        IEnumerable<HistoryEntry> inLogOrder = WithoutFailed(history)
             .Where(static one => one.Position is not null || one.Returned is not null)
-            .OrderBy(static one => (one.Position?.Index, one.Position?.IsQuery, one.Called.Order)))
+            .OrderBy(static one => (one.Position?.Index, one.Position?.IsQuery, one.Called.Order));
+        foreach (HistoryEntry entry in inLogOrder)
         {
             ClientRequest operation = entry.Operation;
             latestCall = Math.Max(latestCall, entry.Called.Order);

@@ -80,7 +80,9 @@ internal sealed class StateMachineModel(ScheduleRun run)
 
         // A call that returns the result of its only command has taken effect there.
         SortedSet<LogIndex> reads = [];
-        if (commands is not [var only] || operation.Call.IsQuery || !_codec.HasResult(operation.Call, only.Result))
+        bool returnsOnlyResult = commands is [var only] && !operation.Call.IsQuery
+            && _codec.HasResult(operation.Call, only.Result);
+        if (!returnsOnlyResult)
         {
             IEnumerable<LogIndex> indexes = operation.GetReplies<QueryReply>().Select(static read => read.Index);
             reads.UnionWith(indexes.Select(index => LogIndex.Max(index, operation.AcknowledgedAtCall)));

@@ -111,8 +111,12 @@ public sealed class FaultScheduleGenerator
     private FaultStep[] EndWith(FaultStep last, FaultStep[] steps) =>
         IsAllowed(last.Kind) && StepsMax > 1 ? [.. steps.Take(StepsMax - 1), last] : steps;
 
-    private bool IsAllowed(FaultStepKind kind) => Weights.TryGetValue(kind, out int weight) && weight > 0
-        && (_hasExplicitKinds || weight != DefaultWeightOf(kind) || FaultsIn(kind).All(IsAllowed));
+    private bool IsAllowed(FaultStepKind kind)
+    {
+        bool hasWeight = Weights.TryGetValue(kind, out int weight) && weight > 0;
+        bool isChosenByUser = _hasExplicitKinds || weight != DefaultWeightOf(kind);
+        return hasWeight && (isChosenByUser || FaultsIn(kind).All(IsAllowed));
+    }
 
     private string? Validate(ScheduleScope scope)
     {
@@ -130,11 +134,11 @@ public sealed class FaultScheduleGenerator
     }
 
     private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, ScheduleScope scope) =>
-        from pair in Weights.Where(weight => scope.CanApply(weight.Key) && IsAllowed(weight.Key))
+        Weights.Where(weight => scope.CanApply(weight.Key) && IsAllowed(weight.Key))
             .OrderBy(static weight => weight.Key)
-            .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers, scope)!)).Concat(CustomSteps)
-        where pair is { Weight: > 0, Steps: not null }
-        select pair;
+            .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers, scope)!))
+            .Concat(CustomSteps)
+            .Where(static pair => pair is { Weight: > 0, Steps: not null });
 
     // The longest sync outlasts the steps of a schedule, so the disk hangs until it is healed.
     private (int Weight, Gen<FaultStep> Steps)[] HungDisks(int servers)

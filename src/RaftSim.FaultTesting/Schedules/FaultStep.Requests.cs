@@ -33,8 +33,8 @@ public sealed partial class FaultStep
     {
         ArgumentNullException.ThrowIfNull(clients);
         FaultStep[][] copies = [.. clients.Select(static steps => steps.ToArray())];
-        if (copies.SelectMany(static steps => steps).FirstOrDefault(
-            static step => step is { Request: null, Kind: not FaultStepKind.Wait }) is { } other)
+        IEnumerable<FaultStep> allSteps = copies.SelectMany(static steps => steps);
+        if (allSteps.FirstOrDefault(static step => step is { Request: null, Kind: not FaultStepKind.Wait }) is { } other)
         {
             throw new ArgumentException($"{other.Summary}: a client has only commands, queries and waits", nameof(clients));
         }

@@ -45,7 +45,8 @@ internal static class HistorySchedules
     {
         HistoryEntry[] calls = Array.FindAll(history, static entry => entry.Step is not null);
         FaultStep[] jobDelay = [.. schedule.Steps.Where(static step => step.Kind == FaultStepKind.DelayJob).Take(1)];
-        foreach (int length in _lengths.Select(length => Math.Min(length, calls.Length)).Distinct().Where(static one => one > 0))
+        IEnumerable<int> cappedLengths = _lengths.Select(length => Math.Min(length, calls.Length)).Distinct();
+        foreach (int length in cappedLengths.Where(static one => one > 0))
         {
             HistoryEntry[] last = calls[^length..];
             yield return StepsOf(last);

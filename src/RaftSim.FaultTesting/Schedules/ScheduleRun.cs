@@ -66,11 +66,9 @@ internal sealed class ScheduleRun
         get
         {
             Configuration? configuration = Cluster.Leader is int leader ? Cluster.StateOf(leader).Configuration : null;
-            return
-            [
-                .. Enumerable.Range(0, Cluster.Count)
-                    .Where(server => Cluster.IsRunning(server) && configuration?.Contains(Cluster.StateOf(server).Id) != false),
-            ];
+            return [.. Enumerable.Range(0, Cluster.Count).Where(Cluster.IsRunning).Where(IsMember)];
+
+            bool IsMember(int server) => configuration?.Contains(Cluster.StateOf(server).Id) ?? true;
         }
     }
 
@@ -86,9 +84,7 @@ internal sealed class ScheduleRun
     /// <summary>
     /// Returns whether healing starts a server. Of those that share an address, a quorum can need only the one admitted last.
     /// </summary>
-    public bool ReturnsAtHealing(int server) => !_left.Contains(server)
-        && Cluster.OthersAtAddressOf(server).Except(_left).Append(server).OrderBy(LastAdmissionOf).ThenBy(static one => one)
-            .Last() == server;
+    public bool ReturnsAtHealing(int server) => !_left.Contains(server) && LastAdmittedAtAddressOf(server) == server;
 
     /// <summary>Starts the servers, and waits until they have formed a cluster.</summary>
     public async Task StartAsync()
@@ -132,7 +128,8 @@ internal sealed class ScheduleRun
     /// <summary>Waits until a condition holds or the timeout expires.</summary>
     public async Task WaitUntilAsync(Func<bool> condition, int milliseconds)
     {
-        for (long end = _now + milliseconds; _now < end && !condition();)
+        long end = _now + milliseconds;
+        while (_now < end && !condition())
         {
             await TickAsync();
         }
@@ -141,7 +138,8 @@ internal sealed class ScheduleRun
     /// <summary>Retries an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
     public async Task RequireAsync(string failure, Func<Task<bool>> attempt)
     {
-        for (long end = _now + RecoveryTimeoutMilliseconds; !await attempt(); await TickAsync())
+        long end = _now + RecoveryTimeoutMilliseconds;
+        while (!await attempt())
         {
             if (_now >= end)
             {
@@ -153,6 +151,8 @@ internal sealed class ScheduleRun
                 throw new CheckFailedException(
                     $"{failure} within {RecoveryTimeoutMilliseconds / 1_000} s{string.Concat(servers)}");
             }
+
+            await TickAsync();
         }
     }
 
@@ -237,9 +237,11 @@ internal sealed class ScheduleRun
     public Task IfRunningAsync(int server, Func<int, Task> fault) =>
         Cluster.IsRunning(server) ? fault(server) : Task.CompletedTask;
 
-    public Task PauseAsync(int server, int milliseconds) =>
-        Cluster.IsRunning(server)
-            && _pausedUntil.TryAdd(server, _now + milliseconds) ? Cluster.PauseAsync(server) : Task.CompletedTask;
+    public Task PauseAsync(int server, int milliseconds)
+    {
+        bool isNewPause = Cluster.IsRunning(server) && _pausedUntil.TryAdd(server, _now + milliseconds);
+        return isNewPause ? Cluster.PauseAsync(server) : Task.CompletedTask;
+    }
 
     public bool IsPaused(int server) => _pausedUntil.ContainsKey(server);
 
@@ -352,6 +354,9 @@ internal sealed class ScheduleRun
         await Cluster.AddServerAsync();
         Clients.Start(Cluster.Count - 1);
     }
+
+    private int LastAdmittedAtAddressOf(int server) =>
+        Cluster.OthersAtAddressOf(server).Except(_left).Append(server).OrderBy(LastAdmissionOf).ThenBy(static one => one).Last();
 
     // Only a committed admission counts: one that was applied, or that a promotion has followed.
     private LogIndex LastAdmissionOf(int server)

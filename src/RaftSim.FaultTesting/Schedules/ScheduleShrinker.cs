@@ -18,9 +18,15 @@ internal static class ScheduleShrinker
 
         // A bug in the state machine may reproduce without any fault.
         FaultStep[] requests = [.. steps.Where(static step => step.Request is not null || step.Kind == FaultStepKind.Clients)];
-        IEnumerable<FaultStep[]> candidates = (requests.Length < steps.Length ? [requests] : Array.Empty<FaultStep[]>())
-            .Concat(RangesOf(steps.Length).Select(range => Replace(steps, range)))
-            .Concat(steps.SelectMany((step, at) => Simplify(step).Select(simpler => Replace(steps, at..(at + 1), simpler))))
+        if (requests.Length < steps.Length)
+        {
+            yield return new(schedule.Servers, schedule.Seed, requests);
+        }
+
+        IEnumerable<FaultStep[]> WithSimplerStep(FaultStep step, int at) =>
+            Simplify(step).Select(simpler => Replace(steps, at..(at + 1), simpler));
+        IEnumerable<FaultStep[]> candidates = RangesOf(steps.Length).Select(range => Replace(steps, range))
+            .Concat(steps.SelectMany(WithSimplerStep))
             .Concat(WithoutPairs(steps));
         foreach (FaultStep[] candidate in candidates)
         {
@@ -117,10 +123,13 @@ internal static class ScheduleShrinker
         }
 
         FaultStep[] sequential = [.. clients.SelectMany(static steps => steps).Where(static one => one.Request is not null)];
-        return (sequential.Length <= SequentialMax ? [sequential] : Array.Empty<FaultStep[]>())
-            .Concat(sequential.Length is > 2 and <= SequentialMax ? RacesOf(clients) : []).Concat(
-            Simplify(clients).Select(static simpler => (FaultStep[])
-                [FaultStep.Clients([.. simpler.Where(static steps => steps.Any(static one => one.Request is not null))])]));
+        FaultStep[][] inSequence = sequential.Length <= SequentialMax ? [sequential] : [];
+        IEnumerable<FaultStep[]> races = sequential.Length is > 2 and <= SequentialMax ? RacesOf(clients) : [];
+        return inSequence.Concat(races).Concat(Simplify(clients).Select(WithoutIdleClients));
+
+        static FaultStep[] WithoutIdleClients(FaultStep[][] all) => [FaultStep.Clients([.. all.Where(HasRequest)])];
+
+        static bool HasRequest(FaultStep[] steps) => steps.Any(static one => one.Request is not null);
     }
 
     // Most races need two concurrent operations. The others can run before and after them, where time does not matter.
@@ -142,14 +151,22 @@ internal static class ScheduleShrinker
 
     private static IEnumerable<FaultStep[][]> Simplify(FaultStep[][] clients)
     {
-        int longest = clients.Select(static steps => steps.Length).DefaultIfEmpty().Max();
+        IEnumerable<FaultStep[][]> withSimplerClient =
+            from at in Enumerable.Range(0, clients.Length)
+            from simpler in SimplifyClient(clients[at])
+            select Replace(clients, at..(at + 1), simpler);
+        if (clients.Length <= 1)
+        {
+            return withSimplerClient;
+        }
+
+        int longest = clients.Max(static steps => steps.Length);
+        return RangesOf(longest).Select(RemoveFromAll)
+            .Concat(RangesOf(clients.Length).Select(range => Replace(clients, range)))
+            .Concat(withSimplerClient);
 
         // Removing the same steps from all clients keeps the others concurrent.
-        return RangesOf(clients.Length > 1 ? longest : 0)
-            .Select(range => clients.Select(steps => Replace(steps, range)).ToArray())
-            .Concat(RangesOf(clients.Length > 1 ? clients.Length : 0).Select(range => Replace(clients, range)))
-            .Concat(clients.SelectMany((steps, at) =>
-                SimplifyClient(steps).Select(simpler => Replace(clients, at..(at + 1), simpler))));
+        FaultStep[][] RemoveFromAll(Range range) => [.. clients.Select(steps => Replace(steps, range))];
     }
 
     // A wait in place of removed operations keeps the later ones at their times, where they meet the same faults.

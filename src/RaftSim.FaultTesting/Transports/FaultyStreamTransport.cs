@@ -36,17 +36,18 @@ internal sealed class FaultyStreamTransport : FaultyTransport, IStreamTransport
 
         async Task RelayBothWaysAsync()
         {
-            await Task.WhenAll(
-                RelayAsync(relay, remote, outbound, (bytes, isPipelined) =>
-                    outbound.Interceptor is { } interceptor && interceptor.Holds(number)
-                        ? interceptor.Released
-                        : outbound.TransmitAsync(bytes, isPipelined)),
-                RelayAsync(remote, relay, inbound, (bytes, isPipelined) =>
-                {
-                    outbound.Interceptor?.Responded(number);
-                    return inbound.TransmitAsync(bytes, isPipelined);
-                }));
+            await Task.WhenAll(RelayAsync(relay, remote, outbound, SendAsync), RelayAsync(remote, relay, inbound, RespondAsync));
             outbound.Remove(remote);
+        }
+
+        Task SendAsync(int bytes, bool isPipelined) => outbound.Interceptor is { } interceptor && interceptor.Holds(number)
+            ? interceptor.Released
+            : outbound.TransmitAsync(bytes, isPipelined);
+
+        Task RespondAsync(int bytes, bool isPipelined)
+        {
+            outbound.Interceptor?.Responded(number);
+            return inbound.TransmitAsync(bytes, isPipelined);
         }
     }
 

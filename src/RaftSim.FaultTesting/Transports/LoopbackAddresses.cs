@@ -42,8 +42,9 @@ internal static class LoopbackAddresses
     public static IPAddress NextHost()
     {
         int host = Interlocked.Increment(ref _hosts);
-        return OperatingSystem.IsLinux()
-            ? new([127, (byte)(1 + (Environment.ProcessId % 250)), (byte)(host / 250 % 250), (byte)(1 + (host % 250))])
-            : IPAddress.Loopback;
+        byte process = (byte)(1 + (Environment.ProcessId % 250));
+        byte hostHigh = (byte)(host / 250 % 250);
+        byte hostLow = (byte)(1 + (host % 250));
+        return OperatingSystem.IsLinux() ? new([127, process, hostHigh, hostLow]) : IPAddress.Loopback;
     }
 }

@@ -37,9 +37,7 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
 
     // Client code returns a result that was deserialized, and equal dictionaries may differ in their order.
     public override bool HasResult(ClientRequest operation, ReadOnlyMemory<byte> result) =>
-        operation.Outcome == RequestOutcome.Succeeded
-        && (base.HasResult(operation, result)
-            || (operation.IsQuery ? AreEqual<TResult>(operation.Result, result) : AreEqual<TAnswer>(operation.Result, result)));
+        operation.Outcome == RequestOutcome.Succeeded && (base.HasResult(operation, result) || HasEqualValue(operation, result));
 
     private static string? Format(Func<object?> read)
     {
@@ -60,6 +58,9 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
             return null;
         }
     }
+
+    private bool HasEqualValue(ClientRequest operation, ReadOnlyMemory<byte> result) =>
+        operation.IsQuery ? AreEqual<TResult>(operation.Result, result) : AreEqual<TAnswer>(operation.Result, result);
 
     private bool AreEqual<T>(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
     {

@@ -96,7 +96,8 @@ public static class TypedFaultTestExtensions
             where TModel : notnull
         {
             ArgumentNullException.ThrowIfNull(command);
-            if (query is not null && (commandKey is null) != (queryKey is null))
+            bool hasOnlyOneKey = (commandKey is null) != (queryKey is null);
+            if (query is not null && hasOnlyOneKey)
             {
                 throw new ArgumentException("a model with queries needs both keys, or neither", nameof(queryKey));
             }

@@ -35,8 +35,10 @@ internal sealed class SimulatedCodeRunner : UserCodeRunner
 
     private bool AwaitsNothing => !_running.IsCompleted && _pending[(int)WakeSource.Awaited] == 0;
 
-    private bool ExpectsContinuation => AwaitsNothing && _pending[(int)WakeSource.PeriodicTimer] == 0
-        && (_cancelledDelays > 0 || (_hasCancelled && _pending.Sum() == 0));
+    private bool MayResumeFromCancellation => _cancelledDelays > 0 || (_hasCancelled && _pending.Sum() == 0);
+
+    private bool ExpectsContinuation =>
+        AwaitsNothing && _pending[(int)WakeSource.PeriodicTimer] == 0 && MayResumeFromCancellation;
 
     public override Task Start(Func<string> name, Func<Task> code)
     {

@@ -40,10 +40,12 @@ internal static class AccessBodies
         ];
 
         // Nomad sorts the members only in the short form.
+        IEnumerable<(string Name, Action<string> Write)> shown = secret is not null
+            ? members.AsEnumerable()
+            : members.Where(static member => member.Name is not ("ExpirationTTL" or "SecretID"))
+                .OrderBy(static member => member.Name, StringComparer.Ordinal);
         json.BeginObject();
-        foreach ((string name, Action<string> write) in secret is not null ? members.AsEnumerable() : members
-            .Where(static member => member.Name is not ("ExpirationTTL" or "SecretID"))
-            .OrderBy(static member => member.Name, StringComparer.Ordinal))
+        foreach ((string name, Action<string> write) in shown)
         {
             write(name);
         }

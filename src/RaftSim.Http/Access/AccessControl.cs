@@ -58,8 +58,8 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
     public async ValueTask<AclPermissions> GetPermissionsAsync(
         HttpContext context, IOperator server, AclPermissions required = AclPermissions.OperatorRead, bool isWrite = false)
     {
-        Func<ClientIdentity, bool>? isAllowed = required == AclPermissions.None || !IsEnabled ? null : client =>
-            client.Has(required);
+        bool isOpenToAll = required == AclPermissions.None || !IsEnabled;
+        Func<ClientIdentity, bool>? isAllowed = isOpenToAll ? null : client => client.Has(required);
         return (await IdentifyAsync(context, server, isAllowed, isWrite).ConfigureAwait(false)).Permissions;
     }
 
@@ -81,7 +81,9 @@ internal sealed class AccessControl(AccessOptions options, TimeProvider time)
         AclRecordCache<AccessState> local = cache.Latest;
         ClientIdentity client = Identify(context, local.View);
         bool isBehind = server is ServerHost { Status.HasApplyBacklog: true } or LocalServer { Status.HasApplyBacklog: true };
-        if (isAllowed is null || (local.IsSufficient(isAllowed: true, isWrite || isBehind) && isAllowed(client)))
+        bool isAllowedLocally = isAllowed is null
+            || (local.IsSufficient(isAllowed: true, isWrite || isBehind) && isAllowed(client));
+        if (isAllowedLocally)
         {
             return client;
         }

@@ -84,7 +84,9 @@ internal sealed class AccessSettings
 
     private void Add(AccessToken token, string label, AccessOptions options)
     {
-        if (token.Secret.Length > 0 == token.SecretSha256.Length > 0)
+        bool hasSecret = token.Secret.Length > 0;
+        bool hasHash = token.SecretSha256.Length > 0;
+        if (hasSecret == hasHash)
         {
             _problems.Add($"{label}: must have either Secret or SecretSha256");
             return;
@@ -96,8 +98,9 @@ internal sealed class AccessSettings
             return;
         }
 
-        if (token.SecretSha256.Length > 0
-            && (token.SecretSha256.Length != 2 * SHA256.HashSizeInBytes || !token.SecretSha256.All(char.IsAsciiHexDigit)))
+        bool isValidHash = token.SecretSha256.Length == 2 * SHA256.HashSizeInBytes
+            && token.SecretSha256.All(char.IsAsciiHexDigit);
+        if (hasHash && !isValidHash)
         {
             _problems.Add($"{label}: SecretSha256 must be {2 * SHA256.HashSizeInBytes} hexadecimal digits");
             return;
@@ -109,7 +112,8 @@ internal sealed class AccessSettings
             return;
         }
 
-        if (token.IsManagement == token.Policies.Count > 0)
+        bool hasPolicies = token.Policies.Count > 0;
+        if (token.IsManagement == hasPolicies)
         {
             _problems.Add($"{label}: must have either Policies or IsManagement");
             return;

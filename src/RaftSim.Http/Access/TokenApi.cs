@@ -36,14 +36,7 @@ internal sealed class TokenApi(AccessPipeline api)
 
     /// <summary><c>GET /v1/acl/tokens</c>.</summary>
     private Task TokensAsync(HttpContext context) => api.ServeAsync(context, "GET", request =>
-        api.ReadAsync(request, (state, _) => request.Query.NonEmpty("filter") is not null
-            ? new(null, static () => BadRequest("filter is not supported: use prefix, or filter the response"))
-            : new(state.TokenIndex, () =>
-            {
-                TokenPage page = TokenPage.Of(state.Tokens.Values, request.Query);
-                context.Response.Headers["X-Nomad-NextToken"] = page.Next;
-                return ApiPipeline.Json(request, json => json.Array(page.Tokens, token => AccessBodies.Token(json, token, null)));
-            })));
+        api.ReadAsync(request, (state, _) => List(request, state)));
 
     /// <summary><c>PUT</c> or <c>POST /v1/acl/token</c>: creates a token, or changes the one that the body names.</summary>
     private Task NewTokenAsync(HttpContext context) => api.ServeAsync(context, "PUT POST", request => PutAsync(request, null));
@@ -80,6 +73,17 @@ internal sealed class TokenApi(AccessPipeline api)
         return new Guid(bytes).ToString();
     }
 
+    private static LookupResult List(ApiRequest request, AccessState state) => request.Query.NonEmpty("filter") is not null
+        ? new(null, static () => BadRequest("filter is not supported: use prefix, or filter the response"))
+        : new(state.TokenIndex, () => PageResponse(request, state));
+
+    private static ApiResult PageResponse(ApiRequest request, AccessState state)
+    {
+        TokenPage page = TokenPage.Of(state.Tokens.Values, request.Query);
+        request.Context.Response.Headers["X-Nomad-NextToken"] = page.Next;
+        return ApiPipeline.Json(request, json => json.Array(page.Tokens, token => AccessBodies.Token(json, token, null)));
+    }
+
     private static LookupResult Find(ApiRequest request, Stored<StoredToken> token, ClientIdentity client)
     {
         bool isOwnToken = token == client.Token && token.Value.Hash.Length > 0;
@@ -112,11 +116,16 @@ internal sealed class TokenApi(AccessPipeline api)
 
     private Task<ApiResult> PutAsync(ApiRequest request, string? accessor) =>
         api.WithBodyAsync(request, TokenRequest.Read, body =>
-        accessor is not null && !string.Equals(body.Accessor, accessor, StringComparison.Ordinal)
-            ? ApiPipeline.BadRequest("ACL token accessor does not match request path")
-            : api.WithStateAsync(request, isStale: body.Accessor.Length == 0, state => body.Accessor.Length == 0
-                ? CreateAsync(request, body, state)
-                : UpdateAsync(request, body, state)));
+        {
+            bool contradictsPath = accessor is not null && !string.Equals(body.Accessor, accessor, StringComparison.Ordinal);
+            bool isNew = body.Accessor.Length == 0;
+            return contradictsPath
+                ? ApiPipeline.BadRequest("ACL token accessor does not match request path")
+                : api.WithStateAsync(request, isStale: isNew, StoreAsync);
+
+            Task<ApiResult> StoreAsync(AccessState state) =>
+                isNew ? CreateAsync(request, body, state) : UpdateAsync(request, body, state);
+        });
 
     // Creating a token also garbage-collects some expired ones. Otherwise a job that creates a token per run would exhaust the
     // size limit shared by all ACL records.

@@ -16,19 +16,23 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
     {
         string prefix = query.First("prefix") ?? "";
         int direction = query.First("reverse") is "true" ? -1 : 1;
-        Comparer<Cursor> order = Comparer<Cursor>.Create((one, other) => direction
-            * (one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Id, other.Id)));
+        Comparer<Cursor> order = Comparer<Cursor>.Create((one, other) => direction * Compare(one, other));
         Cursor? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
         List<Stored<StoredToken>> rest =
         [
-            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
-                    && (first is null || order.Compare(CursorOf(token), first.Value) >= 0))
+            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+                .Where(token => first is null || order.Compare(CursorOf(token), first.Value) >= 0)
                 .OrderBy(CursorOf, order),
         ];
         int size = int.Parse(query.NonEmpty("per_page") ?? "0", CultureInfo.InvariantCulture);
-        return size <= 0 || size >= rest.Count
-            ? new(rest, null)
-            : new(rest[..size], prefix.Length > 0 ? rest[size].Name : $"{rest[size].CreateIndex.Value}.{rest[size].Name}");
+        bool isLastPage = size <= 0 || size >= rest.Count;
+        return isLastPage ? new(rest, null) : new(rest[..size], NextTokenOf(rest[size]));
+
+        static int Compare(Cursor one, Cursor other) =>
+            one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Id, other.Id);
+
+        string NextTokenOf(Stored<StoredToken> token) =>
+            prefix.Length > 0 ? token.Name : $"{token.CreateIndex.Value}.{token.Name}";
 
         Cursor CursorOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
 

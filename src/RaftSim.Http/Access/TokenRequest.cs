@@ -42,7 +42,8 @@ internal sealed record TokenRequest(
     /// <param name="now">The current time.</param>
     public StoredToken ToToken(StoredToken? existing, string secret, DateTimeOffset now)
     {
-        if ((Validate() ?? (existing is null ? ValidateCreate(now) : ValidateUpdate(existing))) is { } error)
+        string? error = Validate() ?? (existing is null ? ValidateCreate(now) : ValidateUpdate(existing));
+        if (error is not null)
         {
             throw new FormatException($"token 0 invalid: {error}");
         }
@@ -63,7 +64,8 @@ internal sealed record TokenRequest(
     private static DateTimeOffset? ParseTime(string text)
     {
         bool hasZone = text is [.., 'Z'] or [.., '+' or '-', _, _, ':', _, _];
-        if (text is not [_, _, _, _, '-', _, _, '-', _, _, 'T', ..] || !hasZone
+        bool hasDate = text is [_, _, _, _, '-', _, _, '-', _, _, 'T', ..];
+        if (!hasDate || !hasZone
             || !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset time))
         {
             throw new FormatException($"ExpirationTime {UserText.Quote(text)} must be a time such as \"2030-01-01T00:00:00Z\"");
@@ -94,7 +96,9 @@ internal sealed record TokenRequest(
         bool isSameTtl = existing.TtlNanos is { } nanos
             ? nanos == Ttl.Nanos
             : Ttl == Duration.Zero || difference?.Duration() < TimeSpan.FromSeconds(1);
-        return (existing.IsGlobal == IsGlobal, isSameTtl, Expiry is null || Expiry == existing.ExpirationTime) switch
+        bool isSameScope = existing.IsGlobal == IsGlobal;
+        bool isSameExpiry = Expiry is null || Expiry == existing.ExpirationTime;
+        return (isSameScope, isSameTtl, isSameExpiry) switch
         {
             (false, _, _) => "cannot toggle global mode",
             (_, false, _) => "cannot update expiration TTL",

@@ -28,11 +28,12 @@ internal sealed class CustomEndpointHandler(ApiPipeline api, BodyReader bodies)
         if (http.Path.Value!.Contains("//", StringComparison.Ordinal))
         {
             // As in Go's web server, a name never has an empty segment. It is encoded again, because it will be decoded again.
-            PathString route = new(http.Path.Value[..(http.Path.Value.IndexOf(path, StringComparison.Ordinal) + path.Length)]);
+            int routeEnd = http.Path.Value.IndexOf(path, StringComparison.Ordinal) + path.Length;
+            PathString route = new(http.Path.Value[..routeEnd]);
             IEnumerable<string> segments = (http.PathBase + route).ToUriComponent().Split('/')
                 .Concat(name.Split('/').Select(Uri.EscapeDataString)).Where(static segment => segment.Length > 0);
-            return ApiResult.Redirect(
-                $"/{string.Join('/', segments)}{(http.Path.Value.EndsWith('/') ? "/" : "")}{http.QueryString}");
+            string trailingSlash = http.Path.Value.EndsWith('/') ? "/" : "";
+            return ApiResult.Redirect($"/{string.Join('/', segments)}{trailingSlash}{http.QueryString}");
         }
 
         try

@@ -69,7 +69,8 @@ public sealed class RequestFields
 
         Dictionary<string, string> map = new(StringComparer.Ordinal);
         long keyBytes = 0;
-        for (GoJsonReader members = new(json.Span); keyBytes <= keyBytesMax && members.MoveNext();)
+        GoJsonReader members = new(json.Span);
+        while (keyBytes <= keyBytesMax && members.MoveNext())
         {
             string key = WellFormed(members.Name);
             if (!map.ContainsKey(key))
@@ -119,7 +120,8 @@ public sealed class RequestFields
     private ReadOnlyMemory<byte> ValueOf(string name)
     {
         ReadOnlyMemory<byte> value = default;
-        for (GoJsonReader members = new(_json.Span); members.MoveNext();)
+        GoJsonReader members = new(_json.Span);
+        while (members.MoveNext())
         {
             if (members.NameEquals(name))
             {
@@ -142,7 +144,8 @@ public sealed class RequestFields
     private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonReader.KindOf(json) switch
     {
         "null" => false,
-        var found => string.Equals(found, kind, StringComparison.Ordinal) ? true : throw TypeMismatch(found, name, goType),
+        var found when string.Equals(found, kind, StringComparison.Ordinal) => true,
+        var found => throw TypeMismatch(found, name, goType),
     };
 
     private FormatException TypeMismatch(string found, string name, string goType) =>

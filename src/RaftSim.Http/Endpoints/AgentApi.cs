@@ -62,7 +62,8 @@ internal sealed class AgentApi(ApiPipeline api)
         }
 
         // The list never changes. Block anyway, or a client that watches it would busy-loop.
-        if (BlockingQuery.ParseWait(request.Query) is ( > 0, var wait))
+        (ulong minIndex, TimeSpan wait) = BlockingQuery.ParseWait(request.Query);
+        if (minIndex > 0)
         {
             using CancellationTokenSource linked = BlockingQuery.LinkCancellation(context);
             TimeProvider time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;

@@ -42,10 +42,9 @@ internal sealed class MembershipApi(ApiPipeline api)
         }
 
         JoinRequest join = new([.. addresses.Select(static address => new ServerAddress(address))]);
-        return CallAsync(request, join, (JoinReply reply) => JoinResponse(
-            request,
-                request.Has(
-                    AclPermissions.AgentWrite) ? reply : reply with { Warning = Append(reply.Warning, AnonymousJoinWarning) }));
+        bool isAnonymous = !request.Has(AclPermissions.AgentWrite);
+        return CallAsync(request, join, (JoinReply reply) =>
+            JoinResponse(request, isAnonymous ? reply with { Warning = Append(reply.Warning, AnonymousJoinWarning) } : reply));
     });
 
     /// <summary>
@@ -95,10 +94,11 @@ internal sealed class MembershipApi(ApiPipeline api)
     private Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
         CallAsync(request, new LeaveRequest(), (DoneReply _) => ApiResult.Empty(StatusCodes.Status200OK)));
 
-    private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response) => api.ServeAsync(
-        context, request => (request.Method is "PUT" or "POST" ? request.Denial : WrongMethod) is { } rejection
-            ? Task.FromResult(rejection)
-            : response(request));
+    private Task WriteAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response) => api.ServeAsync(context, request =>
+    {
+        ApiResult? rejection = request.Method is "PUT" or "POST" ? request.Denial : WrongMethod;
+        return rejection is not null ? Task.FromResult(rejection.Value) : response(request);
+    });
 
     private static string Append(string text, string more) => text.Length == 0 ? more : $"{text}; {more}";
 

@@ -38,10 +38,13 @@ internal sealed class MetricsApi(ApiPipeline api, OperatorApiOptions options) : 
                 MetricsBody.Encode(await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), request.IsPretty));
         }
 
-        return options.ServesPrometheus
-            ? await _prometheus.Value.WriteAsync(
-                await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false), request.Context.RequestAborted)
-                    .ConfigureAwait(false)
-            : ApiResult.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
+        if (!options.ServesPrometheus)
+        {
+            return ApiResult.Error(StatusCodes.Status415UnsupportedMediaType, "Prometheus is not enabled");
+        }
+
+        PrometheusText prometheus = _prometheus.Value;
+        MetricsSnapshot metrics = await MetricsSnapshot.CollectAsync(request).ConfigureAwait(false);
+        return await prometheus.WriteAsync(metrics, request.Context.RequestAborted).ConfigureAwait(false);
     }
 }

@@ -33,10 +33,10 @@ internal sealed record MetricsSnapshot(IReadOnlyList<KeyValuePair<string, double
             new("nomad.raft.peers", status.Configuration.Servers.Length),
             new("nomad.raft.term", status.Term.Value),
         ];
-        AutopilotState? state = status.Role == RaftRole.Leader
-            && await request.Server.RequestAsync(new GetAutopilotHealthRequest(), cancellation).ConfigureAwait(false)
-                is AutopilotHealthReply health ? health.State : null;
-        if (state is not null)
+        ServerReply? health = status.Role == RaftRole.Leader
+            ? await request.Server.RequestAsync(new GetAutopilotHealthRequest(), cancellation).ConfigureAwait(false)
+            : null;
+        if (health is AutopilotHealthReply { State: AutopilotState state })
         {
             gauges.Add(new("nomad.nomad.autopilot.failure_tolerance", state.FailureTolerance));
             gauges.Add(new("nomad.nomad.autopilot.healthy", state.Healthy ? 1 : 0));

@@ -18,8 +18,9 @@ internal static class PeerResolver
         ApiRequest request, bool isRemoval, Func<string, Task<ApiResult>> withId, Func<ApiRequest, Task<ApiResult>> fallback)
     {
         string[] values = [.. request.Query.All("id"), .. request.Query.All("address")];
-        if (values is not [{ Length: > 0 } text] || Guid.TryParseExact(text, "D", out _)
-            || text.Contains(':', StringComparison.Ordinal) || ApiPipeline.Rejection(request) is not null)
+        string text = values.Length == 1 ? values[0] : "";
+        bool isName = text.Length > 0 && !Guid.TryParseExact(text, "D", out _) && !text.Contains(':', StringComparison.Ordinal);
+        if (!isName || ApiPipeline.Rejection(request) is not null)
         {
             return await fallback(request).ConfigureAwait(false);
         }

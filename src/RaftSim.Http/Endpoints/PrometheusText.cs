@@ -134,10 +134,12 @@ internal sealed class PrometheusText : IDisposable
 
     // The library declares the counters of .NET as gauges, and its own counters cannot return to 0 when a server restarts in
     // this process. In labels, it leaves all control characters but the newline as they are.
-    private byte[] PostProcess(MemoryStream text) => Encoding.UTF8.GetBytes(string.Join('\n', Encoding.UTF8
-        .GetString(text.GetBuffer(), 0, (int)text.Length)
-        .Split('\n')
-        .Select(line => _typeLines.GetValueOrDefault(line) ?? Escaped(line))));
+    private byte[] PostProcess(MemoryStream text)
+    {
+        string[] lines = Encoding.UTF8.GetString(text.GetBuffer(), 0, (int)text.Length).Split('\n');
+        IEnumerable<string> corrected = lines.Select(line => _typeLines.GetValueOrDefault(line) ?? Escaped(line));
+        return Encoding.UTF8.GetBytes(string.Join('\n', corrected));
+    }
 
     // The format has no escapes for these characters, so the backslash is itself escaped.
     private static string Escaped(string line) => line.Any(char.IsControl)

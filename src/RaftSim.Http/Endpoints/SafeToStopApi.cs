@@ -14,9 +14,10 @@ internal sealed class SafeToStopApi(ApiPipeline api)
 
     private static async Task<ApiResult> ServeAsync(ApiRequest request)
     {
-        if ((request.Method is "GET" ? ApiPipeline.Rejection(request) : ApiPipeline.WrongMethod) is { } rejection)
+        ApiResult? rejection = request.Method is "GET" ? ApiPipeline.Rejection(request) : ApiPipeline.WrongMethod;
+        if (rejection is not null)
         {
-            return rejection;
+            return rejection.Value;
         }
 
         string[] names = [.. request.Query.All("server").SelectMany(static list => list.Split(','))];

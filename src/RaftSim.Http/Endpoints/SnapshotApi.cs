@@ -47,9 +47,13 @@ internal sealed class SnapshotApi(ApiPipeline api)
         CancellationToken aborted = request.Context.RequestAborted;
         if (AcceptsFrames(request))
         {
-            return FramedResponse(async frames => await OperatorSnapshot
-                .ExportAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
-                .ConfigureAwait(false) is { } error ? Failed(ErrorText.Of(error)) : null);
+            return FramedResponse(async frames =>
+            {
+                ErrorReply? error = await OperatorSnapshot
+                    .ExportAsync(request.Server, isStale, part => frames.WriteAsync(part, aborted), aborted)
+                    .ConfigureAwait(false);
+                return error is null ? null : Failed(ErrorText.Of(error));
+            });
         }
 
         Stream archive = TemporaryFile.Open(request.Server);

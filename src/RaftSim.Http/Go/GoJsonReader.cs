@@ -28,9 +28,17 @@ internal ref struct GoJsonReader(ReadOnlySpan<byte> value)
     };
 
     /// <summary>Whether the current member has this name, ignoring case. Allocation-free for most names.</summary>
-    public readonly bool NameEquals(string name) => Ascii.IsValid(_quotedName) && !_quotedName.Contains((byte)'\\')
-        ? Ascii.EqualsIgnoreCase(_quotedName[1..^1], name)
-        : _quotedName.Length - 2 <= name.Length * "\\u0000".Length && Name.Equals(name, StringComparison.OrdinalIgnoreCase);
+    public readonly bool NameEquals(string name)
+    {
+        ReadOnlySpan<byte> raw = _quotedName[1..^1];
+        if (Ascii.IsValid(raw) && !raw.Contains((byte)'\\'))
+        {
+            return Ascii.EqualsIgnoreCase(raw, name);
+        }
+
+        int escapedLengthMax = name.Length * "\\u0000".Length;
+        return raw.Length <= escapedLengthMax && Name.Equals(name, StringComparison.OrdinalIgnoreCase);
+    }
 
     /// <summary>Moves to the next member; returns false after the last one.</summary>
     public bool MoveNext()

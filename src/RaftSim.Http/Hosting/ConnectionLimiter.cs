@@ -187,8 +187,8 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     {
         lock (_gate)
         {
-            if (slot.Node.List is not null && time.GetElapsedTime(slot.ActiveAt) >= _idleMin
-                && (slot.RenewedAt is not { } renewed || time.GetElapsedTime(renewed) >= _renewInterval))
+            bool isEvictable = slot.Node.List is not null && time.GetElapsedTime(slot.ActiveAt) >= _idleMin;
+            if (isEvictable && (slot.RenewedAt is not { } renewed || time.GetElapsedTime(renewed) >= _renewInterval))
             {
                 RestartIdleTime(slot);
                 slot.RenewedAt = slot.ActiveAt;
@@ -241,7 +241,13 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             slot.Node.List?.Remove(slot.Node);
             slot.RenewedAt = null;
             slot.Deferrals = 0;
-            hasCapacity = slot.Requests++ == 0 || ++_streams <= streamsMax;
+            slot.Requests++;
+            if (slot.Requests > 1)
+            {
+                _streams++;
+            }
+
+            hasCapacity = slot.Requests == 1 || _streams <= streamsMax;
             slot.ActiveAt = time.GetTimestamp();
             shouldClose = _slotFreed is not null && !slot.IsPinned;
         }
@@ -255,9 +261,10 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
         try
         {
             await FairScheduling.YieldAsync().ConfigureAwait(false);
-            await (hasCapacity ? serve(context) : Reject($"{streamsMax} requests over HTTP/2 are in progress")
-                .WriteAsync(context))
-                .ConfigureAwait(false);
+            Task response = hasCapacity
+                ? serve(context)
+                : Reject($"{streamsMax} requests over HTTP/2 are in progress").WriteAsync(context);
+            await response.ConfigureAwait(false);
         }
         finally
         {
@@ -285,7 +292,8 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 _blockingAnonymous--;
             }
 
-            if (--slot.Requests > 0)
+            slot.Requests--;
+            if (slot.Requests > 0)
             {
                 _streams--;
             }

@@ -44,10 +44,12 @@ internal sealed class ApiPipeline(IOperator? fixedServer, OriginCheck origins, A
     }
 
     /// <summary>Handles a request that needs neither authorization nor a call to the server.</summary>
-    public Task ServeFileAsync(HttpContext context, Func<HttpRequest, ApiResult> response) =>
-        (CheckOrigin(context, fixedServer ?? context.RequestServices.GetRequiredService<IOperator>())
-            ?? response(context.Request))
-            .WriteAsync(context);
+    public Task ServeFileAsync(HttpContext context, Func<HttpRequest, ApiResult> response)
+    {
+        IOperator server = fixedServer ?? context.RequestServices.GetRequiredService<IOperator>();
+        ApiResult result = CheckOrigin(context, server) ?? response(context.Request);
+        return result.WriteAsync(context);
+    }
 
     /// <summary>
     /// Creates a request with the client's current permissions. They can change during a long response, because tokens expire.
@@ -95,8 +97,8 @@ internal sealed class ApiPipeline(IOperator? fixedServer, OriginCheck origins, A
     /// <summary>Maps the server's reply to an HTTP response.</summary>
     /// <typeparam name="TReply">The type of the server's reply if it succeeds.</typeparam>
     public static ApiResult ToResponse<TReply>(
-        ServerRequest serverRequest, ServerReply reply, Func<TReply, ApiResult> response, Func<ErrorReply, ApiResult?>? mapError =
-            null)
+        ServerRequest serverRequest, ServerReply reply, Func<TReply, ApiResult> response,
+        Func<ErrorReply, ApiResult?>? mapError = null)
         where TReply : ServerReply => reply switch
         {
             TReply result => response(result),

@@ -34,8 +34,11 @@ internal readonly record struct ApiResult(int Status, string? ContentType, ReadO
     private IResult? CustomResult { get; init; }
 
     /// <summary>Wraps the result of a custom endpoint.</summary>
-    public static ApiResult Of(IResult result) => result as ApiResult?
-        ?? Empty((result as IStatusCodeHttpResult)?.StatusCode ?? StatusCodes.Status200OK) with { CustomResult = result };
+    public static ApiResult Of(IResult result)
+    {
+        int status = (result as IStatusCodeHttpResult)?.StatusCode ?? StatusCodes.Status200OK;
+        return result is ApiResult own ? own : Empty(status) with { CustomResult = result };
+    }
 
     /// <summary>Creates a response with a JSON object. Health responses use this with status 429, too.</summary>
     public static ApiResult Json(byte[] body, int status = StatusCodes.Status200OK) => new(status, JsonType, body);

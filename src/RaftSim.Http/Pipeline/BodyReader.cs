@@ -89,5 +89,5 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
     /// </summary>
     public static bool CanHaveBody(HttpContext context) =>
         context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody
-        ?? context.Request.ContentLength is > 0 || context.Request.Headers.TransferEncoding.Count > 0;
+        ?? (context.Request.ContentLength is > 0 || context.Request.Headers.TransferEncoding.Count > 0);
 }

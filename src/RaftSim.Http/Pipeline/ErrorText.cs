@@ -31,9 +31,10 @@ internal static class ErrorText
     /// Sanitizes a message that may quote client input into one line. Control characters are escaped. A long message is
     /// truncated in the middle, because the offending value comes first and the violated rule last.
     /// </summary>
-    public static string OneLine(string text) => text.Any(char.IsControl)
-        ? Truncate(string.Concat(Truncate(text).Select(static c => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}")))
-        : Truncate(text);
+    public static string OneLine(string text) =>
+        text.Any(char.IsControl) ? Truncate(string.Concat(Truncate(text).Select(Escape))) : Truncate(text);
+
+    private static string Escape(char c) => char.IsControl(c) ? GoText.Quote($"{c}")[1..^1] : $"{c}";
 
     private static string Truncate(string text) => text.Length <= LengthMax
         ? text

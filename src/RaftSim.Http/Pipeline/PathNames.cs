@@ -19,7 +19,8 @@ internal static class PathNames
 
         // ASP.NET decodes everything but the slash, so %2F in its path was either %2F or %252F. The raw target disambiguates,
         // unless the path has since been normalized or rewritten.
-        string decoded = Uri.UnescapeDataString(string.Join('/', target.Split('/').TakeLast(name.AsSpan().Count('/') + 1)));
+        int segmentCount = name.AsSpan().Count('/') + 1;
+        string decoded = Uri.UnescapeDataString(string.Join('/', target.Split('/').TakeLast(segmentCount)));
         return string.Equals(WithSlashes(decoded), withSlashes, StringComparison.Ordinal) ? decoded : name;
     }
 

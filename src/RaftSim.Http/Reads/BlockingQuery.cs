@@ -18,9 +18,9 @@ internal static class BlockingQuery
     public static (ulong After, TimeSpan Wait) ParseWait(GoQuery query)
     {
         TimeSpan wait = Duration.TryParse(query.First("wait") ?? "", out Duration parsed, out _) ? parsed.ToTimeSpan() : default;
-        return (
-            Strconv.TryParseUint64(query.First("index") ?? "", out ulong after, out _) ? after : 0,
-            parsed > Duration.Zero && wait < _waitMax ? wait : _waitMax);
+        ulong after = Strconv.TryParseUint64(query.First("index") ?? "", out ulong index, out _) ? index : 0;
+        bool isInRange = parsed > Duration.Zero && wait < _waitMax;
+        return (after, isInRange ? wait : _waitMax);
     }
 
     /// <summary>Creates a token source that is cancelled when the client disconnects or the application stops.</summary>
@@ -35,10 +35,11 @@ internal static class BlockingQuery
     /// <summary>Sets the headers that indicate how stale the response may be.</summary>
     public static async Task SetLeaderAsync(ApiRequest request, bool isStale)
     {
-        AgentReply? agent = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader }
+        bool mayLag = isStale && request.Server is not ServerHost { Status.Role: RaftRole.Leader };
+        ServerReply? reply = mayLag
             ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
-                as AgentReply
             : null;
+        AgentReply? agent = reply as AgentReply;
         IHeaderDictionary headers = request.Context.Response.Headers;
         headers["X-Nomad-KnownLeader"] = agent is { Status.Leader.IsNone: true } ? "false" : "true";
         headers["X-Nomad-LastContact"] = ((agent?.LeaderContact?.Nanos ?? 0) / 1_000_000).ToString(CultureInfo.InvariantCulture);

@@ -130,8 +130,8 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         if (agentReply is AgentReply agent)
         {
             _agent = agent;
-            _settings = await RequestAsync(new GetAutopilotConfigRequest(Stale: true), stop).ConfigureAwait(false)
-                as AutopilotConfigReply ?? _settings;
+            ServerReply settings = await RequestAsync(new GetAutopilotConfigRequest(Stale: true), stop).ConfigureAwait(false);
+            _settings = settings as AutopilotConfigReply ?? _settings;
             if (!agent.Status.Leader.IsNone)
             {
                 commits = await QueryLeaderAsync(stop).ConfigureAwait(false);

@@ -41,7 +41,8 @@ internal sealed class LeaderChangeTracker
             // The period starts at the last leader contact or at the previous poll, whichever is later.
             long lastContact = agent.LeaderContact is { } age ? now - (age.Nanos / 1_000_000) : 0;
             LeaderlessSince ??= Math.Min(now, Math.Max(lastContact, lastPollAt ?? now));
-            IsLeaderLost = (_hasSeenLeader && _observerId == agent.Status.Self) || now - LeaderlessSince >= StartupGraceMs;
+            bool knewLeader = _hasSeenLeader && _observerId == agent.Status.Self;
+            IsLeaderLost = knewLeader || now - LeaderlessSince >= StartupGraceMs;
             if (IsLeaderLost)
             {
                 string name = NameOf(agent.Status.Self, agent);

@@ -24,8 +24,9 @@ internal sealed class MemberChangeTracker
         foreach (ServerView left in Except(before, members))
         {
             _removed.Add(new RemovedServerView(left.Id, left.Name, now));
-            if (!history.Events.Any(
-                logged => logged.Kind is "action" && IsSame(logged.Server, left.Id) && logged.Time > now - DedupWindowMs))
+            bool isReportedByAutopilot = history.Events.Any(
+                logged => logged.Kind is "action" && IsSame(logged.Server, left.Id) && logged.Time > now - DedupWindowMs);
+            if (!isReportedByAutopilot)
             {
                 history.Add(new HistoryEvent(now, "member", left.Id, $"{left.Name} is no longer in the cluster"));
             }

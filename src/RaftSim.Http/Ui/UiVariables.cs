@@ -20,6 +20,8 @@ internal sealed class UiVariables(ApiPipeline api)
     {
         string pattern = PatternOf(context.GetEndpoint());
         string group = pattern[..Math.Max(0, pattern.LastIndexOf("/ui/", StringComparison.Ordinal))];
+        EndpointDataSource? routes = context.RequestServices.GetService<EndpointDataSource>();
+        IEnumerable<Endpoint> lists = routes?.Endpoints.Where(static endpoint => endpoint.DisplayName is "/v1/vars") ?? [];
         if (IsMappedUnder(ControlPrefix))
         {
             return "lab/v1/";
@@ -27,9 +29,8 @@ internal sealed class UiVariables(ApiPipeline api)
 
         return IsMappedUnder("") ? "../v1/" : "";
 
-        bool IsMappedUnder(string prefix) => context.RequestServices.GetService<EndpointDataSource>()?.Endpoints.Any(endpoint =>
-            endpoint.DisplayName is "/v1/vars"
-            && PatternOf(endpoint).StartsWith($"{group}{prefix}/v1/", StringComparison.Ordinal)) == true;
+        bool IsMappedUnder(string prefix) =>
+            lists.Any(endpoint => PatternOf(endpoint).StartsWith($"{group}{prefix}/v1/", StringComparison.Ordinal));
 
         static string PatternOf(Endpoint? endpoint) => (endpoint as RouteEndpoint)?.RoutePattern.RawText ?? "";
     }
@@ -37,9 +38,10 @@ internal sealed class UiVariables(ApiPipeline api)
     /// <summary><c>GET /ui/rights?path=PATH</c>.</summary>
     public Task PermissionsAsync(HttpContext context) => api.ServeAsync(context, async request =>
     {
-        if ((request.Method is "GET" ? request.Denial : ApiPipeline.WrongMethod) is { } rejection)
+        ApiResult? rejection = request.Method is "GET" ? request.Denial : ApiPipeline.WrongMethod;
+        if (rejection is not null)
         {
-            return rejection;
+            return rejection.Value;
         }
 
         ClientIdentity client =

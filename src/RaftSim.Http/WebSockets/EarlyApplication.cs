@@ -31,7 +31,11 @@ internal sealed class EarlyApplication(WebSocketEndpoint endpoint) : IHttpApplic
     public Request CreateContext(IFeatureCollection contextFeatures)
     {
         Request request = new(contextFeatures);
-        (_attach.Task.IsCompleted ? _attach.Task.Result : null)?.Invoke(request);
+        if (_attach.Task.IsCompleted)
+        {
+            _attach.Task.Result.Invoke(request);
+        }
+
         return request;
     }
 
@@ -48,7 +52,8 @@ internal sealed class EarlyApplication(WebSocketEndpoint endpoint) : IHttpApplic
             return;
         }
 
-        (await _attach.Task.ConfigureAwait(false))(request);
+        Action<Request> attach = await _attach.Task.ConfigureAwait(false);
+        attach(request);
         await request.Process!().ConfigureAwait(false);
     }
 

@@ -143,8 +143,9 @@ internal sealed class LegacySecretPolicy
         {
             await server.WhenStatusAsync(static status => status.Role == RaftRole.Leader, stop.Token).ConfigureAwait(false);
             ServerAddress[] others = [.. Members().Where(member => !member.IsSameAs(server.Address))];
-            bool areUpgraded = !others.Any(IsNeededBy)
-                && (await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false)).All(static isNew => isNew)
+            bool passedProbes = !others.Any(IsNeededBy)
+                && (await Task.WhenAll(others.Select(transport.ProbeAsync)).ConfigureAwait(false)).All(static isNew => isNew);
+            bool areUpgraded = passedProbes
                 && Members().All(member => member.IsSameAs(server.Address) || (others.Contains(member) && IsUpgraded(member)));
             rounds = areUpgraded ? rounds + 1 : 0;
             if (rounds > (HasLegacyConnection() ? ReadmissionRounds : 0))

@@ -101,8 +101,8 @@ internal sealed class SharedWebServer(IServer kestrel, RequestDrain drain, WebSe
             .. ListOf(WebHostDefaults.HttpsPortsKey).Select(static port => $"https://*:{port}"),
         ];
         Array.ForEach(urls, feature.Addresses.Add);
-        feature.PreferHostingUrls |=
-            urls.Length > 0 && configuration[WebHostDefaults.PreferHostingUrlsKey]?.ToUpperInvariant() is "TRUE" or "1";
+        bool prefersUrls = configuration[WebHostDefaults.PreferHostingUrlsKey]?.ToUpperInvariant() is "TRUE" or "1";
+        feature.PreferHostingUrls |= urls.Length > 0 && prefersUrls;
 
         string[] ListOf(string key) =>
             configuration[key]?.Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];

@@ -14,10 +14,7 @@ internal sealed class WebServerState(IServiceProvider services)
     private volatile bool _hasRoutes;
 
     /// <summary>The route of the endpoint with the prefix of its group; <see langword="null"/> if it is not known.</summary>
-    public string? Route => !_hasRoutes ? null : field ??= services.GetService<EndpointDataSource>()?.Endpoints
-        .OfType<RouteEndpoint>()
-        .FirstOrDefault(static one => one.Metadata.GetMetadata<WebSocketEndpoint>() is not null)?.RoutePattern
-        is { Parameters.Count: 0, RawText: { } text } ? $"/{text.TrimStart('/')}" : null;
+    public string? Route => _hasRoutes ? field ??= FindRoute() : null;
 
     /// <summary>The addresses at which the web server listens; empty before it starts.</summary>
     public IReadOnlyList<BindingAddress> Addresses =>
@@ -38,4 +35,11 @@ internal sealed class WebServerState(IServiceProvider services)
     /// <summary>Whether a server connects to the others by HTTPS: see <see cref="RaftWebSocketOptions.UseTls"/>.</summary>
     public bool UsesTls(RaftWebSocketOptions options, ServerAddress self) =>
         options.UseTls ?? !Addresses.Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(self)?.Port);
+
+    private string? FindRoute()
+    {
+        RouteEndpoint? endpoint = services.GetService<EndpointDataSource>()?.Endpoints.OfType<RouteEndpoint>()
+            .FirstOrDefault(static one => one.Metadata.GetMetadata<WebSocketEndpoint>() is not null);
+        return endpoint?.RoutePattern is { Parameters.Count: 0, RawText: { } text } ? $"/{text.TrimStart('/')}" : null;
+    }
 }

@@ -19,7 +19,8 @@ internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress se
     {
         // Browsers always send Origin, and would present the user's client certificate on behalf of any web page.
         IHeaderDictionary headers = context.Request.Headers;
-        if ((headers.Origin.Count > 0 ? "it comes from a browser" : credentials.FindClientCertificateError(context)) is { } error)
+        string? error = headers.Origin.Count > 0 ? "it comes from a browser" : credentials.FindClientCertificateError(context);
+        if (error is not null)
         {
             return Refuse(context, error);
         }

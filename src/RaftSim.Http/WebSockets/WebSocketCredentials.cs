@@ -124,8 +124,10 @@ internal sealed class WebSocketCredentials
     private string? TrustError(X509Certificate2 certificate, IEnumerable<X509Certificate2> sent, string usage) =>
         _trust.TrustError(certificate, [.. sent, .. Options.IntermediateCertificates], usage, TimeProvider.System.GetUtcNow());
 
+    private (bool HasSecret, bool HasCertificate) AuthenticationMethods => (Keys.Count > 0, _client is not null);
+
     private bool AcceptsAllOf(WebSocketCredentials previous) =>
-        (previous.Keys.Count == 0, previous._client is null) == (Keys.Count == 0, _client is null)
+        previous.AuthenticationMethods == AuthenticationMethods
         && previous.Keys.All(old => Keys.Any(key => key.SequenceEqual(old)))
         && previous._authorities.All(old => _authorities.Any(one => one.RawData.SequenceEqual(old.RawData)));
 }

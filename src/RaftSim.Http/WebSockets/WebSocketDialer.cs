@@ -88,8 +88,9 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
             urls.RecordMiss(peer, request.Url);
         }
 
-        if (request is not { Status: HttpStatusCode.Forbidden, HasVersion: false }
-            || legacy?.TryFallBackAfterRefusal(peer) != true)
+        bool isLegacyRefusal = request is { Status: HttpStatusCode.Forbidden, HasVersion: false };
+        bool fallsBack = isLegacyRefusal && legacy?.TryFallBackAfterRefusal(peer) == true;
+        if (!fallsBack)
         {
             _refusedHello.TryRemove(peer, out _);
         }

@@ -41,7 +41,8 @@ public abstract class StreamTransportConformance : TransportConformance
                 return local;
             })));
             Resources.AddRange(locals);
-            for (byte[] number = [0]; Array.Exists(remotes, static remote => remote is null);)
+            byte[] number = [0];
+            while (Array.Exists(remotes, static remote => remote is null))
             {
                 Stream remote = await accepted.ReadAsync();
                 Resources.Add(remote);
@@ -208,7 +209,8 @@ public abstract class StreamTransportConformance : TransportConformance
         byte[] buffer = new byte[70_000];
         for (int at = 0, count = 0; at < expected.Length; at += count)
         {
-            count = await stream.ReadAsync(buffer.AsMemory(0, Math.Min(Math.Min(at + 1, buffer.Length), expected.Length - at)));
+            int size = Math.Min(at + 1, buffer.Length);
+            count = await stream.ReadAsync(buffer.AsMemory(0, Math.Min(size, expected.Length - at)));
             Watchdog.Require(count > 0, rule, $"a stream ended {expected.Length - at} bytes early");
             int equal = expected.Span[at..].CommonPrefixLength(buffer.AsSpan(0, count));
             Watchdog.Require(equal == count, rule, $"byte {at + equal} of a stream is not the one that was written");
@@ -218,11 +220,10 @@ public abstract class StreamTransportConformance : TransportConformance
     private Task TransferAsync(ContractRule rule, int count, params (Stream Writer, Stream Reader)[] pairs)
     {
         Memory<byte>[] payloads = Array.ConvertAll(pairs, _ => Payloads.Bytes(count));
-        return Watchdog.StepAsync(rule, $"the transfer of {count} bytes", () => AllAsync([.. pairs.SelectMany((pair, i) => new[]
-        {
-            Task.Run(() => ReadAsync(rule, pair.Reader, payloads[i])),
-            Task.Run(() => WriteAsync(pair.Writer, payloads[i])),
-        })]));
+        return Watchdog.StepAsync(rule, $"the transfer of {count} bytes", () => AllAsync([.. pairs.SelectMany(StartBothEnds)]));
+
+        IEnumerable<Task> StartBothEnds((Stream Writer, Stream Reader) pair, int i) =>
+            [Task.Run(() => ReadAsync(rule, pair.Reader, payloads[i])), Task.Run(() => WriteAsync(pair.Writer, payloads[i]))];
     }
 
     private ChannelReader<Stream> Listen(TransportEndpoint server)

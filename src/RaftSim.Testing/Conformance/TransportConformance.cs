@@ -69,10 +69,12 @@ public abstract class TransportConformance : IAsyncLifetime
         }
 
         // A broken transport may block or throw here, too, which must not hide the failure of the test.
-        await Task.WhenAll([
-                .. Resources.ToArray().Select(static resource => Task.Run(resource.Dispose)),
-                .. Harness.Endpoints.Select(static endpoint => Task.Run(() => TransportHarness.CloseAsync(endpoint)))])
-            .WaitAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task[] closing =
+        [
+            .. Resources.ToArray().Select(static resource => Task.Run(resource.Dispose)),
+            .. Harness.Endpoints.Select(static endpoint => Task.Run(() => TransportHarness.CloseAsync(endpoint))),
+        ];
+        await Task.WhenAll(closing).WaitAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     [Theory]
@@ -257,7 +259,12 @@ public abstract class TransportConformance : IAsyncLifetime
     [InlineData(false)]
     public Task The_queue_is_bounded_when_the_receiver_stops_reading(bool stuck) => CheckAsync(async (a, other) =>
     {
-        foreach (Lane lane in RunsInRealTime ? Enum.GetValues<Lane>() : [])
+        if (!RunsInRealTime)
+        {
+            return;
+        }
+
+        foreach (Lane lane in Enum.GetValues<Lane>())
         {
             TransportEndpoint b = await Driver.StartAsync();
             await Driver.RetransmitAsync(Delivery, a, b, lane);
@@ -442,8 +449,9 @@ public abstract class TransportConformance : IAsyncLifetime
         const int RefusalsMax = 40;
         ServerMessage message = Payloads.Append(64 << 10);
         List<SentMessage> accepted = [];
-        for (int refusals = 0, inARow = 0;
-            accepted.Count < FloodMessages && refusals < RefusalsMax && inARow <= TransportDriver.SlowCallsMax;)
+        int refusals = 0;
+        int inARow = 0;
+        while (accepted.Count < FloodMessages && refusals < RefusalsMax && inARow <= TransportDriver.SlowCallsMax)
         {
             SentMessage sent = Driver.Send(from, to.Address, lane, message);
             if (sent.IsRefused)

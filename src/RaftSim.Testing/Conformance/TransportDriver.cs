@@ -91,10 +91,12 @@ internal sealed class TransportDriver(
 
         foreach (IEnumerable<SentMessage> lane in messages.GroupBy(static sent => (sent.Envelope.From, sent.Envelope.Lane)))
         {
-            if (lane.Zip(lane.Skip(1)).FirstOrDefault(static pair => pair.First.Position > pair.Second.Position) is
-                ({ } first, { } second))
+            foreach ((SentMessage first, SentMessage second) in lane.Zip(lane.Skip(1)))
             {
-                throw watchdog.Fail(TransportRules.Order, $"{second} overtook {first}");
+                if (first.Position > second.Position)
+                {
+                    throw watchdog.Fail(TransportRules.Order, $"{second} overtook {first}");
+                }
             }
         }
     }

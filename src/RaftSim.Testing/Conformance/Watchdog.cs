@@ -22,8 +22,14 @@ internal sealed class Watchdog
         Task running = Task.Run(test);
         while (!HasFailed && await Task.WhenAny(running, Task.Delay(_tick, TimeProvider.System)).ConfigureAwait(false) != running)
         {
+            if (_step is not { } step)
+            {
+                continue;
+            }
+
             // Ticks are counted instead of reading a clock, so that a pause of the process does not use up the limit.
-            if (_step is { } step && ++step.Ticks * _tick >= LimitOf(step.Rule))
+            step.Ticks++;
+            if (step.Ticks * _tick >= LimitOf(step.Rule))
             {
                 _ = Fail(step.Rule, $"{step.Name} did not end within {LimitOf(step.Rule).TotalSeconds} s");
             }

@@ -56,9 +56,9 @@ internal sealed partial class HclParser
         }
 
         string[] keys = _keys.Count > 0 ? [.. _keys] : throw SyntaxError("a name");
-        return Next() == '{' || (keys.Length == 1 && Skip('='))
-            ? new(keys, ReadValue(depth))
-            : throw SyntaxError(keys.Length == 1 ? "'=' or '{'" : "'{'");
+        bool hasValue = Next() == '{' || (keys.Length == 1 && Skip('='));
+        string expected = keys.Length == 1 ? "'=' or '{'" : "'{'";
+        return hasValue ? new(keys, ReadValue(depth)) : throw SyntaxError(expected);
     }
 
     private HclValue ReadValue(int depth)

@@ -58,8 +58,9 @@ internal sealed class LegacyPolicyParser
 
         string policy = string.Join(", ", values.GetValueOrDefault("policy", []));
         IReadOnlyList<string> capabilities = type is "operator" ? values.GetValueOrDefault("capabilities", []) : [];
+        bool hasOnlyCapabilities = policy.Length == 0 && values.ContainsKey("capabilities");
         bool isValid = type is "operator" or "node" or "agent"
-            && (policy is "read" or "write" or "deny" || (policy.Length == 0 && values.ContainsKey("capabilities")))
+            && (policy is "read" or "write" or "deny" || hasOnlyCapabilities)
             && capabilities.All(static name => name is "snapshot-save");
         return isValid ? PolicyRules.Of(type, policy, capabilities) : throw new FormatException();
     }

@@ -69,9 +69,9 @@ internal sealed class PathRule
     };
 
     // Of two equally specific patterns, Nomad picks the one that sorts last.
-    private int CompareTo(PathRule other) =>
-        Specificity != other.Specificity ? Specificity.CompareTo(other.Specificity) : string.CompareOrdinal(
-            _pattern, other._pattern);
+    private int CompareTo(PathRule other) => Specificity != other.Specificity
+        ? Specificity.CompareTo(other.Specificity)
+        : string.CompareOrdinal(_pattern, other._pattern);
 
     private bool Matches(ReadOnlySpan<char> name)
     {
