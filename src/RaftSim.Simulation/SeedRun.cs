@@ -314,7 +314,12 @@ internal sealed class SeedRun(SimWorld world)
     // A fault that was requested by name but never injected would make the run pass vacuously.
     private void RequireInjectedFaults()
     {
-        foreach (FaultKind kind in Plan.IsSwarm || world.Filter.IsFiltering ? [] : Plan.Kinds)
+        if (Plan.IsSwarm || world.Filter.IsFiltering)
+        {
+            return;
+        }
+
+        foreach (FaultKind kind in Plan.Kinds)
         {
             if (world.Faults[kind] == 0)
             {
@@ -328,8 +333,8 @@ internal sealed class SeedRun(SimWorld world)
     {
         if (world.Checkers.Results is not null && world.Commands.HasCustomCommands)
         {
-            world.RunUntil(() => Array.TrueForAll(
-                world.Servers, server => !(server.Apply?.LastApplied < world.Checkers.Results.Last)), _catchUpMax);
+            bool IsBehind(SimServer server) => server.Apply?.LastApplied < world.Checkers.Results!.Last;
+            world.RunUntil(() => !Array.Exists(world.Servers, IsBehind), _catchUpMax);
             world.RunChecked(world.Commands.CompareReplicas);
         }
     }

@@ -149,10 +149,12 @@ internal sealed class Addresses(SimWorld world)
 
         UpdateAllPeers();
 
-        bool IsLockedOut(SimServer server) => world.IsPresent(server.Number)
-            && !(world.Status(leader).Configuration.TryFind(server.Status.Self, out ConfiguredServer member)
-                && member.Disk == server.DiskId)
-            && !(HasCurrentPeers(leader) && HasCurrentPeers(server.Number));
+        bool IsLockedOut(SimServer server) => world.IsPresent(server.Number) && !IsMember(server)
+            && (!HasCurrentPeers(leader) || !HasCurrentPeers(server.Number));
+
+        bool IsMember(SimServer server) =>
+            world.Status(leader).Configuration.TryFind(server.Status.Self, out ConfiguredServer member)
+            && member.Disk == server.DiskId;
     }
 
     // Removes permanently stopped servers from the peer lists if there is no leader for a while. Another server may previously
@@ -206,9 +208,13 @@ internal sealed class Addresses(SimWorld world)
             }
         }
 
-        if (stale.IsNone || _removeAt == 0)
+        if (stale.IsNone)
         {
-            _removeAt = stale.IsNone ? 0 : world.Timeline.Now + _removalTimeout.Nanos;
+            _removeAt = 0;
+        }
+        else if (_removeAt == 0)
+        {
+            _removeAt = world.Timeline.Now + _removalTimeout.Nanos;
         }
         else if (world.Timeline.Now >= _removeAt)
         {

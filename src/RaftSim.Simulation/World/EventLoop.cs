@@ -247,8 +247,13 @@ internal sealed class EventLoop(SimWorld world)
 
     private void Deliver(SimServer server, in SimEvent next)
     {
-        if (world.Network.TryReceive(next.Slot, out int from, out Envelope envelope) && server.IsUp
-            && world.Versions.ReleaseOf(server)?.TryDowngrade(ref envelope) != false)
+        if (!world.Network.TryReceive(next.Slot, out int from, out Envelope envelope) || !server.IsUp)
+        {
+            return;
+        }
+
+        OldRelease? release = world.Versions.ReleaseOf(server);
+        if (release is null || release.TryDowngrade(ref envelope))
         {
             Record(next, ((ulong)from << 32) | (uint)next.Slot);
             world.Tracer.LogMessage(server, from, envelope);

@@ -72,7 +72,8 @@ internal sealed class Links(SimWorld world)
     /// <summary>Adds latency to every message between two servers, in both directions. Zero removes it.</summary>
     public void DelayLink(int one, int other, Duration oneWay)
     {
-        foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(one, other), (other, one)])
+        ReadOnlySpan<(int, int)> directions = [(one, other), (other, one)];
+        foreach ((int from, int to) in directions)
         {
             world.Network.Delay(from, to, oneWay);
             SetDegraded(FaultKind.Delay, from, to, oneWay > Duration.Zero, $"takes {oneWay} longer");

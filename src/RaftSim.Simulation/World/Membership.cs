@@ -220,8 +220,13 @@ internal sealed class Membership(SimWorld world)
     private ServerAddress AnyMember(int joining)
     {
         SimServer[] members = [.. world.Servers.Where(server => server.Number != joining && world.IsPresent(server.Number))];
-        return members.Length == 0
-            ? default
-            : members[Draw.Of(world.Seed, RandomStream.Join).At(++_joins).Below(Draw.OnlyValue, members.Length)].Options.Address;
+        if (members.Length == 0)
+        {
+            return default;
+        }
+
+        _joins++;
+        int chosen = Draw.Of(world.Seed, RandomStream.Join).At(_joins).Below(Draw.OnlyValue, members.Length);
+        return members[chosen].Options.Address;
     }
 }

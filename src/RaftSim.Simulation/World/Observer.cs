@@ -141,10 +141,9 @@ internal sealed class Observer(SimWorld world)
         ref readonly RaftStatus before = ref last.Value;
         ref readonly RaftStatus now = ref current.Value;
         RaftChanges changes = Compare(before, now);
-        LogIndex changedFrom = (changes & (RaftChanges.Appended | RaftChanges.Truncated)) == RaftChanges.None
-            && before.LogStart == now.LogStart
-            ? now.LastIndex.Next
-            : server.Log.SyncFrom(raft, now, world.Checkers.History);
+        bool isLogUnchanged = (changes & (RaftChanges.Appended | RaftChanges.Truncated)) == RaftChanges.None
+            && before.LogStart == now.LogStart;
+        LogIndex changedFrom = isLogUnchanged ? now.LastIndex.Next : server.Log.SyncFrom(raft, now, world.Checkers.History);
         if (!server.IsObserved && server.PendingLoss == PendingDiskLoss.BitRot && server.BitRotIncarnation < server.Incarnation)
         {
             // The server has read the whole disk and found nothing wrong.

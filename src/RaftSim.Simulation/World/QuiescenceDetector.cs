@@ -23,8 +23,8 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
         }
 
         // An expectation only observes the cluster.
-        Duration lastActionAt = world.Now + scenario.StartDelay + scenario.Steps.Where(static step => step.IsAction)
-            .Select(static step => step.At).Append(scenario.DescribedAt).Max();
+        IEnumerable<Duration> actionTimes = scenario.Steps.Where(static step => step.IsAction).Select(static step => step.At);
+        Duration lastActionAt = world.Now + scenario.StartDelay + actionTimes.Append(scenario.DescribedAt).Max();
         Duration end = world.Now + scenario.Duration;
 
         // In this time, autopilot begins and ends a round of health checks.
@@ -71,8 +71,10 @@ internal sealed class QuiescenceDetector(SimWorld world, SimScenario scenario)
                 members++;
             }
 
-            if (reported is null ? server.IsUp : !IsUniformVoter(server, reported, leader)
-                || !IsHealthAccurate(server, reported, status))
+            bool isSettled = reported is null
+                ? !server.IsUp
+                : IsUniformVoter(server, reported, leader) && IsHealthAccurate(server, reported, status);
+            if (!isSettled)
             {
                 return false;
             }

@@ -64,11 +64,13 @@ internal sealed class DirectoryImage
     }
 
     /// <summary>Returns the files that differ in a later image.</summary>
-    public string[] ChangedIn(DirectoryImage later) =>
-    [
-        .. _files.Keys.Union(later._files.Keys, StringComparer.Ordinal).Where(name =>
-            !(Content(name) is { } old && later.Content(name) is { } now && old.AsSpan().SequenceEqual(now))),
-    ];
+    public string[] ChangedIn(DirectoryImage later)
+    {
+        return [.. _files.Keys.Union(later._files.Keys, StringComparer.Ordinal).Where(name => !IsUnchanged(name))];
+
+        bool IsUnchanged(string name) =>
+            Content(name) is { } old && later.Content(name) is { } now && old.AsSpan().SequenceEqual(now);
+    }
 
     /// <summary>
     /// Returns an intermediate state between this image and a later one, or the later image itself. Only states that the two
@@ -102,10 +104,16 @@ internal sealed class DirectoryImage
                 states.Add(untorn);
             }
 
-            for (int i = 0; i < TearsPerAppend && Appended(later, steps, next) is var (old, now); i++)
+            if (Appended(later, steps, next) is not (int oldLength, byte[] content))
+            {
+                continue;
+            }
+
+            for (int i = 0; i < TearsPerAppend; i++)
             {
                 DirectoryImage torn = new(new(untorn._files, StringComparer.Ordinal), Subdirectories);
-                torn._files[steps[next].Name] = now[..(old + (int)random.Below((ulong)(now.Length - old)))];
+                int tornLength = oldLength + (int)random.Below((ulong)(content.Length - oldLength));
+                torn._files[steps[next].Name] = content[..tornLength];
                 states.Add(torn);
             }
         }
@@ -175,12 +183,17 @@ internal sealed class DirectoryImage
     }
 
     // Returns the old length and the new content of a file, if a step is its only change and has only made it longer.
-    private (int Old, byte[] Now)? Appended(DirectoryImage later, FileChange[] steps, int at) =>
-        steps[at].Kind == FileChangeKind.Written && steps.Count(step => step.Affects(steps[at].Name)) == 1
-        && Content(steps[at].Name) is { } old && later.Content(steps[at].Name) is { } now
-        && now.Length > old.Length && now.AsSpan().StartsWith(old)
-            ? (old.Length, now)
-            : null;
+    private (int Old, byte[] Now)? Appended(DirectoryImage later, FileChange[] steps, int at)
+    {
+        string name = steps[at].Name;
+        bool isOnlyWrite = steps[at].Kind == FileChangeKind.Written && steps.Count(step => step.Affects(name)) == 1;
+        if (!isOnlyWrite || Content(name) is not { } old || later.Content(name) is not { } now)
+        {
+            return null;
+        }
+
+        return now.Length > old.Length && now.AsSpan().StartsWith(old) ? (old.Length, now) : null;
+    }
 
     private byte[]? Content(string name) => _files.GetValueOrDefault(name);
 }

@@ -61,15 +61,17 @@ internal sealed class DirectoryWatcher : IDisposable
         {
             for (ReadOnlySpan<byte> rest = _buffer.AsSpan(0, length); !rest.IsEmpty;)
             {
+                int watch = MemoryMarshal.Read<int>(rest);
+                uint mask = MemoryMarshal.Read<uint>(rest[4..]);
                 int nameBytes = MemoryMarshal.Read<int>(rest[12..]);
                 string name = Encoding.UTF8.GetString(rest.Slice(HeaderBytes, nameBytes).TrimEnd((byte)0));
-                if (KindOf(MemoryMarshal.Read<uint>(rest[4..])) is not { } kind)
+                if (KindOf(mask) is not { } kind)
                 {
                     isKnown = false;
                 }
                 else
                 {
-                    FileChange change = new(Path.Combine(_watched[MemoryMarshal.Read<int>(rest)], name), kind);
+                    FileChange change = new(Path.Combine(_watched[watch], name), kind);
                     if (changes.Count == 0 || changes[^1] != change)
                     {
                         changes.Add(change);

@@ -42,8 +42,9 @@ internal sealed class RealStateDirectory(TempDirectories temp) : IStateDirectory
     public IStateDirectory Clone(Prng random)
     {
         RealStateDirectory copy = new(temp);
-        (DirectoryImage.Of(Path) ?? throw new InvalidOperationException("a locked state cannot be copied: stop its server first"))
-            .WriteTo(copy.Path);
+        DirectoryImage image = DirectoryImage.Of(Path)
+            ?? throw new InvalidOperationException("a locked state cannot be copied: stop its server first");
+        image.WriteTo(copy.Path);
         return copy;
     }
 

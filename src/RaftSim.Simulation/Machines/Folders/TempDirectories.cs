@@ -33,7 +33,8 @@ internal sealed class TempDirectories
     /// <summary>Closes a state machine that <see cref="Open"/> has opened, and deletes its directory.</summary>
     public void Close(IStateMachine machine)
     {
-        if (_replicas.FindIndex(replica => ReferenceEquals(replica.Machine, machine)) is >= 0 and int at)
+        int at = _replicas.FindIndex(replica => ReferenceEquals(replica.Machine, machine));
+        if (at >= 0)
         {
             _replicas[at].Machine.Dispose();
             Directory.Delete(_replicas[at].Folder, recursive: true);

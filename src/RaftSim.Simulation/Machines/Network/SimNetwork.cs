@@ -245,8 +245,8 @@ public sealed partial class SimNetwork
 
         long now = ReserveBandwidth(link, envelope, bytes);
         int slowdown = Math.Max(link.Slowdown, Slowdown);
-        Duration delay =
-            ((options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean)) * slowdown) + extraDelay + link.Delay;
+        Duration latency = options.DelayMin + draw.Around(MessageKey.Delay, options.DelayMean);
+        Duration delay = (latency * slowdown) + extraDelay + link.Delay;
         if (InjectAndCount(draw.PerMille(MessageKey.IsSlow, options.SlowPerMille), FaultKind.Delay, link, envelope))
         {
             delay += draw.Around(MessageKey.SlowDelay, options.SlowMean);

@@ -73,10 +73,8 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
             return $"{this} is required, but the result was {measured.RoundedAgainst(Limit)}";
         }
 
-        return HasSamples(times)
-            ? null
-            : $"{this} is required, but "
-                + (Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover");
+        string missing = Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover";
+        return HasSamples(times) ? null : $"{this} is required, but {missing}";
     }
 
     /// <summary>Returns whether there are any samples for the measure.</summary>

@@ -135,15 +135,16 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     private ServerRequest? FirstPending()
     {
         IReadOnlyList<SimRequest> requests = world.Requests;
-        while (_firstPending < requests.Count
-            && (requests[_firstPending].IsOver || requests[_firstPending].Request is not ProposeRequest
-                || world.IsClone(requests[_firstPending].Server)))
+        while (_firstPending < requests.Count && !IsPendingCommand(requests[_firstPending]))
         {
             _firstPending++;
         }
 
         return _firstPending < requests.Count ? requests[_firstPending].Request : null;
     }
+
+    private bool IsPendingCommand(SimRequest sent) =>
+        !sent.IsOver && sent.Request is ProposeRequest && !world.IsClone(sent.Server);
 
     // Returns the last time at which a majority of the voters had heard from a leader.
     private Duration LastQuorumContact(in ServerObservation elected)

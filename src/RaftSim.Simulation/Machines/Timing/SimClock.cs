@@ -38,10 +38,11 @@ internal readonly record struct SimClock(long StartedAt, long Origin, int DriftP
             return Add(StartedAt, clockElapsed);
         }
 
-        long elapsed = clockElapsed is >= 0 and <= long.MaxValue / 16
-            ? (clockElapsed / (Million + DriftPpm) * Million)
-                + (clockElapsed % (Million + DriftPpm) * Million / (Million + DriftPpm))
-            : (long)Int128.Min((Int128)clockElapsed * Million / (Million + DriftPpm), long.MaxValue);
+        int rate = Million + DriftPpm;
+        bool fitsInt64 = clockElapsed is >= 0 and <= long.MaxValue / 16;
+        long elapsed = fitsInt64
+            ? (clockElapsed / rate * Million) + (clockElapsed % rate * Million / rate)
+            : (long)Int128.Min((Int128)clockElapsed * Million / rate, long.MaxValue);
         long simTime = Add(StartedAt, elapsed);
         while (At(simTime) < time)
         {

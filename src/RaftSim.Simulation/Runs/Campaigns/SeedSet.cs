@@ -32,7 +32,9 @@ public sealed class SeedSet
             at = _ranges.Count;
         }
 
-        if ((at > 0 && _ranges[at - 1].Last >= first) || (at < _ranges.Count && _ranges[at].First <= last))
+        bool overlapsPrevious = at > 0 && _ranges[at - 1].Last >= first;
+        bool overlapsNext = at < _ranges.Count && _ranges[at].First <= last;
+        if (overlapsPrevious || overlapsNext)
         {
             return false;
         }

@@ -179,7 +179,7 @@ public sealed class RunRecord
         }
 
         RecordedFault? fault = cause is { } decision ? Faults.LastOrNull(one => one.Decision == decision) : null;
-        if (fault?.TryAnnotate(Now) != false)
+        if (fault is null || fault.TryAnnotate(Now))
         {
             Add(new Annotation(Now, AnnotationKind.World, description) { Fault = fault });
         }

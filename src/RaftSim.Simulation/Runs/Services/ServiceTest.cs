@@ -129,9 +129,17 @@ public sealed class ServiceTest<TMachine>
     }
 
     // A state machine that is not deterministic may pass when its run is repeated.
-    private SimulationFailedException BuildFailure(SimScenario scenario, SimulationResult result, ServiceHistory history) =>
-        new Shrinker(scenario, Prepare).Shrink() is { } shrunk
-        && RunScenario(shrunk.Scenario) is ({ Violation: not null } minimal, var applied)
-            ? ServiceReport.Of(minimal, applied.Commands, shrunk)
-            : ServiceReport.Of(result, history.Commands, shrunk: null);
+    private SimulationFailedException BuildFailure(SimScenario scenario, SimulationResult result, ServiceHistory history)
+    {
+        if (new Shrinker(scenario, Prepare).Shrink() is { } shrunk)
+        {
+            (SimulationResult minimal, ServiceHistory applied) = RunScenario(shrunk.Scenario);
+            if (minimal.Violation is not null)
+            {
+                return ServiceReport.Of(minimal, applied.Commands, shrunk);
+            }
+        }
+
+        return ServiceReport.Of(result, history.Commands, shrunk: null);
+    }
 }

@@ -110,9 +110,10 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         foreach (ScenarioStep step in _best!.Scenario.Steps.Reverse())
         {
             SimScenario without = _best.Scenario with { Steps = [.. _best.Scenario.Steps.Where(other => other != step)] };
-            if (without.Steps.Count < _best.Scenario.Steps.Count && step.IsAction && !step.Has(VerbTraits.AddsServers)
-                && !(isExpectation && step.Has(VerbTraits.Repair))
-                && SimScenario.TryParse(without.ToString(), out _, out _))
+            bool isShorter = without.Steps.Count < _best.Scenario.Steps.Count;
+            bool isNeededRepair = isExpectation && step.Has(VerbTraits.Repair);
+            bool isRemovable = step.IsAction && !step.Has(VerbTraits.AddsServers) && !isNeededRepair;
+            if (isShorter && isRemovable && SimScenario.TryParse(without.ToString(), out _, out _))
             {
                 Try(without, isExpectation ? _best.Result.Violation!.Explanation : null);
             }
@@ -144,7 +145,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         int tries = 0;
         while (tries < SubsampleTries && Retained.Count(filter) > SubsampleMin)
         {
-            int divisor = 8 >> (tries++ * 3 / SubsampleTries);
+            int divisor = tries switch { < SubsampleTries / 3 => 8, < SubsampleTries * 2 / 3 => 4, _ => 2 };
+            tries++;
             Draw draw = Draw.Of(scenario.Seed, RandomStream.Shrinking).At(_runs);
             if (TryWithout(decision => filter(decision) && KeyOf(draw, decision).Below(Draw.OnlyValue, divisor) > 0))
             {
@@ -199,7 +201,8 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         Duration last = _best.Decisions.Select(entry => entry.At).DefaultIfEmpty(Duration.Zero).Max();
-        foreach (Duration margin in (Duration[])[Duration.Milliseconds(1), Duration.Seconds(1), Duration.Seconds(5), end / 2])
+        Duration[] margins = [Duration.Milliseconds(1), Duration.Seconds(1), Duration.Seconds(5), end / 2];
+        foreach (Duration margin in margins)
         {
             if (last + margin < end && Try(_best.Scenario.Truncate(last + margin)))
             {
@@ -242,23 +245,21 @@ public sealed class Shrinker(SimScenario scenario, Func<SimOptions, SimOptions>?
         }
 
         ShrunkRun run = Run(candidate);
-        if (!Fails(run) || explanation?.Equals(run.Result.Violation!.Explanation, StringComparison.Ordinal) == false)
+        bool hasOtherExplanation = explanation is not null
+            && !string.Equals(explanation, run.Result.Violation?.Explanation, StringComparison.Ordinal);
+        if (!Fails(run) || hasOtherExplanation)
         {
             return false;
         }
 
         // Decisions that had not taken effect by the time of the failure did not matter.
         Duration cutoff = run.Result.Violation!.Time + _slack;
+        SimScenario truncated = cutoff < candidate.Duration ? candidate.Truncate(cutoff) : candidate;
+        IReadOnlyList<Decision> effective = candidate.Only!.Contains(Decision.EveryRequest)
+            ? [.. run.FaultDecisions, Decision.EveryRequest]
+            : [.. run.Decisions.Select(entry => entry.Decision)];
         _last = run;
-        _best = run with
-        {
-            Scenario = (cutoff < candidate.Duration ? candidate.Truncate(cutoff) : candidate) with
-            {
-                Only = candidate.Only!.Contains(Decision.EveryRequest)
-                    ? [.. run.FaultDecisions, Decision.EveryRequest]
-                    : [.. run.Decisions.Select(entry => entry.Decision)],
-            },
-        };
+        _best = run with { Scenario = truncated with { Only = effective } };
         return true;
     }
 

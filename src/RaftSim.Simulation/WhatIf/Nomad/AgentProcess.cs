@@ -35,7 +35,8 @@ internal sealed class AgentProcess(int number, EventScheduler scheduler)
         {
             if (tick())
             {
-                Tick(first + (interval * (1 + ((scheduler.Now - first).Nanos / interval.Nanos))), interval, tick);
+                long missed = (scheduler.Now - first).Nanos / interval.Nanos;
+                Tick(first + (interval * (missed + 1)), interval, tick);
             }
         });
 }

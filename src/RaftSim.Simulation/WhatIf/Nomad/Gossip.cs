@@ -94,7 +94,9 @@ internal sealed class Gossip
     /// <summary>Broadcasts the leave intent, then the left status, and calls an action when that is sent.</summary>
     public void Leave(Action onSent)
     {
-        Announce(Members.AnnounceLeaving, () => Announce(() => Members.SetStatus(_process.Number, GossipStatus.Left), onSent));
+        Announce(Members.AnnounceLeaving, then: AnnounceLeft);
+
+        void AnnounceLeft() => Announce(() => Members.SetStatus(_process.Number, GossipStatus.Left), then: onSent);
 
         void Announce(Action publish, Action then)
         {
@@ -138,7 +140,8 @@ internal sealed class Gossip
             return;
         }
 
-        int transmitLimit = RetransmitMult * Members.Recent.Count().ToString(CultureInfo.InvariantCulture).Length;
+        int sizeDigits = Members.Recent.Count().ToString(CultureInfo.InvariantCulture).Length;
+        int transmitLimit = RetransmitMult * sizeDigits;
         int[] targets = Scheduler.Pick(Members.Others(GossipStatus.Failed), Fanout);
         foreach (Broadcast broadcast in _broadcasts.ToArray())
         {
@@ -187,12 +190,16 @@ internal sealed class Gossip
 
     // A failure reported by another server only makes the member suspect. That includes autopilot's forced leave of a failed
     // server.
-    private void Merge(GossipUpdate[] list) => Array.ForEach(list, update => Members.Handle(
-        update.Status is GossipStatus.Suspect or GossipStatus.Failed
-            || (update is { Status: GossipStatus.Left, IsLeaving: false }
-                && Members.Of(update.Subject)?.Status < GossipStatus.Failed)
-            ? update with { Status = GossipStatus.Suspect, From = _process.Number }
-            : update));
+    private void Merge(GossipUpdate[] list)
+    {
+        foreach (GossipUpdate update in list)
+        {
+            bool isForcedLeave = update is { Status: GossipStatus.Left, IsLeaving: false };
+            bool isSuspected = update.Status is GossipStatus.Suspect or GossipStatus.Failed
+                || (isForcedLeave && Members.Of(update.Subject)?.Status < GossipStatus.Failed);
+            Members.Handle(isSuspected ? update with { Status = GossipStatus.Suspect, From = _process.Number } : update);
+        }
+    }
 
     private sealed class Broadcast(GossipUpdate update)
     {

@@ -21,13 +21,12 @@ internal sealed class JoinList(ScenarioCluster cluster, int initialCount)
     /// <summary>
     /// The maximum number of <c>retry_join</c> servers that a new server finds down during a rolling replacement.
     /// </summary>
-    public int ReplaceableCount =>
-        Math.Min(
-            initialCount - 1, _items.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry >= 0));
+    public int ReplaceableCount => Math.Min(initialCount - 1, EntriesBeforeAuto.Count(static entry => entry >= 0));
 
     /// <summary>The number of unresponsive addresses that precede any auto-join entry.</summary>
-    public int UnresponsiveCount =>
-        _items.Select(Resolve).TakeWhile(static entry => entry != Auto).Count(static entry => entry == Unresponsive);
+    public int UnresponsiveCount => EntriesBeforeAuto.Count(static entry => entry == Unresponsive);
+
+    private IEnumerable<int?> EntriesBeforeAuto => _items.Select(Resolve).TakeWhile(static entry => entry != Auto);
 
     /// <summary>Returns the servers to try, in order.</summary>
     /// <param name="running">The servers that are up.</param>

@@ -67,8 +67,8 @@ internal sealed class MemberList
     {
         foreach (Member member in _members.OfType<Member>())
         {
-            member.IsReaped = member.Latest.Status >= GossipStatus.Failed && (member.IsReaped
-                || _process.Scheduler.Now - member.Since > _deadRetention);
+            bool isExpired = member.IsReaped || _process.Scheduler.Now - member.Since > _deadRetention;
+            member.IsReaped = member.Latest.Status >= GossipStatus.Failed && isExpired;
         }
     }
 
@@ -111,10 +111,13 @@ internal sealed class MemberList
     }
 
     // Only the server itself can revive its entry, with a higher incarnation, unless the failed entry was reaped.
-    private static bool IsNewer(Member? existing, GossipUpdate update) => update.Status == GossipStatus.Alive
-        ? existing is null or { IsReaped: true, Latest.Status: GossipStatus.Failed }
-            || update.Incarnation > existing.Latest.Incarnation
-        : existing is not null && update.Incarnation >= existing.Latest.Incarnation && update.Status > existing.Latest.Status;
+    private static bool IsNewer(Member? existing, GossipUpdate update) => existing switch
+    {
+        null => update.Status == GossipStatus.Alive,
+        { IsReaped: true, Latest.Status: GossipStatus.Failed } when update.Status == GossipStatus.Alive => true,
+        _ when update.Status == GossipStatus.Alive => update.Incarnation > existing.Latest.Incarnation,
+        _ => update.Incarnation >= existing.Latest.Incarnation && update.Status > existing.Latest.Status,
+    };
 
     private void Apply(Member? existing, GossipUpdate update)
     {
@@ -129,7 +132,7 @@ internal sealed class MemberList
             member.Suspicion = new(update.From, _process.Scheduler.Now, Recent.Count());
             StartSuspicionTimer(member);
         }
-        else if (update.Status != GossipStatus.Alive || existing?.Latest.Status is not <= GossipStatus.Suspect)
+        else if (update.Status != GossipStatus.Alive || existing is null || existing.Latest.Status >= GossipStatus.Failed)
         {
             _changed(update.Subject);
         }

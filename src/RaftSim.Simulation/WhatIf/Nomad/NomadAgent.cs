@@ -128,8 +128,9 @@ internal sealed class NomadAgent
         NomadLeadership? removing = _disk.Tip.RaftConfig.VoterCount > 1 ? Leadership : null;
         Process.After(_leaveTimeout, ended);
         removing?.Remove(server => server.Id == _disk.Id);
-        PollUntil(
-            () => removing is null or { HasEnded: true }, () => Gossip.Leave(() => Process.After(_leaveDelay, AwaitRemoval)));
+        PollUntil(() => removing is null or { HasEnded: true }, LeaveGossip);
+
+        void LeaveGossip() => Gossip.Leave(() => Process.After(_leaveDelay, AwaitRemoval));
 
         void AwaitRemoval() => PollUntil(() => wasLeader || !_disk.Tip.RaftConfig.Contains(_disk.Id), ended);
     }
@@ -175,8 +176,8 @@ internal sealed class NomadAgent
             if (_initial is { } initial && _disk.Term == initial.Term)
             {
                 _autopilot.Resume(initial);
-                EstablishLeadership(
-                    leadership, initial.NextRound + (NomadAutopilot.RoundInterval * Process.Scheduler.Below(RoundsPerReconcile)));
+                int rounds = Process.Scheduler.Below(RoundsPerReconcile);
+                EstablishLeadership(leadership, initial.NextRound + (NomadAutopilot.RoundInterval * rounds));
             }
             else
             {

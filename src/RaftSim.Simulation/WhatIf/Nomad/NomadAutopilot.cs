@@ -47,7 +47,8 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
     {
         _firstStateTime = initial.LeaderSince;
         _firstSeen = new(initial.FirstSeen);
-        Schedule(Now + new Duration((initial.NextRound - Now).Nanos % HealthInterval.Nanos), initial.NextRound);
+        Duration untilFirstCheck = new((initial.NextRound - Now).Nanos % HealthInterval.Nanos);
+        Schedule(Now + untilFirstCheck, initial.NextRound);
     }
 
     private void Schedule(Duration firstCheck, Duration firstRound)

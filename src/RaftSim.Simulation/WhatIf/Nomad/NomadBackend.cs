@@ -96,7 +96,7 @@ internal sealed class NomadBackend : SimBackend
             for (int server = 0; server < ServerCount; server++)
             {
                 if (Network.AgentOf(server) is { Leadership: { } leadership } agent
-                    && !(latest?.Leadership!.Tip.Term > leadership.Tip.Term))
+                    && (latest is null || leadership.Tip.Term >= latest.Leadership!.Tip.Term))
                 {
                     latest = agent;
                 }
@@ -110,8 +110,8 @@ internal sealed class NomadBackend : SimBackend
     public SimulationResult Run()
     {
         // The write rate determines when a dead server falls MaxTrailingLogs behind. If unspecified, it must vary between runs.
-        if ((Scenario.RequestGap ?? _writeIntervalMin
-            + _scheduler.Below(_writeIntervalMax - _writeIntervalMin)) is { Nanos: > 0 } interval)
+        Duration interval = Scenario.RequestGap ?? (_writeIntervalMin + _scheduler.Below(_writeIntervalMax - _writeIntervalMin));
+        if (interval > Duration.Zero)
         {
             WriteEvery(interval);
         }
@@ -271,9 +271,13 @@ internal sealed class NomadBackend : SimBackend
         (LeaderAgent ?? Running.FirstOrDefault())?.Gossip.Members.Of(server)?.Status;
 
     // Clients call any server, and a follower forwards only to a leader that gossip lists as alive.
-    private bool IsForwardedTo(int leader) => Running
-        .Where(one => one.Process.Number != leader && !one.IsTerminating && Network.Reaches(one.Process.Number, leader))
-        .Min(one => one.Gossip.Members.Of(leader)?.Status) is not >= GossipStatus.Failed;
+    private bool IsForwardedTo(int leader)
+    {
+        GossipStatus? bestStatus = Running
+            .Where(one => one.Process.Number != leader && !one.IsTerminating && Network.Reaches(one.Process.Number, leader))
+            .Min(one => one.Gossip.Members.Of(leader)?.Status);
+        return bestStatus is null or GossipStatus.Alive or GossipStatus.Suspect;
+    }
 
     // Without a leader, a server holds a request until the RPC hold timeout.
     private void Forward(int server, ServerRequest request, Duration until)

@@ -27,7 +27,9 @@ internal sealed class NomadElections(
     public bool IsLeader => _leader == process.Number;
 
     /// <summary>The stats that the server reports to autopilot.</summary>
-    public ServerStats Stats => new(IsLeader ? Duration.Zero : Now - _lastContact ?? new(-1), disk.Tip.Term, disk.Tip.Index);
+    public ServerStats Stats => new(IsLeader ? Duration.Zero : SinceLastContact, disk.Tip.Term, disk.Tip.Index);
+
+    private Duration SinceLastContact => _lastContact is { } at ? Now - at : new Duration(-1);
 
     private Duration Now => process.Scheduler.Now;
 
@@ -142,7 +144,13 @@ internal sealed class NomadElections(
 
         CountVote(term, request.Tip.RaftConfig.IsVoter(disk.Id));
 
-        void InRound(Action action) => (round == _round ? action : null)?.Invoke();
+        void InRound(Action action)
+        {
+            if (round == _round)
+            {
+                action();
+            }
+        }
 
         void CountVote(Term peerTerm, bool isGranted)
         {
@@ -150,9 +158,13 @@ internal sealed class NomadElections(
             {
                 BecomeFollower(peerTerm);
             }
-            else if (isGranted && ++votes == request.Tip.RaftConfig.Quorum)
+            else if (isGranted)
             {
-                OnElectionWon(request);
+                votes++;
+                if (votes == request.Tip.RaftConfig.Quorum)
+                {
+                    OnElectionWon(request);
+                }
             }
         }
     }

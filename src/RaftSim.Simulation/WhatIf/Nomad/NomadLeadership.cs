@@ -101,10 +101,11 @@ internal sealed class NomadLeadership(
         BeginChange();
     }
 
+    private bool CanBeginChange => !HasEnded && Commit >= _firstIndex && Commit >= Tip.ConfigIndex;
+
     private void BeginChange()
     {
-        while (!HasEnded && Commit >= _firstIndex && Commit >= Tip.ConfigIndex
-            && _changes.TryDequeue(out Func<Configuration, ConfiguredServer[]>? change))
+        while (CanBeginChange && _changes.TryDequeue(out Func<Configuration, ConfiguredServer[]>? change))
         {
             Configuration config = new(change(Tip.RaftConfig));
             if (config.VoterCount > 0 && !config.Servers.SequenceEqual(Tip.RaftConfig.Servers))
@@ -185,8 +186,8 @@ internal sealed class NomadLeadership(
         }
 
         Duration now = process.Scheduler.Now;
-        Duration remaining =
-            new Duration(QuorumValue(static replication => replication.LastContact.Nanos, now.Nanos)) + timeouts.Lease - now;
+        Duration quorumContact = new(QuorumValue(static replication => replication.LastContact.Nanos, now.Nanos));
+        Duration remaining = quorumContact + timeouts.Lease - now;
         if (remaining < Duration.Zero)
         {
             elections.BecomeFollower(disk.Term);

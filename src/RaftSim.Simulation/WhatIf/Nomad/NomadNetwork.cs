@@ -125,7 +125,14 @@ internal sealed class NomadNetwork(int servers)
             else if (!agent.Process.IsPaused)
             {
                 Action reply = serve(agent);
-                from.After(Latency < Remaining ? Latency : Remaining, Latency < Remaining ? reply : failed ?? (static () => { }));
+                if (Latency < Remaining)
+                {
+                    from.After(Latency, reply);
+                }
+                else
+                {
+                    from.After(Remaining, failed ?? (static () => { }));
+                }
             }
             else if (agent.Process.PausedUntil < _deadline)
             {

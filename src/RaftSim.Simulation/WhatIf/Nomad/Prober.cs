@@ -26,8 +26,8 @@ internal sealed class Prober(AgentProcess process, MemberList members, NomadNetw
     public void Begin(Duration first, bool isMidRound)
     {
         int[] others = [.. members.Others(GossipStatus.Suspect)];
-        _round =
-            new(process.Scheduler.Pick(others, isMidRound && others.Length > 0 ? process.Scheduler.Below(others.Length) : 0));
+        int remaining = isMidRound && others.Length > 0 ? process.Scheduler.Below(others.Length) : 0;
+        _round = new(process.Scheduler.Pick(others, remaining));
         process.Tick(first, Interval, () =>
         {
             _isDue = true;
@@ -87,11 +87,7 @@ internal sealed class Prober(AgentProcess process, MemberList members, NomadNetw
             relays =
                 isDone ? [] : process.Scheduler.Pick(members.Others(GossipStatus.Alive).Except([target.Subject]), IndirectProbes);
             missedNacks = relays.Length;
-            Array.ForEach(relays, relay => network.Send(self, relay, agent =>
-            {
-                Ping(relay, null, () => network.Send(relay, self, _ => Finish(-1)));
-                agent.Process.After(_directTimeout, () => network.Send(relay, self, _ => missedNacks--));
-            }));
+            Array.ForEach(relays, PingThrough);
             Ping(self, null, () => Finish(-1));
         });
         process.After(Interval * (members.HealthScore + 1), () =>
@@ -101,6 +97,15 @@ internal sealed class Prober(AgentProcess process, MemberList members, NomadNetw
                 members.Handle(suspicion);
                 Finish(relays.Length > 0 ? missedNacks : 1);
             }
+        });
+
+        void PingThrough(int relay) => network.Send(self, relay, agent =>
+        {
+            Ping(relay, null, SendAck);
+            agent.Process.After(_directTimeout, SendNack);
+
+            void SendAck() => network.Send(relay, self, _ => Finish(-1));
+            void SendNack() => network.Send(relay, self, _ => missedNacks--);
         });
 
         void Ping(int from, GossipUpdate? update, Action acked) => network.Send(from, target.Subject, agent =>

@@ -21,9 +21,9 @@ internal sealed class Suspicion(int reporter, Duration since, int members)
     private readonly Duration _minTimeout = Duration.Seconds(30) * MilliLog10(Math.Max(10, members)) / 1000;
 
     /// <summary>When the server counts as failed.</summary>
-    public Duration Deadline => since + _minTimeout + (_expectedConfirmations == 0
-        ? Duration.Zero
-        : _minTimeout * (MaxTimeoutMultiplier - 1) * PerMilleLeft[_reporters.Count - 1] / 1000);
+    public Duration Deadline => since + _minTimeout + (_expectedConfirmations == 0 ? Duration.Zero : ExtraTimeout);
+
+    private Duration ExtraTimeout => _minTimeout * (MaxTimeoutMultiplier - 1) * PerMilleLeft[_reporters.Count - 1] / 1000;
 
     // 1 - ln(confirmations + 1) / ln(5).
     private static ReadOnlySpan<int> PerMilleLeft => [1000, 569, 317, 139, 0];

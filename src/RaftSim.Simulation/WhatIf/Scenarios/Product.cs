@@ -29,7 +29,10 @@ internal static class Products
     public static string Title(this Product product) => _titles[(int)product];
 
     /// <summary>Finds a product by keyword or display name, ignoring case; null for an unknown name.</summary>
-    public static Product? Find(string text) =>
-        Array.FindIndex(_keywords, word => string.Equals(word, text.Replace(' ', '-'), StringComparison.OrdinalIgnoreCase))
-            is >= 0 and int index ? (Product)index : null;
+    public static Product? Find(string text)
+    {
+        string keyword = text.Replace(' ', '-');
+        int index = Array.FindIndex(_keywords, word => string.Equals(word, keyword, StringComparison.OrdinalIgnoreCase));
+        return index >= 0 ? (Product)index : null;
+    }
 }

@@ -45,7 +45,12 @@ internal static class ScenarioAddition
         }
 
         cluster = cluster with { Added = cluster.Added + count };
-        for (int server = first; added != new ScenarioServer() && server < first + count; server++)
+        if (added == new ScenarioServer())
+        {
+            return null;
+        }
+
+        for (int server = first; server < first + count; server++)
         {
             string name = cluster.JoiningServer(server, initialCount).Name;
             cluster = cluster.With(server, _ => added with { Name = name });

@@ -45,8 +45,7 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
                 return Define(backend => backend.Leader is null ? "there is no leader" : null);
             case [ServerResolver.Leader, string word]:
                 return resolver.TryFind(word, out Func<SimBackend, int> find)
-                    ?? Define(
-                        backend => backend.Leader == find(backend) ? null : DescribeLeader(backend) ?? "no server is the leader");
+                    ?? Define(backend => DescribeOtherLeader(backend, find));
             case ["no-leader"]:
                 return Define(DescribeLeader);
             case ["healthy"]:
@@ -72,8 +71,8 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
             case ["vote" or "no-vote" or "removed", _, ..]:
                 return ReadSuffrage(words);
             default:
-                return new($"the conditions are: {string.Join("; ", _usages)}",
-                    words.Length > 0 && !_names.Contains(words[0], StringComparer.Ordinal) ? words[0] : last, _names);
+                bool isUnknown = words.Length > 0 && !_names.Contains(words[0], StringComparer.Ordinal);
+                return new($"the conditions are: {string.Join("; ", _usages)}", isUnknown ? words[0] : last, _names);
         }
     }
 
@@ -82,10 +81,9 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
         {
             int[] mismatches = [.. find(backend).Where(server => !HasSuffrage(words[0], config, backend.IdOf(server)))];
             string actual = words[0] switch { "vote" => "no vote", "no-vote" => "a vote", _ => "not been removed" };
-            return mismatches.Length == 0
-                ? null
-                : $"{ReportText.Join([.. mismatches.Select(backend.NameOf)])} "
-                    + $"{(mismatches.Length > 1 ? "have" : "has")} {actual}";
+            string names = ReportText.Join([.. mismatches.Select(backend.NameOf)]);
+            string verb = mismatches.Length > 1 ? "have" : "has";
+            return mismatches.Length == 0 ? null : $"{names} {verb} {actual}";
         });
 
     private static bool HasSuffrage(string word, Configuration config, ServerId server) => word switch
@@ -103,6 +101,9 @@ internal sealed class ScenarioCondition(ServerResolver resolver)
 
     private static string? DescribeLeader(SimBackend backend) =>
         backend.Leader is int leader ? $"{backend.NameOf(leader)} is the leader" : null;
+
+    private static string? DescribeOtherLeader(SimBackend backend, Func<SimBackend, int> find) =>
+        backend.Leader == find(backend) ? null : (DescribeLeader(backend) ?? "no server is the leader");
 
     private LineError? ByState(Func<SimBackend, AutopilotState, string?> unmetReason) =>
         Define(backend => (backend.Leader, backend.Health) switch

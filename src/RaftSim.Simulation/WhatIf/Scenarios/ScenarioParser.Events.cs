@@ -127,7 +127,7 @@ internal sealed partial class ScenarioParser
             return new($"'{value}' already means something else: choose another name", value);
         }
 
-        string[] names = words[(hasValue ? 2 : 1)..];
+        string[] names = hasValue ? words[2..] : words[1..];
         bool appliesToAll = names.Length == 0;
         if (appliesToAll)
         {
@@ -160,7 +160,8 @@ internal sealed partial class ScenarioParser
         }
 
         // These states are reached after the cluster has formed, and the clock starts later.
-        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || (!hasValue && words[0] is not "replica") };
+        bool describesState = words[0] is "down" or "just-died" or "waiting" or "leads";
+        Scenario = Scenario with { StartsSettled = Scenario.StartsSettled || describesState };
         return null;
 
         ScenarioServer Change(ScenarioServer server) => words[0] switch

@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Scenarios;
@@ -52,9 +53,9 @@ internal sealed partial class ScenarioVerb
     // leader.
     private static void RemoveDead(SimBackend backend)
     {
-        Queue<int> dead =
-            new(Enumerable.Range(0, backend.ServerCount).Where(server => backend.IsPresent(server) && !backend.IsUp(server)
-            && (backend.RaftConfig ?? throw Failure("there is no leader")).Contains(backend.IdOf(server))));
+        Configuration Members() => backend.RaftConfig ?? throw Failure("there is no leader");
+        Queue<int> dead = new(Enumerable.Range(0, backend.ServerCount)
+            .Where(server => backend.IsPresent(server) && !backend.IsUp(server) && Members().Contains(backend.IdOf(server))));
         if (dead.Count == 0)
         {
             return;
@@ -65,9 +66,8 @@ internal sealed partial class ScenarioVerb
         backend.ReportAction("the operator removes {who}", [.. dead]);
         backend.Script.AddPoll(() =>
         {
-            bool isReady = backend.IsConfigCommitted
-                && (target is not int last || backend.RaftConfig?.Contains(backend.IdOf(last)) == false);
-            if (backend.Leader is int leader && isReady)
+            bool isPreviousGone = target is not int last || backend.RaftConfig?.Contains(backend.IdOf(last)) == false;
+            if (backend.Leader is int leader && backend.IsConfigCommitted && isPreviousGone)
             {
                 target = dead.Dequeue();
                 backend.ForceLeave(target.Value);
@@ -79,18 +79,21 @@ internal sealed partial class ScenarioVerb
     }
 
     private LineError? FlapLink(string one, string other, string every, string time) =>
-        WithTime(every, gap => WithTime(time, span => ForLink(one, other, (backend, from, to) =>
+        WithTime(every, gap => WithTime(time, span => FlapLink(one, other, gap, span)));
+
+    private LineError? FlapLink(string one, string other, Duration gap, Duration span) =>
+        ForLink(one, other, (backend, from, to) =>
         {
             backend.ReportAction(
                 $"the link between {backend.NameOf(from)} and {backend.NameOf(to)} fails and recovers every {gap} for {span}");
             backend.Script.Flap(from, to, gap, span);
-        })));
+        });
 
     private LineError? Configure()
     {
         bool hasServer = !words[1].Contains('=', StringComparison.Ordinal);
         AutopilotConfig config = cluster.Config;
-        string[] changes = words[(hasServer ? 2 : 1)..];
+        string[] changes = hasServer ? words[2..] : words[1..];
         foreach (string setting in changes)
         {
             if (ScenarioSettings.TryRead(setting, ref config) is { } error)
@@ -128,9 +131,9 @@ internal sealed partial class ScenarioVerb
         }
 
         string version = hasTime ? words[^2] : words[^1];
+        string[] names = hasTime ? words[1..^2] : words[1..^1];
         return UpgradeVersion.Parse(version).IsValid
-            ? ForAll(
-                words.AsSpan(1..(hasTime ? ^2 : ^1)), (backend, servers) => backend.Script.UpgradeInPlace(servers, version, down))
+            ? ForAll(names, (backend, servers) => backend.Script.UpgradeInPlace(servers, version, down))
             : new($"'{version}' must be a version, such as 1.9.0", version);
     }
 
@@ -151,9 +154,11 @@ internal sealed partial class ScenarioVerb
         }
 
         return words.Length == within + 2
-            ? WithTime(
-                words[^1], span => Bind(backend => backend.Script.ExpectWithin(span, () => condition.UnmetReason(backend), text)))
+            ? WithTime(words[^1], BindWithin)
             : new("within must be followed by a time, such as 30s", words[^1]);
+
+        LineError? BindWithin(Duration span) =>
+            Bind(backend => backend.Script.ExpectWithin(span, () => condition.UnmetReason(backend), text));
     }
 
     private static void Require(SimBackend backend, ScenarioCondition condition, string text)

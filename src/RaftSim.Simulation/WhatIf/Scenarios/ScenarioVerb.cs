@@ -31,8 +31,7 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
     public LineError? TryRead() => words switch
     {
         _ when !VerbTable.Names.Contains(words[0]) => UsageError(),
-        ["crash", _, _, ..] when !resolver.CanResolve(words[^1]) && words is not ([.., "any", _] or [.., "any", _, "voters"]) =>
-            Crash(words[^1]),
+        ["crash", _, _, ..] when !EndsWithServers() => Crash(words[^1]),
         ["crash", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Crash(server, SimDiskCrash.Any)),
         ["kill", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Kill(server)),
         ["stop", _, ..] => ForEach(words.AsSpan(1), (backend, server) => backend.Shutdown(server)),
@@ -138,6 +137,8 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
     private LineError? ForEach(ReadOnlySpan<string> names, Action<SimBackend, int> action) =>
         ForAll(names, (backend, servers) => Array.ForEach(servers, server => action(backend, server)));
 
+    private bool EndsWithServers() => resolver.CanResolve(words[^1]) || words is [.., "any", _] or [.., "any", _, "voters"];
+
     private LineError? Crash(string loss)
     {
         foreach (SimDiskCrash crash in Enum.GetValues<SimDiskCrash>())
@@ -218,7 +219,8 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
         }
 
         Func<SimBackend, int[]> rest = _ => [];
-        return (others.Length > 0 ? resolver.TryFindAll(others, out rest) : null) ?? ForAll(side, (backend, servers) =>
+        LineError? error = others.Length > 0 ? resolver.TryFindAll(others, out rest) : null;
+        return error ?? ForAll(side, (backend, servers) =>
         {
             if (bar >= 0 && servers.Length + rest(backend).Length != backend.ServerCount)
             {
@@ -246,18 +248,24 @@ internal sealed partial class ScenarioVerb(string[] words, ServerResolver resolv
         }
 
         Func<SimBackend, int[]> far = backend => [.. Enumerable.Range(0, backend.ServerCount)];
-        return (bar < 0 ? null : resolver.TryFindAll(words.AsSpan((bar + 1)..^1), out far))
-            ?? ForAll(words.AsSpan(1..(bar < 0 ? words.Length - 1 : bar)), (backend, near) =>
+        bool hasFarSide = bar >= 0;
+        string[] nearSide = hasFarSide ? words[1..bar] : words[1..^1];
+        LineError? error = hasFarSide ? resolver.TryFindAll(words.AsSpan((bar + 1)..^1), out far) : null;
+        return error ?? ForAll(nearSide, (backend, near) =>
+        {
+            bool includesNear = hasFarSide || IsAll(backend, near);
+            int[] others = [.. far(backend).Where(server => includesNear || !near.Contains(server))];
+            string from = hasFarSide ? ReportText.Join([.. others.Select(backend.NameOf)]) : "the others";
+            backend.ReportAction(
+                span > Duration.Zero ? $"{{who}} is {span} away from {from}" : $"{{who}} is near {from} again", near);
+            foreach (int one in near)
             {
-                int[] others = [.. far(backend).Where(server => bar > 0 || !near.Contains(server) || IsAll(backend, near))];
-                string from = bar < 0 ? "the others" : ReportText.Join([.. others.Select(backend.NameOf)]);
-                backend.ReportAction(
-                    span > Duration.Zero ? $"{{who}} is {span} away from {from}" : $"{{who}} is near {from} again", near);
-                foreach (int one in near)
+                foreach (int other in others.Where(server => server != one))
                 {
-                    Array.ForEach(Array.FindAll(others, other => other != one), other => backend.Delay(one, other, span));
+                    backend.Delay(one, other, span);
                 }
-            });
+            }
+        });
     }
 
     private static bool IsAll(SimBackend backend, int[] servers) =>

@@ -129,7 +129,8 @@ internal sealed class Script(SimBackend backend)
         AddPoll(() =>
         {
             string? reason = unmetReason();
-            if (reason is not null && (backend.Now >= end || backend.SinceStart + PollInterval > _duration))
+            bool isLastPoll = backend.Now >= end || backend.SinceStart + PollInterval > _duration;
+            if (reason is not null && isLastPoll)
             {
                 throw ScenarioVerb.Failure($"{text}: but {reason}");
             }
@@ -169,11 +170,12 @@ internal sealed class Script(SimBackend backend)
         for (int server = 0; server < backend.ServerCount - cluster.Added; server++)
         {
             bool isVoter = config.IsVoter(backend.IdOf(server));
+            bool isSuffrageDescribed = cluster.ListsNonVoters && !cluster.At(server).IsReplica;
             if (!config.Contains(backend.IdOf(server)))
             {
                 yield return $"{backend.NameOf(server)} is no member";
             }
-            else if (cluster.ListsNonVoters && !cluster.At(server).IsReplica && isVoter != cluster.At(server).IsVoter)
+            else if (isSuffrageDescribed && isVoter != cluster.At(server).IsVoter)
             {
                 yield return $"{backend.NameOf(server)} has {(isVoter ? "a" : "no")} vote";
             }
@@ -234,7 +236,8 @@ internal sealed class Script(SimBackend backend)
         AddPoll(() =>
         {
             hasBegun |= backend.Leader is not null;
-            since = hasBegun && forbidden.UnmetReason(backend) is null ? since ?? backend.Now : null;
+            bool holds = hasBegun && forbidden.UnmetReason(backend) is null;
+            since = holds ? (since ?? backend.Now) : null;
             if (since is { } begin && backend.Now - begin >= forbidden.MaxDuration)
             {
                 throw ScenarioVerb.Failure($"{forbidden.Line}: but it was true at {(begin - StartedAt).Rounded()}"

@@ -57,9 +57,10 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
         if (word is New)
         {
             find = backend =>
-                Enumerable.Range(initialCount, cluster.Added).LastOrDefault(backend.IsPresent, -1) is >= 0 and int last
-                ? last
-                : throw ScenarioVerb.Failure("no server was added yet");
+            {
+                int last = Enumerable.Range(initialCount, cluster.Added).LastOrDefault(backend.IsPresent, -1);
+                return last >= 0 ? last : throw ScenarioVerb.Failure("no server was added yet");
+            };
             return cluster.Added > 0 ? null : new("no line adds a server, such as: at 10s add 1", word);
         }
 
@@ -79,8 +80,14 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
             string word = words[i];
             if (word is Any)
             {
-                bool isNumber = int.TryParse(
-                    i + 1 < words.Length ? words[++i] : "", NumberStyles.None, CultureInfo.InvariantCulture, out int number);
+                string count = "";
+                if (i + 1 < words.Length)
+                {
+                    i++;
+                    count = words[i];
+                }
+
+                bool isNumber = int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out int number);
                 if (!isNumber || number < 1 || number > _count)
                 {
                     return new($"the number after 'any' must be from 1 to {_count}", words[i]);
@@ -100,9 +107,7 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
             }
             else if (word is AnyZone)
             {
-                parts.Add(backend => backend.Script.PickRunning(1, _ => true) is [int one]
-                    ? [.. Enumerable.Range(0, _count).Where(server => IsIn(server, cluster.ZoneOf(one, initialCount)))]
-                    : []);
+                parts.Add(PickZone);
             }
             else if (word is All)
             {
@@ -110,7 +115,7 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
             }
             else if (ZoneOf(word) is { } zone)
             {
-                int[] servers = [.. Enumerable.Range(0, _count).Where(server => IsIn(server, zone))];
+                int[] servers = ServersIn(zone);
                 parts.Add(backend => [.. servers.Where(backend.IsPresent)]);
             }
             else if (TryFind(word, out Func<SimBackend, int> one) is { } error)
@@ -134,6 +139,11 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
 
     private string? ZoneOf(string word) =>
         Zones.FirstOrDefault(zone => string.Equals(zone, word, StringComparison.OrdinalIgnoreCase));
+
+    private int[] PickZone(SimBackend backend) =>
+        backend.Script.PickRunning(1, _ => true) is [int one] ? ServersIn(cluster.ZoneOf(one, initialCount)) : [];
+
+    private int[] ServersIn(string zone) => [.. Enumerable.Range(0, _count).Where(server => IsIn(server, zone))];
 
     private bool IsIn(int server, string zone) =>
         string.Equals(cluster.ZoneOf(server, initialCount), zone, StringComparison.Ordinal);
@@ -163,9 +173,9 @@ internal sealed class ServerResolver(ScenarioCluster cluster, int initialCount)
         }
 
         string zones = string.Join(", ", Zones);
+        string zoneHint = zones.Length > 0 ? $", or a zone: {zones}" : "";
         return isNumber
             ? new($"there is no {word}: servers are s0 to s{_count - 1}", word)
-            : new($"'{word}' is not a server: use leader, or s0, s1 and so on{(zones.Length > 0 ? $", or a zone: {zones}" : "")}",
-                word, Choices);
+            : new($"'{word}' is not a server: use leader, or s0, s1 and so on{zoneHint}", word, Choices);
     }
 }

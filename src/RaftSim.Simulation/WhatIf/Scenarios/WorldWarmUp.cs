@@ -61,7 +61,8 @@ internal sealed class WorldWarmUp(WorldBackend backend)
 
         AssignAllPeers();
         ulong round = (ulong)Options.AutopilotReconcileInterval.Nanos;
-        _world.RunFor(new((long)Math.BigMul(unchecked(_world.Seed * GoldenStep), round, out _)));
+        ulong phase = Math.BigMul(unchecked(_world.Seed * GoldenStep), round, out _);
+        _world.RunFor(new Duration((long)phase));
 
         // Backdate autopilot's state, because a newly started autopilot promotes servers without waiting for stabilization.
         Duration age = ClampAge(_cluster.Config.ServerStabilizationTime) + backend.HealthInterval;
@@ -137,9 +138,10 @@ internal sealed class WorldWarmUp(WorldBackend backend)
             return;
         }
 
-        int best = InitialServers.Where(server => _world.IsUp(server) && !_cluster.At(server).IsDown
-                && _world.Status(leader).Configuration.IsVoter(_world.Status(server).Self))
-            .Prepend(leader).MaxBy(server => _cluster.At(server).LeaderPriority);
+        Configuration config = _world.Status(leader).Configuration;
+        IEnumerable<int> candidates = InitialServers.Where(
+            server => _world.IsUp(server) && !_cluster.At(server).IsDown && config.IsVoter(_world.Status(server).Self));
+        int best = candidates.Prepend(leader).MaxBy(server => _cluster.At(server).LeaderPriority);
         if (best != leader)
         {
             MoveLeadership(best);
@@ -171,13 +173,14 @@ internal sealed class WorldWarmUp(WorldBackend backend)
     {
         Duration window = Options.AutopilotReconcileInterval + Options.FailureTimeout + (backend.HealthInterval * 2);
         Duration end = backend.Now + WaitTimeout + (window * 30);
-        (int? Leader, Configuration? Votes) last;
+        bool hasChanged;
         do
         {
-            last = (backend.Leader, backend.RaftConfig);
+            int? leader = backend.Leader;
+            Configuration? config = backend.RaftConfig;
+            hasChanged = _world.RunUntil(() => backend.Leader != leader || !ReferenceEquals(backend.RaftConfig, config), window);
         }
-        while (_world.RunUntil(() => backend.Leader != last.Leader || !ReferenceEquals(backend.RaftConfig, last.Votes), window)
-            && backend.Now < end);
+        while (hasChanged && backend.Now < end);
     }
 
     // Rewrites the timestamps in the leader's autopilot state.

@@ -50,10 +50,12 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
         GradeLevel.MayBeLost => $"May be lost. In the worst run, {LossReason}.",
         GradeLevel.Weakened => $"Survives weakened{(Outage.Length > 0 ? ", and" : "")}{Outage}: {Losses}.{LowPoint}",
         _ when Outage.Length == 0 && LowPoint.Length > 0 => $"Recovers fully.{LowPoint}",
-        _ => (Outage.Length > 0 ? $"Survives{Outage}" : "Unharmed")
-            + (After.Tolerance == 0 ? ", but still without failure tolerance." : $", with failure tolerance {After.Tolerance}.")
-            + LowPoint,
+        _ when Outage.Length == 0 => $"Unharmed, {FinalTolerance}.",
+        _ => $"Survives{Outage}, {FinalTolerance}.{LowPoint}",
     };
+
+    private string FinalTolerance =>
+        After.Tolerance == 0 ? "but still without failure tolerance" : $"with failure tolerance {After.Tolerance}";
 
     private string LossReason => runs.Last(static run => !run.Survives) switch
     {
@@ -66,11 +68,18 @@ internal sealed class Grade(IReadOnlyList<RunStory> runs)
     };
 
     // The run that the verdict shows as the worst is the last one; another is named by its seed.
-    private string LowPoint => runs.Reverse().MinBy(static run => (run.Lowest.Tolerance, run.Lowest.Voters)) is { } low
-        && (low.Lowest.Tolerance < After.Tolerance || low.Lowest.Voters < After.Voters)
-            ? Invariant($" At the lowest point{(low.Lowest == runs[^1].Lowest ? "" : Invariant($" (seed {low.Seed})"))}: ")
-                + Invariant($"{Voters(low.Lowest.Voters, "working ")}, failure tolerance {low.Lowest.Tolerance}.")
-            : "";
+    private string LowPoint
+    {
+        get
+        {
+            RunStory low = runs.Reverse().MinBy(static run => (run.Lowest.Tolerance, run.Lowest.Voters))!;
+            (int voters, int tolerance) = low.Lowest;
+            string seed = low.Lowest == runs[^1].Lowest ? "" : Invariant($" (seed {low.Seed})");
+            return tolerance < After.Tolerance || voters < After.Voters
+                ? Invariant($" At the lowest point{seed}: {Voters(voters, "working ")}, failure tolerance {tolerance}.")
+                : "";
+        }
+    }
 
     private RunStory Weakest => runs.MinBy(static run => (!run.IsDegraded, run.After.Tolerance, run.After.Voters))!;
 

@@ -50,14 +50,15 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
                 CheckFailure(member);
             }
 
-            CheckUndetectedFault(member, state is not null && member.IsHealthy == true ? fault : ServerFault.None);
+            bool looksHealthy = state is not null && member.IsHealthy == true;
+            CheckUndetectedFault(member, looksHealthy ? fault : ServerFault.None);
         }
 
         // Before its first check, a leader reports the cluster as unhealthy.
         StoryHealth health = state is { Healthy: true } ? StoryHealth.Healthy : StoryHealth.Unhealthy;
         HealthSample sample =
             new(backend.SinceStart, leader is null ? StoryHealth.NoLeader : health, state?.FailureTolerance ?? 0);
-        if (_samples.Count == 0 || (_samples[^1].Health, _samples[^1].Tolerance) != (sample.Health, sample.Tolerance))
+        if (_samples.Count == 0 || _samples[^1].Health != sample.Health || _samples[^1].Tolerance != sample.Tolerance)
         {
             _samples.Add(sample);
         }
@@ -176,6 +177,9 @@ internal sealed class HealthTracker(SimBackend backend, ReportEventLog log, Memb
             log.Add(ReportEventKind.NoQuorumMargin, "one more failure would stop the cluster");
         }
 
-        _hasNoMargin = margin == 0 || (margin < 0 && _hasNoMargin);
+        if (margin >= 0)
+        {
+            _hasNoMargin = margin == 0;
+        }
     }
 }

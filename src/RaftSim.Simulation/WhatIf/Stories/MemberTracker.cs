@@ -68,9 +68,7 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
         int server when backend.IsWiped(server, member.Entry) => ServerFault.Wiped,
         int server when !backend.IsUp(server) => ServerFault.Down,
         int server when backend.IsPaused(server) => ServerFault.Paused,
-        int server when leader is int other && other != server
-            && !(backend.Reaches(server, other) && backend.Reaches(other, server))
-            => ServerFault.CutOff,
+        int server when leader is int other && other != server && !AreConnected(server, other) => ServerFault.CutOff,
         int server => backend.DiskFaultOf(server),
     };
 
@@ -129,6 +127,7 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
     public void OnEvent(in ServerEvent raised)
     {
         (EventAction action, EventPhase phase, ReasonCode reason) = raised.Code;
+        bool isRefusal = phase is EventPhase.Refused or EventPhase.Dropped && reason != ReasonCode.NotShown;
         if (phase == EventPhase.Issued)
         {
             _issued.Add((raised.Subject, action));
@@ -137,8 +136,7 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
         {
             _issued.Remove((raised.Subject, action));
         }
-        else if (log.IsRecording && reason != ReasonCode.NotShown && phase is EventPhase.Refused or EventPhase.Dropped
-            && _refused.Add((raised.Subject, action, reason)))
+        else if (log.IsRecording && isRefusal && _refused.Add((raised.Subject, action, reason)))
         {
             int server = backend.NumberOf(raised.Subject) ?? -1;
             string message = AutopilotRewording.OfRefusal(raised.Text, server);
@@ -201,6 +199,8 @@ internal sealed class MemberTracker(SimBackend backend, ReportEventLog log)
     // throughout.
     private static bool IsSame(in ConfiguredServer before, in ConfiguredServer now) =>
         before.Disk == now.Disk && (before.AddedAt == now.AddedAt || before.Address != now.Address);
+
+    private bool AreConnected(int one, int other) => backend.Reaches(one, other) && backend.Reaches(other, one);
 
     private void Update(TrackedMember member, ConfiguredServer entry)
     {

@@ -62,12 +62,13 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
     public void Poll(int? leader)
     {
         bool canCommit = leader is int one && !backend.IsPaused(one) && members.QuorumMargin(one) >= 0;
+        bool hasResumed = backend.Committed > _committed || (canCommit && !_awaitsCommit);
         if (leader is null)
         {
             _hadNoLeader = true;
             _awaitsCommit = true;
         }
-        else if ((backend.Committed > _committed || (canCommit && !_awaitsCommit)) && _since is { } since)
+        else if (hasResumed && _since is { } since)
         {
             if (IsOutage)
             {
@@ -79,7 +80,11 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
             _awaitsCommit = false;
         }
 
-        _since ??= canCommit ? null : backend.SinceStart;
+        if (!canCommit)
+        {
+            _since ??= backend.SinceStart;
+        }
+
         _committed = backend.Committed;
     }
 
@@ -130,7 +135,8 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
 
         // This ends the trace before the first probe.
         backend.RunFor(Duration.Zero);
-        for (int commits = 0, probe = 0; commits < CommitsToSurvive; probe++)
+        int commits = 0;
+        for (int probe = 0; commits < CommitsToSurvive; probe++)
         {
             if (backend.SinceStart >= limit)
             {

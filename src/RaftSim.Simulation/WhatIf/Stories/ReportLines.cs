@@ -28,10 +28,7 @@ internal static class ReportLines
                 continue;
             }
 
-            // An action starts a new line, so that it does not get the timestamp of an earlier event that it did not cause.
-            while (to < all.Length && all[to].At < all[from].At + MergeWindow
-                && (all[to].Kind != ReportEventKind.Action || all[from].Kind == ReportEventKind.Action
-                    || all[to].At == all[from].At))
+            while (to < all.Length && SharesLine(all[from], all[to]))
             {
                 to++;
             }
@@ -40,9 +37,7 @@ internal static class ReportLines
             (StoryHealth health, int tolerance, int real) = reportAt(visible[^1].At);
             lines.Add(new(visible[0].At, health, tolerance, Sentences(visible, nameOf))
             {
-                Key = string.Join(
-                    ' ', visible.Select(static one => $"{(one.Key.Length > 0 ? one.Key : one.Template)} {one.Server}")
-                    .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
+                Key = string.Join(' ', visible.Select(KeyOf).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)),
                 Events = from..to,
                 RealTolerance = real,
             });
@@ -57,20 +52,31 @@ internal static class ReportLines
         List<StoryLine> folded = [];
         for (int at = 0; at < lines.Count;)
         {
-            int count = lines.Skip(at).TakeWhile(line => Array.TrueForAll(events[line.Events], IsFlap)).Count();
-            folded.AddRange(lines.Skip(at).Take(count > FlapsShown * 2 ? FlapsShown : Math.Max(1, count)));
-            if (count > FlapsShown * 2)
+            int flaps = lines.Skip(at).TakeWhile(line => Array.TrueForAll(events[line.Events], IsFlap)).Count();
+            int count = Math.Max(1, flaps);
+            bool isLong = count > FlapsShown * 2;
+            folded.AddRange(lines.Skip(at).Take(isLong ? FlapsShown : count));
+            if (isLong)
             {
                 folded.Add(Fold(lines[at + FlapsShown], lines[at + count - 1], events, "The health goes on changing like this"));
             }
 
-            at += Math.Max(1, count);
+            at += count;
         }
 
         return folded;
 
         static bool IsFlap(ReportEvent one) => one.Kind is ReportEventKind.Unhealthy or ReportEventKind.HealthyAgain;
     }
+
+    // An action starts a new line, so that it does not get the timestamp of an earlier event that it did not cause.
+    private static bool SharesLine(ReportEvent first, ReportEvent next)
+    {
+        bool startsLine = next.Kind == ReportEventKind.Action && first.Kind != ReportEventKind.Action && next.At != first.At;
+        return next.At < first.At + MergeWindow && !startsLine;
+    }
+
+    private static string KeyOf(ReportEvent one) => $"{(one.Key.Length > 0 ? one.Key : one.Template)} {one.Server}";
 
     // Servers share a sentence, unless something else happens to one of them in between.
     private static string Sentences(ReportEvent[] events, Func<int, string> nameOf)
@@ -99,8 +105,9 @@ internal static class ReportLines
         List<StoryLine> folded = [];
         for (int at = 0; at < lines.Count;)
         {
-            (int size, int cycles) = Enumerable.Range(1, CycleLinesMax).Select(size => (size, CyclesAt(lines, at, size)))
-                .FirstOrDefault(cycle => cycle.Item2 >= CyclesMin, (1, 1));
+            (int size, int cycles) = Enumerable.Range(1, CycleLinesMax)
+                .Select(length => (Size: length, Cycles: CyclesAt(lines, at, length)))
+                .FirstOrDefault(static one => one.Cycles >= CyclesMin, (Size: 1, Cycles: 1));
             folded.AddRange(lines.GetRange(at, size));
             if (cycles > 1)
             {

@@ -145,8 +145,7 @@ internal sealed class ReportRecorder
     {
         // While a majority is available, a client whose server cannot reach it would retry on another server.
         bool isUnreachable = server is int target && _backend.Leader is int leader
-            && (_members.Find(target) is not { } member || !_members.FaultOf(member, leader).IsResponsive())
-            && _members.QuorumMargin(leader) >= 0;
+            && !IsResponsiveMember(target, leader) && _members.QuorumMargin(leader) >= 0;
         if (_isListening && !isUnreachable)
         {
             _outages.OnWriteSent();
@@ -240,9 +239,15 @@ internal sealed class ReportRecorder
         return (sample.Health, sample.Tolerance, real.Tolerance);
     }
 
-    private static Duration TimeOf(HealthSample[] samples, Duration end, Func<HealthSample, bool> counts) => new(samples.Index()
-        .Where(one => counts(one.Item))
-        .Sum(one => ((one.Index + 1 < samples.Length ? samples[one.Index + 1].At : end) - one.Item.At).Nanos));
+    private bool IsResponsiveMember(int server, int leader) =>
+        _members.Find(server) is { } member && _members.FaultOf(member, leader).IsResponsive();
+
+    private static Duration TimeOf(HealthSample[] samples, Duration end, Func<HealthSample, bool> counts)
+    {
+        return new(samples.Index().Where(one => counts(one.Item)).Sum(one => (EndOf(one.Index) - one.Item.At).Nanos));
+
+        Duration EndOf(int index) => index + 1 < samples.Length ? samples[index + 1].At : end;
+    }
 
     private static Duration? HealthyFrom(HealthSample[] samples)
     {
@@ -264,7 +269,8 @@ internal sealed class ReportRecorder
         _timeline.Poll(leader);
 
         // If the leader is partitioned from the majority, ignore it when computing the resilience of the others.
-        Resilience resilience = _members.ResilienceOf(leader is int server && _members.QuorumMargin(server) >= 0 ? leader : null);
+        bool hasQuorum = leader is int server && _members.QuorumMargin(server) >= 0;
+        Resilience resilience = _members.ResilienceOf(hasQuorum ? leader : null);
         if (_resilience.Count == 0 || _resilience[^1].Resilience != resilience)
         {
             _resilience.Add((_backend.SinceStart, resilience));
@@ -281,7 +287,7 @@ internal sealed class ReportRecorder
 
         // The report already mentions a requested stop and a planned restart.
         bool isReported = _isSuppressed || raised.Kind is WorldEventKind.Stopped or WorldEventKind.RequestReceived
-            || (hasStarted && _restarting.Remove(server, out Duration until) && _backend.SinceStart <= until);
+            || (hasStarted && TryConsumePlannedRestart(server));
         string description = Rename(raised.Summary, _backend.NameOf);
         if (!isReported && server < _backend.ServerCount)
         {
@@ -292,6 +298,9 @@ internal sealed class ReportRecorder
             _log.Add(ReportEventKind.Action, $"a copy {description}");
         }
     }
+
+    private bool TryConsumePlannedRestart(int server) =>
+        _restarting.Remove(server, out Duration until) && _backend.SinceStart <= until;
 
     // Extends the run to determine whether the cluster survives. The returned result includes any violation in that extra time.
     private SimulationResult CheckSurvival(SimulationResult result, Duration end)
@@ -329,7 +338,7 @@ internal sealed class ReportRecorder
     {
         List<string> parts = [leader is int server ? $"{_backend.NameOf(server)} is the leader" : "there is no leader"];
         foreach (IGrouping<bool, TrackedMember> group in _members.All.GroupBy(static member => member.IsVoter)
-            .OrderBy(static group => !group.Key))
+            .OrderByDescending(static group => group.Key))
         {
             string[] names = [.. group.Select(member => _backend.NameOf(member.Number))];
             string kind = (group.Key ? "voter" : "non-voter") + (names.Length == 1 ? "" : "s");

@@ -39,11 +39,17 @@ internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
         {
             string data =
                 withDataLoss.Length == lost ? "" : string.Create(CultureInfo.InvariantCulture, $" in {withDataLoss.Length}");
-            string[] reasons =
-            [
-                .. withDataLoss.Length > 0 ? (string[])[$"committed data is lost{data}"] : [],
-                .. stopped.Length > 0 ? (string[])[$"writes stop {DescribeLossTime(stopped)} and do not resume"] : [],
-            ];
+            List<string> reasons = [];
+            if (withDataLoss.Length > 0)
+            {
+                reasons.Add($"committed data is lost{data}");
+            }
+
+            if (stopped.Length > 0)
+            {
+                reasons.Add($"writes stop {DescribeLossTime(stopped)} and do not resume");
+            }
+
             sentences.Add($"The cluster is lost {InRuns(lost)}: {string.Join("; in the others, ", reasons)}.");
         }
 
@@ -133,8 +139,8 @@ internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
     {
         string share = InRuns(subset.Length);
         Duration latest = subset.Max(RecoveredAt);
-        string since =
-            latest == Duration.Zero ? "" : $" by {RunStory.Round(latest)}{(subset.Length > 1 ? " at the latest" : "")}";
+        string atTheLatest = subset.Length > 1 ? " at the latest" : "";
+        string since = latest == Duration.Zero ? "" : $" by {RunStory.Round(latest)}{atTheLatest}";
         return state switch
         {
             FinalState.NoLeader => $"There is no leader at the end {share}.",

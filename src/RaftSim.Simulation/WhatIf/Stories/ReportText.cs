@@ -20,11 +20,14 @@ internal static class ReportText
     /// <summary>
     /// Expands a template to a sentence with a full stop. A template with "it", "its" or "identity" is repeated for each server.
     /// </summary>
-    public static string Sentence(string template, IReadOnlyList<string> names) =>
-        names.Count > 1 && template.Contains(Who, StringComparison.Ordinal)
-            && template.Split(' ').Any(static word => word is "it" or "its" or "identity")
+    public static string Sentence(string template, IReadOnlyList<string> names)
+    {
+        bool isPerServer = names.Count > 1 && template.Contains(Who, StringComparison.Ordinal)
+            && template.Split(' ').Any(static word => word is "it" or "its" or "identity");
+        return isPerServer
             ? string.Join(' ', names.Select(name => Sentence(template, [name])))
             : Clause(char.ToUpperInvariant(template[0]) + template[1..], names) + ".";
+    }
 
     /// <summary>Expands a template to a clause whose verbs agree with the number of servers.</summary>
     public static string Clause(string template, IReadOnlyList<string> names)
@@ -54,12 +57,11 @@ internal static class ReportText
                 end++;
             }
 
-            bool isName = end > at + 1 && (at == 0 || !char.IsAsciiLetterOrDigit(text[at - 1]))
-                && (end == text.Length || !char.IsAsciiLetterOrDigit(text[end]))
-                && int.TryParse(text.AsSpan(at + 1, end - at - 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
-            renamed.Append(isName
-                ? nameOf(int.Parse(text.AsSpan(at + 1, end - at - 1), CultureInfo.InvariantCulture))
-                : text[at..end]);
+            ReadOnlySpan<char> digits = text.AsSpan((at + 1)..end);
+            bool hasNumber = int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int server);
+            bool startsWord = at == 0 || !char.IsAsciiLetterOrDigit(text[at - 1]);
+            bool endsWord = end == text.Length || !char.IsAsciiLetterOrDigit(text[end]);
+            renamed.Append(hasNumber && startsWord && endsWord ? nameOf(server) : text[at..end]);
             at = end;
         }
 

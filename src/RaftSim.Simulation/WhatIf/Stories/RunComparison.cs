@@ -44,18 +44,24 @@ internal static class RunComparison
     public static string[] NamesOf(RunStory run)
     {
         SortedDictionary<string, int> counts = new(StringComparer.Ordinal);
-        return
-        [
-            .. Labelled(run).Select(one => string.Create(
-                CultureInfo.InvariantCulture, $"{one.Label} {counts[one.Label] = counts.GetValueOrDefault(one.Label) + 1}")),
-        ];
+        List<string> names = [];
+        foreach ((_, string label) in Labelled(run))
+        {
+            counts[label] = counts.GetValueOrDefault(label) + 1;
+            names.Add(string.Create(CultureInfo.InvariantCulture, $"{label} {counts[label]}"));
+        }
+
+        return [.. names];
     }
 
     // Whether a health check shows a server as unhealthy just before its removal depends on timing, so that event is ignored.
-    private static string History((ReportEvent Event, string Label)[] events) => string.Join(',', events
-        .Where((one, at) => one.Event.Kind != ReportEventKind.Unhealthy || at + 1 == events.Length
-            || events[at + 1].Event.Kind != ReportEventKind.Removed)
-        .Select(static one => one.Label));
+    private static string History((ReportEvent Event, string Label)[] events)
+    {
+        return string.Join(',', events.Where((_, at) => !IsUnhealthyBeforeRemoval(at)).Select(static one => one.Label));
+
+        bool IsUnhealthyBeforeRemoval(int at) => events[at].Event.Kind == ReportEventKind.Unhealthy
+            && at + 1 < events.Length && events[at + 1].Event.Kind == ReportEventKind.Removed;
+    }
 
     // The other kinds accompany these, or appear only above a duration threshold.
     private static bool IsSignificant(ReportEventKind kind) => kind is ReportEventKind.NewLeader or ReportEventKind.Unhealthy

@@ -103,11 +103,13 @@ public sealed class WhatIfAnswer
         TimeRange[] ranges =
         [
             .. RunComparison.NamesOf(run).Zip(run.Events).Take(line.Events)
-                .Where((one, at) => at == 0 || (one.Second is { Template.Length: > 0, Kind: not ReportEventKind.Remark }
-                    && one.Second.At < line.At + ReportLines.MergeWindow))
+                .Where((one, at) => at == 0 || IsMainEvent(one.Second))
                 .Select(one => TimeRange.Of(Times[one.First])),
         ];
         return new(ranges.Min(static range => range.Min), ranges[0].Median, ranges.Max(static range => range.Max));
+
+        bool IsMainEvent(ReportEvent item) =>
+            item.Template.Length > 0 && item.Kind != ReportEventKind.Remark && item.At < line.At + ReportLines.MergeWindow;
     }
 
     private static long Seconds(Duration time) => time.Nanos / Duration.Seconds(1).Nanos;

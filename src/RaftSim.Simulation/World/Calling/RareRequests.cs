@@ -26,7 +26,8 @@ internal sealed class RareRequests(SimWorld world)
         }
 
         bool isById = draw.PerMille(RareKey.IsById, 500);
-        (string? id, string? address) = isById ? ("unknown", null) : ((string?)null, UnknownAddress);
+        string? id = isById ? "unknown" : null;
+        string? address = isById ? null : UnknownAddress;
         ServerRequest request = draw.Below(RareKey.Kind, 16) switch
         {
             < 4 => new GetAgentRequest(),

@@ -177,7 +177,8 @@ internal sealed class SimHost
     private void OnThreadPool(Action work)
     {
         Draw draw = _draw.At(_draws++);
-        After(draw.Around(HostKey.PoolDelay, draw.PerMille(HostKey.IsPoolStarved, 100) ? _starvedPoolDelay : _poolDelay), work);
+        Duration meanDelay = draw.PerMille(HostKey.IsPoolStarved, 100) ? _starvedPoolDelay : _poolDelay;
+        After(draw.Around(HostKey.PoolDelay, meanDelay), work);
     }
 
     private void After(Duration delay, Action work) => _world.Clients.After(delay, () =>

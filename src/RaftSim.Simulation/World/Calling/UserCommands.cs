@@ -22,8 +22,7 @@ internal sealed class UserCommands(SimWorld world)
     public bool AreUserSupplied => HasCustomCommands || world.Options.SampleQueries is not null;
 
     // WithWorkload may set only the request rate, and leave the payloads to the options.
-    private Workload? CustomWorkload =>
-        world.Runner.Workload.Command is null && world.Options.Workload is { Command: not null } custom ? custom : RunWorkload;
+    private Workload? CustomWorkload => RunWorkload ?? (world.Options.Workload is { Command: not null } custom ? custom : null);
 
     private Workload? RunWorkload => world.Runner.Workload.Command is null ? null : world.Runner.Workload;
 
@@ -52,7 +51,7 @@ internal sealed class UserCommands(SimWorld world)
             return fatal.ToArray();
         }
 
-        for (int attempt = 1; ; attempt++, number = Prng.Hash(number, 0))
+        for (int attempt = 1; ; attempt++)
         {
             byte[] command = Make(CustomWorkload!.Command!, "command", number);
             if (mayBeMalformed || KnownCommands.RejectionReason(world.Versions.Validator, command) is not { } rejection)
@@ -65,6 +64,8 @@ internal sealed class UserCommands(SimWorld world)
                 throw WorkloadError(
                     $"the state machine refuses {attempt} commands in a row; {ByteFormatter.Of(command)}: {rejection}");
             }
+
+            number = Prng.Hash(number, 0);
         }
     }
 
@@ -86,8 +87,8 @@ internal sealed class UserCommands(SimWorld world)
         IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0);
         ResultDeterminism results = world.Checkers.Results!;
         results.RunFinalCheck(servers, queries, extra.Select(i => MakeCommand(FirstCommandSeed + (ulong)i)));
-        if (HasCustomCommands && queries.Length > 0 && results.Log.Count > 0
-            && Array.Find(servers, server => server.Applied >= results.Last) is { } current
+        bool expectsResults = HasCustomCommands && queries.Length > 0 && results.Log.Count > 0;
+        if (expectsResults && Array.Find(servers, server => server.Applied >= results.Last) is { } current
             && Array.TrueForAll(queries, query => current.Query(query).Result is null))
         {
             throw WorkloadError(

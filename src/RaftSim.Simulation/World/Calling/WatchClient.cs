@@ -25,10 +25,11 @@ internal sealed class WatchClient(SimWorld world)
             _cursor = LogIndex.Max(_cursor, reply.Through);
         }
 
+        ulong behind = Math.Min(_cursor.Value, (ulong)draw.Below(WatchKey.Behind, BehindMax));
         _pending = world.Request(server, draw.Below(WatchKey.Kind, 8) switch
         {
             0 => new WaitForIndexRequest(_cursor + (ulong)draw.Below(WatchKey.Ahead, AheadMax)),
-            1 => new WatchRequest(new(_cursor.Value - Math.Min(_cursor.Value, (ulong)draw.Below(WatchKey.Behind, BehindMax)))),
+            1 => new WatchRequest(new LogIndex(_cursor.Value - behind)),
             _ => new WatchRequest(_cursor),
         });
     }

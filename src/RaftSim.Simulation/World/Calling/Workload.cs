@@ -130,11 +130,9 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private bool _isLowLoad;
     private bool _isStopped;
 
-    private Duration Gap =>
-        (_isLowLoad || (workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak))
-            && workload.Gap < _lowLoadGap
-        ? _lowLoadGap
-        : workload.Gap;
+    private bool IsBetweenPeaks => workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
+
+    private Duration Gap => (_isLowLoad || IsBetweenPeaks) && workload.Gap < _lowLoadGap ? _lowLoadGap : workload.Gap;
 
     public void Begin()
     {
@@ -265,7 +263,8 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private byte[] Payload(Draw draw)
     {
         int longest = workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
-        byte[] payload = new byte[sizeof(ulong) + draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1))];
+        int padding = draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1));
+        byte[] payload = new byte[sizeof(ulong) + padding];
 
         // Every command is unique, so its bytes identify it.
         BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);

@@ -92,9 +92,9 @@ internal sealed class SimJobs
         SimServer server = _world.At(_world.Leader!.Value);
         JobRun run = _runs[server.Number]!;
         Term term = server.Status.Term;
-        if (_world.Options.Network.DelayMean <= _lowLatencyMax
-            && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2)
-            && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.ExpiresAt)
+        bool isFastNetwork = _world.Options.Network.DelayMean <= _lowLatencyMax;
+        bool hasEnded = isFastNetwork && _world.RunUntil(() => !run.IsActive, server.Options.ElectionTimeout * 2);
+        if (hasEnded && server.Status.Term == term && server.TimeAt(_world.Timeline.Now) >= run.ExpiresAt)
         {
             _world.Fail(_checker.Name, $"the leadership session of server {server.Number} has expired without any fault");
         }
@@ -110,10 +110,12 @@ internal sealed class SimJobs
             return;
         }
 
-        run.IsActive = ++run.Commands < CommandsPerRun;
+        run.Commands++;
+        run.IsActive = run.Commands < CommandsPerRun;
         if (CommandFor(token) is { Length: > 0 } command)
         {
-            (Send ?? ((through, payload) => _world.Propose(through, payload)))(server, command);
+            Action<int, byte[]> send = Send ?? ((through, payload) => _world.Propose(through, payload));
+            send(server, command);
         }
     }
 

@@ -54,7 +54,9 @@ internal sealed class StateDirectories(SimWorld world)
             return [];
         }
 
-        if (!isCrashPending || !directory.TryInterrupt(DirectoryDraw(server).At(DirectoryKey.Interruption).Stream()))
+        bool isInterrupted =
+            isCrashPending && directory.TryInterrupt(DirectoryDraw(server).At(DirectoryKey.Interruption).Stream());
+        if (!isInterrupted)
         {
             world.Checkers.StatesOnDisk?.RecordDurable(server.Number, machine.DurableIndex);
             return completions;

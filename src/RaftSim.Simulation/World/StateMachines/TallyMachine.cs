@@ -97,7 +97,9 @@ public sealed class TallyMachine : IStateMachine
 
         public int Read(Span<byte> buffer)
         {
-            int length = state.Length - _offset <= buffer.Length ? state.Length - _offset : buffer.Length / itemBytes * itemBytes;
+            int remaining = state.Length - _offset;
+            int wholeItems = buffer.Length / itemBytes;
+            int length = remaining <= buffer.Length ? remaining : wholeItems * itemBytes;
             state.AsSpan(_offset, length).CopyTo(buffer);
             _offset += length;
             return length;

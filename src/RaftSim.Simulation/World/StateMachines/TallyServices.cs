@@ -73,9 +73,12 @@ internal sealed class TallyServices(TallyFeatures features)
 
         if (Has(TallyFeatures.Wakes))
         {
-            Alarm = command.SequenceEqual(AlarmCommand.Span)
-                ? entry.ClusterTime + LongAlarm
-                : Alarm ?? entry.ClusterTime + TimeSpan.FromMilliseconds(_alarmMilliseconds[hash % 4]);
+            if (command.SequenceEqual(AlarmCommand.Span))
+            {
+                Alarm = entry.ClusterTime + LongAlarm;
+            }
+
+            Alarm ??= entry.ClusterTime + TimeSpan.FromMilliseconds(_alarmMilliseconds[hash % 4]);
         }
 
         if (Has(TallyFeatures.Events))
@@ -104,8 +107,11 @@ internal sealed class TallyServices(TallyFeatures features)
     /// <summary>Returns the bytes that precede the tally in a snapshot.</summary>
     public byte[] Save() => Has(TallyFeatures.Wakes) ? BitConverter.GetBytes(Alarm?.Ticks ?? -1) : [];
 
-    public void Load(ReadOnlySpan<byte> saved) =>
-        Alarm = Has(TallyFeatures.Wakes) && BitConverter.ToInt64(saved) is >= 0 and long ticks ? new TimeSpan(ticks) : null;
+    public void Load(ReadOnlySpan<byte> saved)
+    {
+        long ticks = Has(TallyFeatures.Wakes) ? BitConverter.ToInt64(saved) : -1;
+        Alarm = ticks >= 0 ? new TimeSpan(ticks) : null;
+    }
 
     private static void Publish(in AppliedEntry entry, ulong hash)
     {

@@ -105,7 +105,8 @@ internal sealed record ClusterShape
         ClusterShape plain = new(servers ?? SwarmWorlds.DefaultSizeOf(seed, plan));
         Draw draw = Draw.Of(seed, RandomStream.ClusterShape);
         bool isRequested = zones > 0 || NeedsShape(plan);
-        if (isPlain || zones == 0 || !(isRequested || draw.PerMille(ShapeKey.IsShaped, ShapedPerMille)))
+        bool isShaped = isRequested || draw.PerMille(ShapeKey.IsShaped, ShapedPerMille);
+        if (isPlain || zones == 0 || !isShaped)
         {
             return plain;
         }
@@ -127,15 +128,10 @@ internal sealed record ClusterShape
         // shape is adapted to that number; otherwise the world is plain.
         int initialSize = count - drawn.Replicas - drawn.JoiningServers;
         bool fits = initialSize >= Math.Max(drawn.Zones, 1);
-        return isRequested
-            ? drawn with
-            {
-                InitialSize = fits ? initialSize : count,
-                Replicas = fits ? drawn.Replicas : 0,
-                JoiningServers = fits ? drawn.JoiningServers : 0,
-                NewReplicas = fits ? drawn.NewReplicas : 0,
-            }
-            : plain;
+        ClusterShape adapted = fits
+            ? drawn with { InitialSize = initialSize }
+            : drawn with { InitialSize = count, Replicas = 0, JoiningServers = 0, NewReplicas = 0 };
+        return isRequested ? adapted : plain;
     }
 
     /// <summary>Returns the options with which a server of this shape starts.</summary>
@@ -159,13 +155,15 @@ internal sealed record ClusterShape
             tags[ServerTraits.NonVoterTag] = "1";
         }
 
-        if (HasCustomUpgrades && (isNew ? Tags.Newer : Tags.Older) is { Length: > 0 } version)
+        string version = isNew ? Tags.Newer : Tags.Older;
+        if (HasCustomUpgrades && version.Length > 0)
         {
             tags[ServerTraits.VersionTag] = version;
         }
 
         // If the tags determine the version order, the build versions are in the opposite order.
-        string build = isNew == HasCustomUpgrades ? Builds.Older : Builds.Newer;
+        bool hasNewerBuild = HasCustomUpgrades ? !isNew : isNew;
+        string build = hasNewerBuild ? Builds.Newer : Builds.Older;
         Duration check = options.AutopilotStateInterval;
         return options with
         {
@@ -196,9 +194,10 @@ internal sealed record ClusterShape
 
     private static ClusterShape Make(Draw draw, int zones, bool needsShape, bool losesDisks)
     {
+        int initialStandbysMax = Math.Clamp(InitialMax - zones, 0, 2 * zones);
         int initialSize = zones == 0
             ? InitialMin + (draw.Below(ShapeKey.InitialSize, 4) / 3)
-            : Math.Max(InitialMin, zones + draw.Below(ShapeKey.InitialSize, Math.Clamp(InitialMax - zones, 0, 2 * zones) + 1));
+            : Math.Max(InitialMin, zones + draw.Below(ShapeKey.InitialSize, initialStandbysMax + 1));
         int replicas = draw.PerMille(ShapeKey.HasReplica, 300) ? 1 : 0;
         bool hasZoneless = zones > 0 && draw.PerMille(ShapeKey.HasZoneless, 125);
         bool hasJoining = needsShape || draw.PerMille(ShapeKey.HasJoining, 750) || (zones == 0 && replicas == 0);

@@ -21,7 +21,7 @@ internal sealed class DecisionFilter(SimWorld world)
     /// <summary>Whether decisions are left out.</summary>
     public bool IsFiltering => _selected is not null;
 
-    public bool HasEveryRequest => _selected?.Contains(Decision.EveryRequest) != false;
+    public bool HasEveryRequest => IsSelected(Decision.EveryRequest);
 
     /// <summary>The position of the decision that caused the current events; null if there was no decision.</summary>
     public int? Cause => _cause;
@@ -38,8 +38,7 @@ internal sealed class DecisionFilter(SimWorld world)
     /// </summary>
     public bool TryBegin(Decision decision)
     {
-        bool isKept = _selected?.Contains(decision) != false
-            || (decision.Kind == DecisionKind.Request && HasEveryRequest);
+        bool isKept = IsSelected(decision) || (decision.Kind == DecisionKind.Request && HasEveryRequest);
         if (isKept && Decisions is not null)
         {
             _cause = Decisions.Add(decision, world.Now);
@@ -57,6 +56,8 @@ internal sealed class DecisionFilter(SimWorld world)
         return before;
     }
 
+    private bool IsSelected(Decision decision) => _selected is null || _selected.Contains(decision);
+
     public bool TryRecordMessageFault(FaultKind kind, int from, int to, ulong number, in Envelope envelope)
     {
         if (_selected is null && Decisions is null)
@@ -65,7 +66,7 @@ internal sealed class DecisionFilter(SimWorld world)
         }
 
         Decision decision = Decision.Message(kind, from, to, number);
-        if (_selected?.Contains(decision) == false)
+        if (!IsSelected(decision))
         {
             return false;
         }

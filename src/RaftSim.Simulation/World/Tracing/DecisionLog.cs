@@ -40,7 +40,7 @@ public sealed class DecisionLog
 
         string effect = at == entry.At ? text : $"at {at.Rounded()} {text}";
         string combined = entry.Words.Length == 0 ? effect : $"{entry.Words}, {effect}";
-        _entries[position] =
-            entry with { Words = combined.Length > LengthMax && entry.Words.Length > 0 ? entry.Words + AndMore : combined };
+        bool isTooLong = combined.Length > LengthMax && entry.Words.Length > 0;
+        _entries[position] = entry with { Words = isTooLong ? entry.Words + AndMore : combined };
     }
 }

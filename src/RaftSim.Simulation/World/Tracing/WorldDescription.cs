@@ -10,24 +10,17 @@ namespace RaftSim.Simulation;
 internal sealed class WorldDescription(SimWorld world)
 {
     // The command line creates worlds from the seed alone and does not interfere with them, so it cannot replay any other world.
-    public string ReplayCommand => world.Runner.Injector is not null && IsReplayable
-        ? string.Create(
-            CultureInfo.InvariantCulture,
-            $"dotnet run --project src/RaftSim.Cli -- simulate --seed {world.Seed} --servers {world.ServerCount}"
-                + $"{(world.Origin!.Zones is int zones ? $" --zones {zones}" : "")} --duration {world.Runner.Length} "
-                + $"--faults {world.Runner.Plan}{world.Origin.Option}")
-                + string.Concat(world.Runner.Requirements.Select(requirement => $" --require '{requirement}'"))
-        : string.Create(
-            CultureInfo.InvariantCulture,
-            $"the same program again, with {(IsAdjusted ? "SimWorld.Swarm(" : "new SimWorld(")}{world.Seed}, "
-                + $"{(IsAdjusted ? "" : $"{world.ServerCount}, ")}...)");
+    public string ReplayCommand => world.Runner.Injector is not null && IsReplayable ? DescribeCommand() : DescribeProgram();
 
     // Whether the seed alone determines the run, with nothing filtered, added or adjusted.
-    private bool IsReplayable =>
-        world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn && !world.Filter.IsFiltering
-        && world.Runner.Backend?.Scenario.Steps.Count is null or 0
-        && (world.Runner.PlannedLength ?? world.Runner.Length) == world.Runner.Length
+    private bool IsReplayable => IsAsDrawn && !world.Filter.IsFiltering && !HasSteps && HasPlannedLength;
+
+    private bool IsAsDrawn => world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn
         && ReferenceEquals(world.Runner.Workload, drawn.Workload) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
+
+    private bool HasSteps => world.Runner.Backend?.Scenario.Steps.Count > 0;
+
+    private bool HasPlannedLength => world.Runner.PlannedLength is null || world.Runner.PlannedLength == world.Runner.Length;
 
     private bool IsAdjusted => world.Origin is { IsAdjusted: true };
 
@@ -75,6 +68,20 @@ internal sealed class WorldDescription(SimWorld world)
                 + $"{world.Runner.Workload.SessionsPerMille} in sessions), session clients: "
                 + $"{world.Runner.Workload.SessionClients}"));
     }
+
+    private string DescribeCommand()
+    {
+        string zones = world.Origin!.Zones is int count ? $" --zones {count}" : "";
+        string requirements = string.Concat(world.Runner.Requirements.Select(requirement => $" --require '{requirement}'"));
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"dotnet run --project src/RaftSim.Cli -- simulate --seed {world.Seed} --servers {world.ServerCount}{zones} "
+            + $"--duration {world.Runner.Length} --faults {world.Runner.Plan}{world.Origin.Option}{requirements}");
+    }
+
+    private string DescribeProgram() => IsAdjusted
+        ? FormattableString.Invariant($"the same program again, with SimWorld.Swarm({world.Seed}, ...)")
+        : FormattableString.Invariant($"the same program again, with new SimWorld({world.Seed}, {world.ServerCount}, ...)");
 
     private string DescribePolicies()
     {

@@ -244,7 +244,8 @@ internal sealed class TypeChanges
             json.AssociatedParameter is { } parameter ? parameter.DefaultValue : member.GetInitialValue(newer.Prototype);
         bool isInvalidIfMissing = ifMissing is null && !json.IsGetNullable && !member.Type.IsValueType;
         bool mustBeSet = RequestValidator.IsRequired(json) || isInvalidIfMissing;
-        if (_use == Use.Data ? json.IsRequired : mustBeSet)
+        bool isRequired = _use == Use.Data ? json.IsRequired : mustBeSet;
+        if (isRequired)
         {
             _problems.Add($"{name} is new and required, so the newer version cannot read what the older one has written: make it "
                 + "nullable, or a constructor parameter with a default");
@@ -258,7 +259,7 @@ internal sealed class TypeChanges
     // A command lacks its unset members, so each version that reads it supplies its own default.
     private void CompareDefaults(string name, MemberDefaults before, MemberDefaults after)
     {
-        // Like any wider type, that is safe until a command has null.
+        // Making a member nullable widens its type, which is safe until a command contains null.
         bool becomesNullable = before.IfMissing is null && Format(after.IfMissing) is "null";
         bool isOmitted = before.Unset is not null || after.Unset is not null;
         if (_use == Use.Command && isOmitted && !becomesNullable && !IsSame(before.IfMissing, after.IfMissing))
