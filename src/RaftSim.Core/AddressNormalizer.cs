@@ -11,8 +11,11 @@ internal static class AddressNormalizer
     public static string Normalize(string address)
     {
         int end = address.StartsWith('[') ? address.IndexOf(']', StringComparison.Ordinal) : -1;
-        return (end > 0 && ExpandIPv6(address[1..end]) is { } groups ? $"[{Shorten(groups)}{address[end..]}" : address)
-            .ToLowerInvariant();
+        if (end > 0 && ExpandIPv6(address[1..end]) is { } groups)
+        {
+            address = $"[{Shorten(groups)}{address[end..]}";
+        }
+        return address.ToLowerInvariant();
     }
 
     // Replaces the first of the longest runs of two or more zeros.
@@ -46,7 +49,8 @@ internal static class AddressNormalizer
         }
 
         int missing = Groups - groups.Count - tail.Count;
-        if (gap < 0 ? missing != 0 : missing < 1)
+        bool isValid = gap < 0 ? missing == 0 : missing > 0;
+        if (!isValid)
         {
             return null;
         }

@@ -10,12 +10,14 @@ internal static class ByteCount
     {
         string[] units = ["B", "KiB", "MiB", "GiB", "TiB"];
         int unit = 0;
-        while (unit < units.Length - 1 && bytes >= 1L << (10 * (unit + 1)))
+        long size = 1;
+        while (unit < units.Length - 1 && bytes >= size * 1024)
         {
             unit++;
+            size *= 1024;
         }
 
-        long size = 1L << (10 * unit);
+        // Rounds to the nearest tenth of the unit.
         long tenths = long.CreateSaturating((((Int128)bytes * 10) + (size / 2)) / size);
         return tenths % 10 == 0
             ? string.Create(CultureInfo.InvariantCulture, $"{tenths / 10} {units[unit]}")

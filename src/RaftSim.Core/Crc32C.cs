@@ -25,9 +25,10 @@ public static class Crc32C
     public static uint Compute(ReadOnlySpan<byte> data, uint before = 0)
     {
         uint crc = ~before;
-        for (; data.Length >= 3 * BlockBytes && BitConverter.IsLittleEndian; data = data[(3 * BlockBytes)..])
+        while (data.Length >= 3 * BlockBytes && BitConverter.IsLittleEndian)
         {
             crc = ComputeThreeBlocks(data, crc);
+            data = data[(3 * BlockBytes)..];
         }
 
         while (data.Length >= sizeof(ulong))
@@ -69,7 +70,8 @@ public static class Crc32C
 
     private static uint ShiftTableEntry(int index)
     {
-        uint crc = (uint)(index & 0xFF) << (8 * (index >> 8));
+        (int bytePosition, int byteValue) = Math.DivRem(index, 256);
+        uint crc = (uint)byteValue << (8 * bytePosition);
         for (int i = 0; i < BlockBytes / sizeof(ulong); i++)
         {
             crc = BitOperations.Crc32C(crc, 0UL);

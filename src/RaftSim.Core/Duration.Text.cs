@@ -94,7 +94,8 @@ public readonly partial record struct Duration
             error = Invalid(text);
         }
 
-        duration = error.Length == 0 ? new(unchecked((long)(negative ? 0UL - total : total))) : Zero;
+        long nanos = unchecked((long)(negative ? 0UL - total : total));
+        duration = error.Length == 0 ? new(nanos) : Zero;
         return error.Length == 0;
     }
 
@@ -198,9 +199,11 @@ public readonly partial record struct Duration
         bool overflowed = false;
         while (rest is [>= '0' and <= '9', ..])
         {
-            if (!overflowed && value <= (MagnitudeMax - 1) / 10 && (value * 10) + (uint)(rest[0] - '0') <= MagnitudeMax)
+            uint digit = (uint)(rest[0] - '0');
+            bool fits = value <= (MagnitudeMax - 1) / 10 && (value * 10) + digit <= MagnitudeMax;
+            if (fits && !overflowed)
             {
-                value = (value * 10) + (uint)(rest[0] - '0');
+                value = (value * 10) + digit;
                 scale *= 10;
             }
             else

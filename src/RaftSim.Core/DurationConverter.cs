@@ -18,10 +18,13 @@ internal sealed class DurationConverter : TextConverter<Duration>
             return duration;
         }
 
-        return text.Count(character => character == ':') == 2
+        bool hasSeconds = text.Count(character => character == ':') == 2;
+        if (hasSeconds
             && TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out TimeSpan span)
-            && span.Ticks is > long.MinValue / NanosPerTick and < long.MaxValue / NanosPerTick
-                ? new Duration(span.Ticks * NanosPerTick)
-                : throw new FormatException("must be a duration such as 200ms, 10s or 1m30s");
+            && span.Ticks is > long.MinValue / NanosPerTick and < long.MaxValue / NanosPerTick)
+        {
+            return new Duration(span.Ticks * NanosPerTick);
+        }
+        throw new FormatException("must be a duration such as 200ms, 10s or 1m30s");
     }
 }

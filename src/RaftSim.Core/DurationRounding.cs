@@ -24,7 +24,8 @@ internal static class DurationRounding
             step *= 10;
         }
 
-        Int128 rounded = Int128.Sign(nanos) * ((size + (step / 2)) / step * step);
+        Int128 nearestSteps = (size + (step / 2)) / step;
+        Int128 rounded = Int128.Sign(nanos) * nearestSteps * step;
         if (awayFrom is { } limit && rounded.CompareTo(limit.Nanos) != span.CompareTo(limit))
         {
             rounded += span > limit ? step : -step;

@@ -43,7 +43,8 @@ internal readonly record struct LogBudget(long Bytes)
         for (int i = 0; i < entries.Length; i++)
         {
             long bytes = CostOf(entries[i]);
-            if (bytes > bytesLeft && (i > 0 || !isFirst))
+            bool alwaysFits = isFirst && i == 0;
+            if (bytes > bytesLeft && !alwaysFits)
             {
                 return i;
             }

@@ -182,7 +182,7 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             case RaftMessageKind.HeartbeatReply:
                 HandleResponse(message);
                 break;
-            case RaftMessageKind.StandBy when !((long)message.Term.Value < Node?.Term):
+            case RaftMessageKind.StandBy when !IsStale(message.Term):
                 _standby.Begin(Node, message.Term, isFast: message.Round == StandbyController.FastRound, _now);
                 break;
             case RaftMessageKind.TimeoutNow when Node is { IsStarted: true } node && (long)message.Term.Value == node.Term
@@ -398,10 +398,15 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
 
     // Uses the peer heartbeat, because DotNext reports a leader before that server itself knows that it leads, and it would
     // drop forwarded writes until then. The heartbeat also identifies a leader that is not yet in this server's configuration.
-    private ServerId FindLeader(DotNextNode node) => _peers.LeaderHeartbeat is var (from, term, at) && term == Term
-        && (node.HasLeader || _now - at <= _options.ElectionTimeout)
-            ? from
-            : default;
+    private ServerId FindLeader(DotNextNode node)
+    {
+        if (_peers.LeaderHeartbeat is var (from, term, at) && term == Term)
+        {
+            bool isAlive = node.HasLeader || _now - at <= _options.ElectionTimeout;
+            return isAlive ? from : default;
+        }
+        return default;
+    }
 
     // DotNext sends one message per round trip, which may take longer than LastContactThreshold. So the leader's peer
     // heartbeats also count as contact, but only while DotNext's messages keep arriving.
@@ -496,6 +501,8 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             _ = node.ObserveTermIfLeaderlessAsync(term);
         }
     }
+
+    private bool IsStale(Term term) => (long)term.Value < Node?.Term;
 
     private bool MayCampaign(DotNextNode node) =>
         !IsDisplaced && _committed.LocalName is { } name && node.MayCampaignAs(name) && !node.IsDiskStalled;

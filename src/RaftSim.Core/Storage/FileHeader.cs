@@ -46,9 +46,12 @@ internal static class FileHeader
         Span<byte> copy = stackalloc byte[headerBytes];
         file[..headerBytes].CopyTo(copy);
         copy.Slice(ChecksumOffset, sizeof(uint)).Clear();
-        return Crc32C.Compute(copy) == BinaryPrimitives.ReadUInt32LittleEndian(file[ChecksumOffset..])
-            ? null
-            : $"the checksum of the {kind[(kind.LastIndexOf(' ') + 1)..]} header does not match";
+        if (Crc32C.Compute(copy) == BinaryPrimitives.ReadUInt32LittleEndian(file[ChecksumOffset..]))
+        {
+            return null;
+        }
+        string shortKind = kind.Split(' ')[^1];
+        return $"the checksum of the {shortKind} header does not match";
     }
 
     /// <summary>

@@ -78,7 +78,8 @@ internal sealed class FrameBuffer
         {
             Frame frame = _frames[i];
             LogIndex last = frame.LogCheckpoint.Last.Index;
-            extents.Add(new(segment, offset, offset + frame.Length, new(last.Next.Value - (ulong)frame.Entries), last));
+            LogIndex first = new(last.Next.Value - (ulong)frame.Entries);
+            extents.Add(new(segment, offset, offset + frame.Length, first, last));
             offset += frame.Length;
         }
     }

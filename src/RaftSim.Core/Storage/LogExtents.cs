@@ -37,8 +37,7 @@ internal sealed class LogExtents(long extentBytesMax)
             return;
         }
 
-        if (!_isTruncated && _extents is [.., var last] && last.Segment == frame.Segment && last.Last.Next == frame.First
-            && frame.End - last.Offset <= extentBytesMax)
+        if (!_isTruncated && _extents is [.., var last] && CanExtend(last, frame))
         {
             _extents[^1] = last with { End = frame.End, Last = frame.Last };
         }
@@ -74,4 +73,7 @@ internal sealed class LogExtents(long extentBytesMax)
             high >= 0 && _extents[low].First <= index && index <= _extents[low].Last, "only a written entry can be read");
         return _extents[low];
     }
+
+    private bool CanExtend(in LogExtent extent, in LogExtent frame) =>
+        extent.Segment == frame.Segment && extent.Last.Next == frame.First && frame.End - extent.Offset <= extentBytesMax;
 }

@@ -159,7 +159,8 @@ internal static class LogFormat
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[72..], checkpoint.HardState.Term.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[80..], checkpoint.Last.Index.Value);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[88..], checkpoint.Last.Term.Value);
-        BinaryPrimitives.WriteUInt16LittleEndian(bytes[96..], (ushort)FileHeader.WriteId(bytes[ServerIdOffset..], header.Id));
+        int idLength = FileHeader.WriteId(bytes[ServerIdOffset..], header.Id);
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes[96..], (ushort)idLength);
         int vote = FileHeader.WriteId(bytes[VoteOffset..], checkpoint.HardState.Vote);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[98..], (ushort)vote);
         FileHeader.Seal(bytes, SegmentMagic, Version);
@@ -183,18 +184,17 @@ internal static class LogFormat
 
         HardState hard = new(
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[72..])), FileHeader.ReadId(bytes[VoteOffset..], voteLength));
+        ClusterId cluster = new(
+            BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[64..]));
+        LogPosition last = new(
+            new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[80..])), new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[88..])));
         header = new(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
             FileHeader.ReadId(bytes[ServerIdOffset..], idLength),
             new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[24..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..]),
             BinaryPrimitives.ReadInt64LittleEndian(bytes[48..]),
-            new(
-                new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[56..]), BinaryPrimitives.ReadUInt64LittleEndian(bytes[64..])),
-                hard,
-                new(
-                    new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[80..])),
-                    new(BinaryPrimitives.ReadUInt64LittleEndian(bytes[88..])))));
+            new LogCheckpoint(cluster, hard, last));
         return null;
     }
 

@@ -126,7 +126,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
         if (parts.HasFlag(FrameBuffer.Parts.RestartAt))
         {
-            Restart(new(new(reader.UInt64()), new(reader.UInt64())));
+            Restart(new LogPosition(new LogIndex(reader.UInt64()), new Term(reader.UInt64())));
             _restartedAfter = _start.Index;
         }
 

@@ -90,6 +90,7 @@ internal sealed class PageReader(long pageBytesMax)
             return;
         }
 
+        // Skips the parts before the entries.
         reader.Bytes(parts.HasFlag(FrameBuffer.Parts.Cluster) ? 2 * sizeof(ulong) : 0);
         if (parts.HasFlag(FrameBuffer.Parts.HardState))
         {
@@ -101,8 +102,10 @@ internal sealed class PageReader(long pageBytesMax)
         reader.Bytes(parts.HasFlag(FrameBuffer.Parts.TruncateFrom) ? sizeof(ulong) : 0);
         reader.Bytes(parts.HasFlag(FrameBuffer.Parts.EngineState) ? reader.Int32() : 0);
         int count = reader.Int32();
-        for (LogIndex index = new(reader.UInt64()); count-- > 0 && _next <= _last; index = index.Next)
+        LogIndex first = new(reader.UInt64());
+        for (int i = 0; i < count && _next <= _last; i++)
         {
+            LogIndex index = first + (ulong)i;
             Term term = new(reader.UInt64());
             var kind = (EntryKind)reader.Byte();
             ReadOnlySpan<byte> payload = reader.Bytes(reader.Int32());

@@ -190,8 +190,11 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
                 + $"{end.SyncedThrough} was synced");
         }
 
-        return !(end.Continued && IsLast)
-            || Reject(LogFormat.NameOf(_numbers[_current] + 1), 0, $"the segment is missing, but {File} says it exists");
+        if (end.Continued && IsLast)
+        {
+            return Reject(LogFormat.NameOf(_numbers[_current] + 1), 0, $"the segment is missing, but {File} says it exists");
+        }
+        return true;
     }
 
     private bool Reject(FileId file, long offset, string reason)

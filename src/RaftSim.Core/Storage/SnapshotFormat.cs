@@ -71,8 +71,8 @@ public static class SnapshotFormat
 
         int body = BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]);
         isLast = bytes[12] != 0;
-        if (body < 0 || body > snapshot.ChunkBytes || body > bytes.Length - ChunkHeaderBytes
-            || (!isLast && body != snapshot.ChunkBytes))
+        bool hasValidSize = isLast ? body <= snapshot.ChunkBytes : body == snapshot.ChunkBytes;
+        if (body < 0 || !hasValidSize || body > bytes.Length - ChunkHeaderBytes)
         {
             return $"chunk {number} cannot have {body} bytes";
         }
@@ -147,14 +147,11 @@ public static class SnapshotFormat
             return $"the snapshot header is corrupt: it declares a server id of {length} bytes and chunks of {chunkBytes} bytes";
         }
 
-        header = new(
-            FileHeader.ReadId(bytes[ServerIdOffset..], length),
-            new(UInt64At(bytes, 16), UInt64At(bytes, 24)),
-            new(
-                new(UInt64At(bytes, 32), UInt64At(bytes, 40)),
-                new(UInt64At(bytes, 48), UInt64At(bytes, 56)),
-                new(new(UInt64At(bytes, 64)), new(UInt64At(bytes, 72))),
-                chunkBytes));
+        DiskId disk = new(UInt64At(bytes, 16), UInt64At(bytes, 24));
+        SnapshotId id = new(UInt64At(bytes, 32), UInt64At(bytes, 40));
+        ClusterId cluster = new(UInt64At(bytes, 48), UInt64At(bytes, 56));
+        LogPosition last = new(new(UInt64At(bytes, 64)), new(UInt64At(bytes, 72)));
+        header = new(FileHeader.ReadId(bytes[ServerIdOffset..], length), disk, new(id, cluster, last, chunkBytes));
         return null;
     }
 

@@ -139,7 +139,8 @@ public sealed class SnapshotStore
         Invariant.Require(error is null, "only a valid chunk can be written");
         long offset = SnapshotFormat.OffsetOf(_writing, _nextChunk++);
         _isLastWritten = isLast;
-        bool isSynced = isLast || offset / SyncBytes != (offset + chunk.Length) / SyncBytes;
+        bool crossesSyncBoundary = offset / SyncBytes != (offset + chunk.Length) / SyncBytes;
+        bool isSynced = isLast || crossesSyncBoundary;
         Purpose purpose = isSynced ? Purpose.Step : Purpose.Chunk;
         Submit(new(purpose, _attempt), DiskOpKind.Write, _writingFile, offset: offset, data: chunk);
         if (isSynced)

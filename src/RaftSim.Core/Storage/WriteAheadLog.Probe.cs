@@ -23,7 +23,8 @@ public sealed partial class WriteAheadLog
     /// <summary>Starts a probe, unless one is in progress, a segment is being started, or the disk is full.</summary>
     internal bool TryProbe()
     {
-        if (_phase != Phase.Open || _probe != ProbeState.None || _rollover != Rollover.None || _isFull || _deferred.Count > 0)
+        bool isOutOfSpace = _isFull || _deferred.Count > 0;
+        if (_phase != Phase.Open || _probe != ProbeState.None || _rollover != Rollover.None || isOutOfSpace)
         {
             return false;
         }

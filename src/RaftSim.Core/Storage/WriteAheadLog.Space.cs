@@ -9,10 +9,13 @@ public sealed partial class WriteAheadLog
     private readonly Queue<Operation> _deferred = new();
     private bool _isRetryRequested;
 
-    // In order: a pending operation ran out of space; allocation is suspended until a retry; Full has been reported, and
-    // SpaceBack not yet.
+    // A pending operation ran out of space.
     private bool _lacksSpace;
+
+    // Allocation is suspended until a retry.
     private bool _waitsForSpace;
+
+    // Full has been reported, and SpaceBack not yet.
     private bool _isFull;
 
     /// <summary>Whether a batch cannot be written, because the disk is full and the preallocated space does not help.</summary>
@@ -54,7 +57,8 @@ public sealed partial class WriteAheadLog
             && operation.Kind is DiskOpKind.Write or DiskOpKind.Sync or DiskOpKind.Rename;
         bool isRejected = operation.Kind is DiskOpKind.Write or DiskOpKind.Rename && status == DiskStatus.Full;
         bool isAfterRejected = _deferred.Count > 0 && status == DiskStatus.Ok && operation.Kind != DiskOpKind.Rename;
-        if (!isStep || _phase != Phase.Open || !(isRejected || isAfterRejected))
+        bool needsRetry = isRejected || isAfterRejected;
+        if (!isStep || _phase != Phase.Open || !needsRetry)
         {
             return false;
         }

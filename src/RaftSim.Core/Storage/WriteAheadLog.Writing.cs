@@ -74,10 +74,12 @@ public sealed partial class WriteAheadLog
 
     private long WaitingFrameBytes => _writing.IsEmpty ? 0 : _writing.FirstFrameBytes;
 
+    private bool CanStartWrite => _phase == Phase.Open && !_flushing && _deferred.Count == 0 && _rollover == Rollover.None;
+
     // Decides what to write next. No other method does.
     private void Advance()
     {
-        if (_phase != Phase.Open || IsPaused || _flushing || _deferred.Count > 0 || _rollover != Rollover.None)
+        if (!CanStartWrite || IsPaused)
         {
             return;
         }
@@ -104,11 +106,14 @@ public sealed partial class WriteAheadLog
         // Without space for more, write at least the frames that fit into the preallocated space.
         long end = _capacity - LogFormat.FrameHeaderBytes;
         int count = _writing.CountThatFit(end - _position, out int bytes);
-        if (_waitsForSpace
-            && _writing.CountThatFit(Math.Min(end, _allocated) - _position, out int fewerBytes) is > 0 and int fewer)
+        if (_waitsForSpace)
         {
-            count = fewer;
-            bytes = fewerBytes;
+            int fewer = _writing.CountThatFit(Math.Min(end, _allocated) - _position, out int fewerBytes);
+            if (fewer > 0)
+            {
+                count = fewer;
+                bytes = fewerBytes;
+            }
         }
 
         if (count == 0)
@@ -171,8 +176,7 @@ public sealed partial class WriteAheadLog
     /// <summary>Writes a sync mark if the log is idle. See <see cref="WriteAheadLogOptions.MarksOnRequest"/>.</summary>
     internal void MarkIfIdle()
     {
-        if (_phase == Phase.Open && !_flushing && _deferred.Count == 0 && _rollover == Rollover.None
-            && _writing.IsEmpty && _queued.IsEmpty)
+        if (CanStartWrite && _writing.IsEmpty && _queued.IsEmpty)
         {
             WriteMark();
         }

@@ -287,7 +287,10 @@ public sealed partial class WriteAheadLog
         if (_phase == Phase.Open && IsOutOfSpace(operation, completion.Status))
         {
             _lacksSpace |= operation.Purpose == Purpose.ReserveSpace;
-            _isNextCreated &= operation.Kind != DiskOpKind.Create;
+            if (operation.Kind == DiskOpKind.Create)
+            {
+                _isNextCreated = false;
+            }
         }
         else if (completion.Status != DiskStatus.Ok)
         {

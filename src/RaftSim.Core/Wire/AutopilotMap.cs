@@ -67,7 +67,7 @@ internal static class AutopilotMap
         Stats = To(reply.Stats),
         Checksums = { reply.Checksums.Select(ChecksumMap.To) },
         IsDiskFull = reply.IsDiskFull,
-        FreeBytesPlusOne = reply.FreeBytes + 1 ?? 0,
+        FreeBytesPlusOne = reply.FreeBytes is { } free ? free + 1 : 0,
         Restore = reply.Restore is { } status ? SnapshotMap.To(status) : null,
         Availability = reply.Availability is { } report ? AvailabilityMap.To(report) : null,
         RosterVersion = reply.RosterVersion,

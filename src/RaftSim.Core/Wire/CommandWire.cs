@@ -51,7 +51,7 @@ internal static class CommandWire
 
         ulong time = unchecked((ulong)command.Time.UnixNanos);
         SupportedVersion? common = (command as InitializeAutopilotCommand)?.CommonVersion;
-        ulong levelPlusOne = (ulong?)common?.CommandLevel + 1 ?? 0;
+        ulong levelPlusOne = common is { } known ? (ulong)known.CommandLevel + 1 : 0;
         ulong codeVersion = (ulong?)common?.CodeVersion ?? 0;
         byte[] bytes = new byte[1
             + ProtoSize.String(Origin, command.Id.Origin.Value)

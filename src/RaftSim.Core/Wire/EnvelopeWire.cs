@@ -22,6 +22,7 @@ internal static class EnvelopeWire
     private const int ToAddress = 10;
     private const int LaneField = 11;
     private const int FirstMessage = 12;
+    private const int LastMessage = FirstMessage + (int)ServerMessageKind.SnapshotChunk - 1;
 
     /// <summary>Returns the encoded size of the envelope without its message.</summary>
     public static int MeasureHeader(in Envelope envelope) =>
@@ -80,7 +81,7 @@ internal static class EnvelopeWire
                 case ToDiskLow: toLow = reader.Fixed64(); break;
                 case ToAddress: toAddress = reader.String(cache); break;
                 case LaneField: lane = (Lane)reader.Number((int)Lane.Datagram, "lane"); break;
-                case >= FirstMessage and <= FirstMessage + (int)ServerMessageKind.SnapshotChunk - 1:
+                case >= FirstMessage and <= LastMessage:
                     messageField = field;
                     message = reader.Bytes();
                     break;
@@ -105,7 +106,8 @@ internal static class EnvelopeWire
     private static ServerMessage ReadMessage(
         int field, ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, StringCache? cache)
     {
-        switch (field == 0 ? ServerMessageKind.None : (ServerMessageKind)(field - FirstMessage + 1))
+        ServerMessageKind kind = field == 0 ? ServerMessageKind.None : (ServerMessageKind)(field - FirstMessage + 1);
+        switch (kind)
         {
             case ServerMessageKind.Raft:
                 return ServerMessage.Of(RaftWire.Read(bytes, from, to, cache));

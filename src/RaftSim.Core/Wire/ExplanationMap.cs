@@ -47,8 +47,10 @@ internal static class ExplanationMap
 
     private static Proto.CommitFigures To(CommitStats commits) => new()
     {
-        Span = commits.Window.Nanos, Count = commits.Count, Total = commits.TotalLatency.Nanos, Longest =
-            commits.MaxLatency.Nanos,
+        Span = commits.Window.Nanos,
+        Count = commits.Count,
+        Total = commits.TotalLatency.Nanos,
+        Longest = commits.MaxLatency.Nanos,
     };
 
     private static CommitStats From(Proto.CommitFigures commits) =>

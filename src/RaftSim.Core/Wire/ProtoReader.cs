@@ -35,12 +35,13 @@ internal ref struct ProtoReader
         }
 
         ulong tag = Varint();
-        if (tag >> 3 is 0 or > 0x1FFF_FFFF)
+        ulong number = tag >> 3;
+        if (number is 0 or > 0x1FFF_FFFF)
         {
             Fail("a field number is out of range");
         }
 
-        field = (int)(tag >> 3);
+        field = (int)number;
         _type = (WireType)(tag & 7);
         return true;
     }

@@ -121,8 +121,11 @@ internal static class ProtoSize
     /// <summary>Returns the size of a field with <paramref name="length"/> bytes, including its tag and length.</summary>
     public static int Bytes(int field, int length) => Tag(field) + Varint((ulong)length) + length;
 
-    public static int Varint(ulong value) =>
-        (70 - System.Numerics.BitOperations.LeadingZeroCount(value | 1)) / 7;
+    public static int Varint(ulong value)
+    {
+        int bits = 64 - System.Numerics.BitOperations.LeadingZeroCount(value | 1);
+        return (bits + 6) / 7;
+    }
 
     private static int Tag(int field) => field < 16 ? 1 : 2;
 }

@@ -234,11 +234,11 @@ internal static class RequestMap
         error.Text,
         error.Forwarded)
     {
-        Reason = error.Reason is <= (uint)ReasonCode.Unavailable or (uint)ReasonCode.CommandRefused
-            or (uint)ReasonCode.CommandSkipped
-            ? (ReasonCode)error.Reason
-            : ReasonCode.None,
+        Reason = IsForwardedReason(error.Reason) ? (ReasonCode)error.Reason : ReasonCode.None,
     };
+
+    private static bool IsForwardedReason(uint reason) =>
+        reason is <= (uint)ReasonCode.Unavailable or (uint)ReasonCode.CommandRefused or (uint)ReasonCode.CommandSkipped;
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
@@ -283,7 +283,10 @@ internal static class RequestMap
         Func<Proto.ForwardedRequest, T> read,
         Func<T, bool>? matches = null)
         where T : ServerRequest =>
-        new((int)field, value => value is T typed && matches?.Invoke(typed) != false, (value, wire) => write((T)value, wire),
+        new(
+            (int)field,
+            value => value is T typed && (matches is null || matches(typed)),
+            (value, wire) => write((T)value, wire),
             read);
 
     private static Row<ServerReply, Proto.ForwardedReply> Reply<T>(

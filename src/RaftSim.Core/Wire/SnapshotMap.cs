@@ -152,7 +152,8 @@ internal static class SnapshotMap
             // The record count is bounded only by the size of the input.
             Proto.SnapshotManifest manifest = EnvelopeWire.Parse(
                 Proto.SnapshotManifest.Parser, bytes, ProtoItems.Max + (bytes.Length / RecordBytesMin));
-            if (manifest.Content != NoContent && manifest.Content != (manifest.UsedVersion > 0 ? VersionedContent : Content))
+            uint expected = manifest.UsedVersion > 0 ? VersionedContent : Content;
+            if (manifest.Content != NoContent && manifest.Content != expected)
             {
                 throw new WireFormatException($"its content is of kind {manifest.Content}, but this program supports {Content}");
             }

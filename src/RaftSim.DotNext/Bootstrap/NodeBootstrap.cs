@@ -40,7 +40,9 @@ internal sealed class NodeBootstrap
         _engine = engine;
         _committed = committed;
         EngineState? stored = start.Recovered.EngineState is { } bytes ? EngineState.Decode(bytes) : null;
-        if (stored?.IsMigrating ?? (start.Recovered.HardState.Term.Value > StateJoined || start.Recovered.Snapshot is not null))
+        bool hasUsedLog = start.Recovered.HardState.Term.Value > StateJoined || start.Recovered.Snapshot is not null;
+        bool needsLegacyLog = stored?.IsMigrating ?? hasUsedLog;
+        if (needsLegacyLog)
         {
             throw new ServerFailedException(
                 $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
@@ -126,7 +128,8 @@ internal sealed class NodeBootstrap
     public void OpenIfReady()
     {
         // The first leader waits for a majority to respond, because DotNext would step down immediately without one.
-        if (Node is null && _initialEntry is { } initial && !(_responded?.Count < _committed.Current.Configuration.Quorum))
+        bool awaitsMajority = _responded?.Count < _committed.Current.Configuration.Quorum;
+        if (Node is null && _initialEntry is { } initial && !awaitsMajority)
         {
             Open(new(MemberList.Of(_committed.Current.Names), MemberStore.Initial) { InitialConfiguration = initial.Payload });
         }

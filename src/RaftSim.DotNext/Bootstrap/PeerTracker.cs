@@ -37,7 +37,8 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     public void RecordHeartbeat(in RaftMessage message, PeerHeartbeat heartbeat, Term localTerm, MonoTime now)
     {
         _levels[message.Disk] = heartbeat.ProtocolLevel;
-        if (heartbeat.LeaderTerm != Term.Zero && !(heartbeat.LeaderTerm < LeaderHeartbeat?.Term))
+        bool isStale = heartbeat.LeaderTerm < LeaderHeartbeat?.Term;
+        if (heartbeat.LeaderTerm != Term.Zero && !isStale)
         {
             LeaderHeartbeat = (message.From, heartbeat.LeaderTerm, now);
         }
@@ -51,7 +52,8 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// <summary>Records a response.</summary>
     public void RecordResponse(in RaftMessage message, MonoTime now)
     {
-        (_levels[message.Disk], MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
+        (ulong level, MonoTime? sentAt) = PeerHeartbeat.ReadResponse(message);
+        _levels[message.Disk] = level;
         if (sentAt >= _leaderlessSince && sentAt <= now)
         {
             Duration roundTrip = Stalls.Elapsed(sentAt.Value, now);
@@ -66,11 +68,14 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
     /// Whether all other servers support non-voters. For servers that this one has not heard from, it falls back to the flag
     /// that an earlier leader recorded in the configuration.
     /// </summary>
-    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId localDisk) => configuration.Servers.All(peer =>
-        peer.Server.Disk == localDisk
-        || (_levels.TryGetValue(peer.Server.Disk, out ulong level)
+    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId localDisk)
+    {
+        return configuration.Servers.All(peer => peer.Server.Disk == localDisk || SupportsNonVoters(peer.Server.Disk));
+
+        bool SupportsNonVoters(DiskId disk) => _levels.TryGetValue(disk, out ulong level)
             ? level >= PeerHeartbeat.NonVoterLevel
-            : configuration.SupportsNonVoters));
+            : configuration.SupportsNonVoters;
+    }
 
     /// <summary>
     /// Evicts the protocol levels of servers that are no longer configured. A follower evicts all of them: it rarely hears from
@@ -101,7 +106,9 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
             && slowest * RoundTripsPerTimeout > electionTimeout)
         {
             _hasWarned = true;
-            Duration needed = Duration.Milliseconds((((slowest * RoundTripsPerTimeout).Nanos / 100_000_000) + 1) * 100);
+            Duration step = Duration.Milliseconds(100);
+            long wholeSteps = (slowest * RoundTripsPerTimeout).Nanos / step.Nanos;
+            Duration needed = step * (wholeSteps + 1);
             EngineLog.RoundTripTooLong(logger, server, slowest.Rounded(), electionTimeout, needed);
         }
     }

@@ -59,7 +59,8 @@ internal sealed class Leadership(
 
         // DotNext's internal entries never reach the server, so they count as applied once it has applied all others.
         long appliedIndex = applied >= node.Log.ServerCommit ? node.Log.LastCommittedEntryIndex : (long)applied.Value;
-        if (node.Log.LastEntryIndex - appliedIndex + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
+        long unapplied = node.Log.LastEntryIndex - appliedIndex;
+        if (unapplied + batch.Length > _options.UncommittedEntriesMax && !batch[0].BypassesLimits)
         {
             return new(ProposeResult.Busy, default, term, start.Id);
         }
@@ -120,10 +121,15 @@ internal sealed class Leadership(
     }
 
     /// <summary>Whether all voters that have responded support a fast transfer, and could vote in time for one.</summary>
-    public bool AllowsFastTransfer(PeerTracker peers) =>
-        !node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor)
-        && committed.Current.Servers.All(peer => peer.Server.Suffrage != Suffrage.Voter
-            || !Monitor.HasResponded(peer.Server.Disk) || peers.LevelOf(peer.Server.Disk) >= PeerHeartbeat.LoggedListLevel);
+    public bool AllowsFastTransfer(PeerTracker peers)
+    {
+        bool hasSlowVoter =
+            node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor);
+        return !hasSlowVoter && !committed.Current.Servers.Any(peer => IsVoterOfEarlierRelease(peer.Server));
+
+        bool IsVoterOfEarlierRelease(ConfiguredServer server) => server.Suffrage == Suffrage.Voter
+            && Monitor.HasResponded(server.Disk) && peers.LevelOf(server.Disk) < PeerHeartbeat.LoggedListLevel;
+    }
 
     /// <summary>
     /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true
@@ -132,10 +138,8 @@ internal sealed class Leadership(
     public bool StepDownIfUnfit(MonoTime now)
     {
         bool hangs = Monitor.DetectHungDisk(now);
-        if (hangs != _diskHangsSince.HasValue)
-        {
-            _diskHangsSince = hangs ? now : null;
-        }
+        MonoTime since = _diskHangsSince ?? now;
+        _diskHangsSince = hangs ? since : null;
 
         if (!Monitor.HasQuorum(now) || now - _diskHangsSince >= _options.ElectionTimeout)
         {
@@ -205,7 +209,8 @@ internal sealed class Leadership(
         (ServerId Id, (long Match, MonoTime RespondedAt) Rank) best = (default, (-1, default));
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Suffrage == Suffrage.Voter && ProgressOfCandidate(server) is { RespondedAt: { } respondedAt } progress
+            MemberProgress? progress = server.Suffrage == Suffrage.Voter ? ProgressOfCandidate(server) : null;
+            if (progress is { RespondedAt: { } respondedAt }
                 && now - respondedAt <= _options.ElectionTimeout && (progress.Match, respondedAt).CompareTo(best.Rank) > 0)
             {
                 best = (server.Id, (progress.Match, respondedAt));

@@ -169,7 +169,9 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
     {
         if (reader is ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>> client)
         {
-            return new((Task<TResult>)(object)_replicator.Value!.ReplicateAsync(client, startIndex, token));
+            // TResult is Result<ReplicationStatus> here.
+            Task<Result<ReplicationStatus>> response = _replicator.Value!.ReplicateAsync(client, startIndex, token);
+            return new((Task<TResult>)(object)response);
         }
 
         Invariant.Require(startIndex == endIndex && reader.LogEntryMetadataOnly, "DotNext must read only the term of one entry");

@@ -48,7 +48,8 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
         while (!_unapplied.IsFull && log?.ReadCommitted(_readThrough.Next) is { IsEmpty: false } slice)
         {
             long freeBytes = _unapplied.FreeBytes;
-            foreach (ref readonly LogEntry entry in slice.Span[..LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true)])
+            int count = LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true);
+            foreach (ref readonly LogEntry entry in slice.Span[..count])
             {
                 Deliver(entry);
             }

@@ -151,9 +151,12 @@ internal sealed partial class ReplicaLog
     {
         lock (_gate)
         {
-            return IndexOf(index) <= _log.Start.Index
-                ? index
-                : (long)_log.LastWithTermAtMost(IndexOf(index), new((ulong)TermAt(index) - 1)).Next.Value;
+            if (IndexOf(index) <= _log.Start.Index)
+            {
+                return index;
+            }
+            Term previousTerm = new((ulong)TermAt(index) - 1);
+            return (long)_log.LastWithTermAtMost(IndexOf(index), previousTerm).Next.Value;
         }
     }
 
@@ -240,8 +243,9 @@ internal sealed partial class ReplicaLog
         lock (_gate)
         {
             LogPosition majority = new(IndexOf(replicators.MajorityIndex), new((ulong)replicators.Term));
-            return majority.Index > _commit && Leads(majority.Term) && _log.Has(majority) && replicators.HasLoggedMembers()
-                && CommitThrough(majority.Index);
+            bool mayCommit = majority.Index > _commit
+                && Leads(majority.Term) && _log.Has(majority) && replicators.HasLoggedMembers();
+            return mayCommit && CommitThrough(majority.Index);
         }
     }
 

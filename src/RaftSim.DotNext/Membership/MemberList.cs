@@ -83,10 +83,9 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
     {
         try
         {
-            return HasAllNames(bytes.Span) && Decode(bytes) is { Members.Count: > 0 } list
-                && list.Members.All(static member => member is DnsEndPoint)
-                ? list
-                : null;
+            MemberList? list = HasAllNames(bytes.Span) ? Decode(bytes) : null;
+            bool isValid = list is { Members.Count: > 0 } && list.Members.All(static member => member is DnsEndPoint);
+            return isValid ? list : null;
         }
         catch (Exception e) when (e is IOException or ArgumentException or NotSupportedException or FormatException)
         {
@@ -129,7 +128,8 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
             return false;
         }
 
-        for (bytes = bytes[sizeof(int)..]; count > 0 && bytes is [NamedKind, ..] and { Length: >= NameOffset }; count--)
+        bytes = bytes[sizeof(int)..];
+        while (count > 0 && bytes.Length >= NameOffset && bytes[0] == NamedKind)
         {
             uint length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[(NameOffset - sizeof(int))..]);
             if (length > bytes.Length - NameOffset)
@@ -138,6 +138,7 @@ internal sealed class MemberList : IClusterConfiguration<EndPoint>
             }
 
             bytes = bytes[(NameOffset + (int)length)..];
+            count--;
         }
 
         return count == 0;

@@ -104,7 +104,8 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
 
         NamedConfiguration next = committed.Current.Next(changed, supportsNonVoters);
         ConfigurationChange? unrecorded = UnrecordedChange;
-        if (Members.HasExactly(next.VoterNames) || (unrecorded?.Kind, unrecorded?.Server) == (change.Kind, change.Server))
+        bool isUnrecordedChange = unrecorded is { } due && due.Kind == change.Kind && due.Server == change.Server;
+        if (Members.HasExactly(next.VoterNames) || isUnrecordedChange)
         {
             result = Append(next) ? ProposeResult.Accepted : ProposeResult.NotLeader;
         }

@@ -119,10 +119,13 @@ internal sealed class NamedConfiguration
         payload.Write(WireCodec.Configurations.Encode(configuration).Span);
         using (CodedOutputStream fields = new(payload, leaveOpen: true))
         {
-            foreach (string name in names.SequenceEqual(AddressesOf(configuration), StringComparer.Ordinal) ? [] : names)
+            if (!names.SequenceEqual(AddressesOf(configuration), StringComparer.Ordinal))
             {
-                fields.WriteTag(_namesTag);
-                fields.WriteString(name);
+                foreach (string name in names)
+                {
+                    fields.WriteTag(_namesTag);
+                    fields.WriteString(name);
+                }
             }
 
             if (supportsNonVoters)

@@ -60,8 +60,8 @@ internal sealed class LegacyLog
     public static LegacyLog? Read(string directory, LogReading server)
     {
         // A copied log may begin after the snapshot, as the original did. The server closes that gap before it deletes a segment.
-        if (server.Damage is { } corruption
-            && !(server is { HasGap: true, Segments: [{ FirstOrdinal: 1 }, ..] } && HasStateOnDisk(directory)))
+        bool isGapExpected = server is { HasGap: true, Segments: [{ FirstOrdinal: 1 }, ..] } && HasStateOnDisk(directory);
+        if (server.Damage is { } corruption && !isGapExpected)
         {
             throw new ServerFailedException($"{EngineMarker.ServerDirectory}/{corruption}");
         }

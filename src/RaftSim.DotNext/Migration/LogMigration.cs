@@ -67,7 +67,9 @@ internal static partial class LogMigration
     {
         // The end of a segment stays unused if the next batch does not fit.
         long bytes = entries.Sum(static entry => LogBudget.CostOf(entry));
-        long needed = ReserveBytes + bytes + (bytes / server.SegmentBytes * Math.Min(2 * BatchBytesMax, server.SegmentBytes));
+        long segments = bytes / server.SegmentBytes;
+        long unusedPerSegment = Math.Min(2 * BatchBytesMax, server.SegmentBytes);
+        long needed = ReserveBytes + bytes + (segments * unusedPerSegment);
         if (server.FreeBytes is { } free && free < needed)
         {
             throw new DataFolderException(directory, $"migrating its log needs {ByteCount.Format(needed)} of free disk space, "

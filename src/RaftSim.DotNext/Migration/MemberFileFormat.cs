@@ -31,11 +31,10 @@ internal static class MemberFileFormat
         }
 
         long version = BinaryPrimitives.ReadInt64LittleEndian(bytes);
-        ReadOnlyMemory<byte> encoded = bytes.AsMemory(sizeof(long)..^(hasChecksum ? TrailerBytes : 0));
-        return version >= MemberStore.Provisional && MemberList.TryDecode(encoded) is { } list
-            && list.Bytes.Length == encoded.Length
-            ? (list, version, hasChecksum)
-            : null;
+        int end = hasChecksum ? bytes.Length - TrailerBytes : bytes.Length;
+        ReadOnlyMemory<byte> encoded = bytes.AsMemory(sizeof(long)..end);
+        MemberList? list = version >= MemberStore.Provisional ? MemberList.TryDecode(encoded) : null;
+        return list is { Bytes.Length: int length } && length == encoded.Length ? (list, version, hasChecksum) : null;
     }
 
     private static uint ChecksumOf(byte[] file) => Crc32C.Compute(file.AsSpan(..^sizeof(uint)));

@@ -142,7 +142,8 @@ internal sealed class StoredEntries(string path)
         }
 
         long term = SlotOf(Math.Max(start, firstSlot)).Term;
-        return start > snapshotIndex && start <= last && term > 0 ? new(new((ulong)start), new((ulong)term)) : snapshot;
+        bool isAfterSnapshot = start > snapshotIndex && start <= last;
+        return isAfterSnapshot && term > 0 ? new(new((ulong)start), new((ulong)term)) : snapshot;
     }
 
     /// <summary>
@@ -190,7 +191,8 @@ internal sealed class StoredEntries(string path)
                 return isReplacement ? index - 1 : throw Corrupt($"entry {index} of the log in {path}");
             }
 
-            if (index > commit && (slot.Term < term || (index > start + 1 && slot.Address < end)))
+            bool isStoredBeforePrevious = index > start + 1 && slot.Address < end;
+            if (index > commit && (slot.Term < term || isStoredBeforePrevious))
             {
                 return index - 1;
             }
@@ -261,7 +263,8 @@ internal sealed class StoredEntries(string path)
         // Slots reference their metadata page, so only the buffer of the large data page can be reused.
         byte[] bytes = kind is Data && cached.Bytes is not null ? cached.Bytes : new byte[size];
         using Stream content = File.Exists(file) ? File.OpenRead(file) : Stream.Null;
-        bytes.AsSpan(content.ReadAtLeast(bytes, size, throwOnEndOfStream: false)).Clear();
+        int read = content.ReadAtLeast(bytes, size, throwOnEndOfStream: false);
+        bytes.AsSpan(read).Clear();
         _pages[kind] = (page, bytes);
         return bytes;
     }

@@ -164,11 +164,17 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// Whether this server is the leader of a term and has committed an entry in it. Throws if the node has failed, in which
     /// case the server must stop.
     /// </summary>
-    public bool IsLeaderIn(long term) => IsStarted && Volatile.Read(ref _cluster) is { } cluster
-        && !cluster.LeadershipToken.IsCancellationRequested && Log.ElectedTerm == term && Term == term
+    public bool IsLeaderIn(long term)
+    {
+        if (!IsStarted || Volatile.Read(ref _cluster) is not { } cluster)
+        {
+            return false;
+        }
+        bool leads = !cluster.LeadershipToken.IsCancellationRequested && Log.ElectedTerm == term && Term == term;
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
-        && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
+        return leads && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
+    }
 
     /// <summary>
     /// Whether the stored members let this server campaign under a name. A list that is provisional, or ahead of the log, only

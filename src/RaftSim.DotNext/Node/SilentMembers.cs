@@ -24,9 +24,13 @@ internal sealed class SilentMembers(Duration electionTimeout)
     /// <summary>Records whether this server sends <see cref="PeerHeartbeat"/>s because it misses a leader.</summary>
     public void SetProbing(bool isProbing, MonoTime now)
     {
-        _probingSince = isProbing ? _probingSince ?? now : null;
-        if (!isProbing)
+        if (isProbing)
         {
+            _probingSince ??= now;
+        }
+        else
+        {
+            _probingSince = null;
             _responses.Clear();
         }
     }

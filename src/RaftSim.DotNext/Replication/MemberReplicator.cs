@@ -51,8 +51,10 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         new() { Term = 0, Value = new() { Result = HeartbeatResult.UnsupportedVersion, LastIndex = 0 } };
 
     // A request may fail late, because it is large or the member's disk is slow. The probe after it still gets time to connect.
-    private bool IsSilent => all.Clock() >= MonoTime.Max(
-        (Progress.RespondedAt ?? _createdAt) + all.ElectionTimeout, _failedAt + (all.ElectionTimeout / 2));
+    private bool IsSilent =>
+        all.Clock() >= MonoTime.Max(LastContact + all.ElectionTimeout, _failedAt + (all.ElectionTimeout / 2));
+
+    private MonoTime LastContact => Progress.RespondedAt ?? _createdAt;
 
     private bool KeepsFailing => _failedAt - _failingSince >= all.ElectionTimeout * FailingTimeouts;
 
@@ -147,8 +149,8 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         while (lastIndex is null && !token.IsCancellationRequested)
         {
             MonoTime now = all.Clock();
-            await Task.Delay((MonoTime.Max(_nextProbeAt, now) - now).ToTimeSpan(), token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Duration delay = MonoTime.Max(_nextProbeAt, now) - now;
+            await Task.Delay(delay.ToTimeSpan(), token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _nextProbeAt = all.Clock() + all.HeartbeatInterval;
             lastIndex = await TryProbeAsync(token).ConfigureAwait(false);
         }

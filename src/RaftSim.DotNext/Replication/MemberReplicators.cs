@@ -114,7 +114,8 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     {
         bool hasCommitted = log.CommitAsLeader(this);
         long read = ConfirmedRead;
-        if (Interlocked.Exchange(ref _signaledRead, read) < read || hasCommitted)
+        long signaledBefore = Interlocked.Exchange(ref _signaledRead, read);
+        if (read > signaledBefore || hasCommitted)
         {
             Wake();
         }

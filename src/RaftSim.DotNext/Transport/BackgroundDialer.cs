@@ -62,7 +62,8 @@ internal sealed class BackgroundDialer<TKey>(TimeSpan timeout) : IDisposable
         bool isUnused = !isKept || _abandoned.TryRemove(new(key, attempt));
         if (isUnused && attempt.IsCompletedSuccessfully)
         {
-            await (await attempt.ConfigureAwait(false)).DisposeAsync().ConfigureAwait(false);
+            Stream stream = await attempt.ConfigureAwait(false);
+            await stream.DisposeAsync().ConfigureAwait(false);
         }
     }
 }

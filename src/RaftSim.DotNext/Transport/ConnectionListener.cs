@@ -27,11 +27,11 @@ internal sealed class ConnectionListener(Action<ConnectionListener?> onBind) : I
     }
 
     /// <inheritdoc/>
-    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) =>
-        await _connections.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false)
-        && _connections.Reader.TryRead(out ConnectionContext? connection)
-            ? connection
-            : null;
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        bool isOpen = await _connections.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false);
+        return isOpen && _connections.Reader.TryRead(out ConnectionContext? connection) ? connection : null;
+    }
 
     /// <inheritdoc/>
     public ValueTask UnbindAsync(CancellationToken cancellationToken = default)

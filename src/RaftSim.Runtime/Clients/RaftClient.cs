@@ -304,9 +304,13 @@ public sealed class RaftClient(IOperator server)
         }
     }
 
-    private static Stream Seekable(Stream archive) => (archive ?? throw new ArgumentNullException(nameof(archive))).CanSeek
-        ? archive
-        : throw new ArgumentException("the stream of an archive must be able to seek", nameof(archive));
+    private static Stream Seekable(Stream archive)
+    {
+        ArgumentNullException.ThrowIfNull(archive);
+        return archive.CanSeek
+            ? archive
+            : throw new ArgumentException("the stream of an archive must be able to seek", nameof(archive));
+    }
 
     private static void ThrowIfFailed(ErrorReply? error)
     {

@@ -68,12 +68,12 @@ internal static class EngineMarker
         string? found = Read(directory);
         bool hasBuiltInLog =
             found is null && Directory.Exists(directory) && Directory.EnumerateFiles(directory, "log-*.seg").Any();
-        if (hasBuiltInLog || (found is not null && !string.Equals(found, engine, StringComparison.Ordinal)))
+        bool hasOtherMarker = found is not null && !string.Equals(found, engine, StringComparison.Ordinal);
+        if (hasBuiltInLog || hasOtherMarker)
         {
+            string owner = hasBuiltInLog ? "the built-in engine" : $"the engine {found}";
             throw new DataFolderException(
-                directory,
-                $"belongs to {(hasBuiltInLog ? "the built-in engine" : $"the engine {found}")}, not to the engine {engine}"
-                + AdviceFor(found ?? "builtin"));
+                directory, $"belongs to {owner}, not to the engine {engine}" + AdviceFor(found ?? "builtin"));
         }
 
         if (found is null)

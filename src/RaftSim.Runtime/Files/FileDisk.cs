@@ -144,8 +144,13 @@ public sealed class FileDisk : IDisk, IDisposable
     private static bool IsWouldBlock(int errno) => OperatingSystem.IsLinux() ? errno == 11 : errno == 35;
 
     // ENOSPC is 28 everywhere; EDQUOT 122 on Linux, 69 elsewhere.
-    private static bool IsDiskFull(int code) => code is 28 or DiskFullOnWindows
-        || (OperatingSystem.IsLinux() ? code == 122 : !OperatingSystem.IsWindows() && code == 69);
+    private static bool IsDiskFull(int code) => code switch
+    {
+        28 or DiskFullOnWindows => true,
+        122 => OperatingSystem.IsLinux(),
+        69 => !OperatingSystem.IsLinux() && !OperatingSystem.IsWindows(),
+        _ => false,
+    };
 
     private void Run()
     {
@@ -160,8 +165,8 @@ public sealed class FileDisk : IDisk, IDisposable
             }
 
             // A write is reported together with the sync that follows it, so that the server wakes only once.
-            if (completion.Status == DiskStatus.Ok && op.Kind == DiskOpKind.Write
-                && _queue.TryPeek(out DiskOp next) && next.Kind == DiskOpKind.Sync && next.File == op.File)
+            bool hasWritten = completion.Status == DiskStatus.Ok && op.Kind == DiskOpKind.Write;
+            if (hasWritten && _queue.TryPeek(out DiskOp next) && next.Kind == DiskOpKind.Sync && next.File == op.File)
             {
                 deferredWrite = completion;
             }
@@ -196,7 +201,10 @@ public sealed class FileDisk : IDisk, IDisposable
                 .Where(static open => !open.Key.EndsWith(".tmp", StringComparison.Ordinal))
                 .Select(open => (Path: Path.Combine(_directory, open.Key), Handle: open.Value))
                 .FirstOrDefault(static file => FileIdentity.IsLost(file.Path, file.Handle)).Path;
-            lost ??= Marker is not null && FileIdentity.IsLost(Marker, open: null) ? Marker : null;
+            if (lost is null && Marker is not null && FileIdentity.IsLost(Marker, open: null))
+            {
+                lost = Marker;
+            }
             if (lost is not null)
             {
                 _loss = $"{lost} was deleted, moved or replaced";

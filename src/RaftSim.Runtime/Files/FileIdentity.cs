@@ -19,15 +19,18 @@ internal static partial class FileIdentity
         {
             using SafeFileHandle found =
                 File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-            return open is not null && (InodeOf(open) is { } inode && InodeOf(found) is { } foundInode
-                ? inode != foundInode
-                : File.GetCreationTimeUtc(open) != File.GetCreationTimeUtc(found));
+            return open is not null && !AreSameFile(open, found);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return e is FileNotFoundException or DirectoryNotFoundException;
         }
     }
+
+    private static bool AreSameFile(SafeFileHandle one, SafeFileHandle other) =>
+        InodeOf(one) is { } inode && InodeOf(other) is { } otherInode
+            ? inode == otherInode
+            : File.GetCreationTimeUtc(one) == File.GetCreationTimeUtc(other);
 
     // On Linux, .NET derives the creation time from the modification time, which a copy can preserve.
     private static (ulong Device, ulong Number)? InodeOf(SafeFileHandle file)
@@ -36,7 +39,8 @@ internal static partial class FileIdentity
         ulong[] status = new ulong[32];
         try
         {
-            return OperatingSystem.IsLinux() && Statx(file, "", EmptyPath, Inode, status) == 0 ? (status[17], status[4]) : null;
+            bool hasStatus = OperatingSystem.IsLinux() && Statx(file, "", EmptyPath, Inode, status) == 0;
+            return hasStatus ? (status[136 / sizeof(ulong)], status[32 / sizeof(ulong)]) : null;
         }
         catch (EntryPointNotFoundException)
         {

@@ -13,6 +13,7 @@ internal static partial class FileMove
     private const int ReplaceExisting = 1;
     private const int WriteThrough = 8;
     private const int HResultOfWindows = unchecked((int)0x80070000);
+    private const int AccessDenied = HResultOfWindows | 5;
     private const int SharingViolation = HResultOfWindows | 32;
     private const int LockViolation = HResultOfWindows | 33;
     private const int LongPath = 260;
@@ -37,7 +38,7 @@ internal static partial class FileMove
     /// <summary>Whether another process holds the file, which is probably transient.</summary>
     public static bool IsLockedByOtherProcess(Exception e) =>
         e.HResult is SharingViolation or LockViolation
-        || (OperatingSystem.IsWindows() && e.HResult == (HResultOfWindows | 5));
+        || (OperatingSystem.IsWindows() && e.HResult == AccessDenied);
 
     /// <summary>Sleeps before a retry, with exponential backoff.</summary>
     /// <param name="retries">The number of retries so far.</param>

@@ -16,7 +16,8 @@ internal static partial class OpenFileLimit
     /// <summary>Returns the connection limit of one port in this process, at most the requested value.</summary>
     public static int ConnectionsMax(int requested)
     {
-        if (OperatingSystem.IsWindows() || GetRLimit(OperatingSystem.IsMacOS() ? 8 : 7, out RLimit limits) != 0)
+        int openFilesResource = OperatingSystem.IsMacOS() ? 8 : 7;
+        if (OperatingSystem.IsWindows() || GetRLimit(openFilesResource, out RLimit limits) != 0)
         {
             return requested;
         }

@@ -272,7 +272,8 @@ internal sealed class ApplyStage : IApplyStage
     private void RunQuery(ulong id, QueryRequest request)
     {
         Func<QueryResult>? continuation = null;
-        if ((ResultIfAbandoned(request) ?? _runner.BeginQuery(request.Query, out continuation)) is not { } queryResult)
+        QueryResult? immediate = ResultIfAbandoned(request) ?? _runner.BeginQuery(request.Query, out continuation);
+        if (immediate is not { } queryResult)
         {
             RunConcurrently(id, request, continuation!);
         }
@@ -287,7 +288,10 @@ internal sealed class ApplyStage : IApplyStage
     }
 
     private void RunConcurrently(ulong id, QueryRequest request, Func<QueryResult> continuation) => _queries.Add(() =>
-        Post(ServerInput.Queried(id, (_machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null) ?? continuation())));
+    {
+        QueryResult? abandoned = _machine.Inner.CanAbandonQueries ? ResultIfAbandoned(request) : null;
+        Post(ServerInput.Queried(id, abandoned ?? continuation()));
+    });
 
     private static QueryResult? ResultIfAbandoned(QueryRequest request) =>
         request.IsAbandoned?.Invoke() == true ? new(null, "the client no longer waits") : null;

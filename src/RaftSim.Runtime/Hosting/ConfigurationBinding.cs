@@ -122,20 +122,28 @@ internal sealed class ConfigurationBinding(IConfigurationRoot? root)
     private void AddItems<T>(IConfigurationSection entry, IList<T> list, Func<IConfigurationSection, T> read)
     {
         T[] children = [.. entry.GetChildren().Select(read)];
-        IEnumerable<T> items = string.IsNullOrEmpty(entry.Value) || ListTakesPrecedence(entry)
-            ? children
-            : entry.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+        IEnumerable<T> items = children;
+        if (!string.IsNullOrEmpty(entry.Value) && !ListTakesPrecedence(entry))
+        {
+            items = entry.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
                 .Select(static text => (T)_converters[typeof(T)].Converter.ConvertFromInvariantString(text)!);
+        }
         foreach (T item in items)
         {
             list.Add(item);
         }
     }
 
-    private bool ListTakesPrecedence(IConfigurationSection entry) =>
-        root is not null && string.Equals(root[entry.Path], entry.Value, StringComparison.Ordinal)
-        && root.Providers.Reverse().TakeWhile(source => !source.TryGet(entry.Path, out _))
-            .Any(source => source.GetChildKeys([], entry.Path).Any());
+    private bool ListTakesPrecedence(IConfigurationSection entry)
+    {
+        if (root is null || !string.Equals(root[entry.Path], entry.Value, StringComparison.Ordinal))
+        {
+            return false;
+        }
+        IEnumerable<IConfigurationProvider> aboveString =
+            root.Providers.Reverse().TakeWhile(source => !source.TryGet(entry.Path, out _));
+        return aboveString.Any(source => source.GetChildKeys([], entry.Path).Any());
+    }
 
     private ListedPeer ReadPeer(IConfigurationSection item) =>
         item.GetChildren().Any() ? Fill(item, default(ListedPeer)) : Read<ListedPeer>(item);

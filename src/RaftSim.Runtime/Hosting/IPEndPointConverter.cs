@@ -31,8 +31,9 @@ internal sealed class IPEndPointConverter : TypeConverter
             : base.ConvertFrom(context, culture, value);
 
     // .NET also accepts an address without a port, and "1" or "127.1" as addresses. Here those are rejected as typos.
-    private static IPEndPoint? Parse(string text) => IPEndPoint.TryParse(text, out IPEndPoint? endPoint)
-        && (text.Contains("]:", StringComparison.Ordinal) || string.Equals(text, endPoint.ToString(), StringComparison.Ordinal))
-            ? endPoint
-            : null;
+    private static IPEndPoint? Parse(string text) =>
+        IPEndPoint.TryParse(text, out IPEndPoint? endPoint) && IsWrittenInFull(text, endPoint) ? endPoint : null;
+
+    private static bool IsWrittenInFull(string text, IPEndPoint endPoint) =>
+        text.Contains("]:", StringComparison.Ordinal) || string.Equals(text, endPoint.ToString(), StringComparison.Ordinal);
 }

@@ -181,7 +181,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
     {
         lock (_gate)
         {
-            if (!_isAsleep || _isSignaled || _isBorrowed || _isClosed || _inputs.Count == 0)
+            bool staysAsleep = _isAsleep && !_isSignaled;
+            if (!staysAsleep || _isBorrowed || _isClosed || _inputs.Count == 0)
             {
                 inputs = default;
                 return false;
@@ -203,7 +204,8 @@ internal sealed class Inbox(MonotonicClock clock, int receivedMax)
         {
             _isBorrowed = false;
             _deadline = deadline;
-            if (!_isSignaled && !_isClosed && MonoTime.Min(deadline, _inputs.BatchDeadline) >= _sleepsUntil)
+            bool mustWake = _isSignaled || _isClosed || MonoTime.Min(deadline, _inputs.BatchDeadline) < _sleepsUntil;
+            if (!mustWake)
             {
                 return _inputs.IsIterationDue;
             }

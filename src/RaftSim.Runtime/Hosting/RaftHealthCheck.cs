@@ -10,8 +10,9 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
 {
     // Kubernetes probes time out after one second by default. But a check takes several round trips, so distant servers, which
     // have a longer election timeout, need more.
-    private TimeSpan DefaultTimeout =>
-        ((server.ElectionTimeout > Duration.Seconds(1) ? server.ElectionTimeout : Duration.Seconds(1)) / 5 * 4).ToTimerDelay();
+    private TimeSpan DefaultTimeout => (ProbeTimeout / 5 * 4).ToTimerDelay();
+
+    private Duration ProbeTimeout => server.ElectionTimeout > Duration.Seconds(1) ? server.ElectionTimeout : Duration.Seconds(1);
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(
@@ -75,7 +76,8 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
         }
 
         ServerReply reply = await server.RequestAsync(new GetAutopilotExplanationRequest(), cancellation).ConfigureAwait(false);
-        return (reply as AutopilotExplanationReply)?.Explanation.Servers.FirstOrDefault(member => member.Id == localId) switch
+        AutopilotExplanationReply? explained = reply as AutopilotExplanationReply;
+        return explained?.Explanation.Servers.FirstOrDefault(member => member.Id == localId) switch
         {
             null => (reply as ErrorReply)?.Text ?? $"{server.Name} has not joined the cluster yet",
             { AwaitsPromotion: true } waiting => $"{server.Name} has no vote yet: {waiting.Outlook}",

@@ -381,7 +381,10 @@ public sealed class RaftServerOptions
 
         if (Transport is null || SharesHttpPort)
         {
-            problems.AddRange(Bind is null ? [] : ToTcpOptions().Problems());
+            if (Bind is not null)
+            {
+                problems.AddRange(ToTcpOptions().Problems());
+            }
             CheckAddress(nameof(Address), Address, "must be HOST:PORT");
             foreach (ListedPeer peer in Peers)
             {
@@ -462,7 +465,7 @@ public sealed class RaftServerOptions
         Peers = Peers.Count == 0 || JoinsPeers(address)
             ? [new ListedPeer(Name ?? "", address)]
             : [.. Peers.Select(static peer => peer with { Name = peer.Name ?? "" })],
-        Join = [.. Join, .. JoinsPeers(address) ? Peers.Select(static peer => peer.Address).Except(Join) : []],
+        Join = JoinsPeers(address) ? [.. Join, .. Peers.Select(static peer => peer.Address).Except(Join)] : [.. Join],
         FormationDelay = FormationDelay == Duration.Zero && Peers.Count > 1 && Join.Count > 0
             ? AnnounceInterval * 3
             : FormationDelay,

@@ -80,7 +80,12 @@ public sealed partial class ServerHost
     private void HandleInline()
     {
         // This thread has other work, so it runs at most two iterations and leaves the rest to the loop.
-        if (HandleBorrowed() && HandleBorrowed())
+        bool hasMore = HandleBorrowed();
+        if (hasMore)
+        {
+            hasMore = HandleBorrowed();
+        }
+        if (hasMore)
         {
             _inbox.Wake();
         }
@@ -205,11 +210,16 @@ public sealed partial class ServerHost
 
         RaftStatus now = raft.Status;
         ServerStatus last = _status;
-        if (last.Role != now.Role || last.Term != now.Term || last.Leader != now.Leader || last.Commit != now.Commit
-            || last.LastIndex != now.LastIndex || last.Applied != now.Applied || last.Cluster != _node.Cluster
-            || last.LogStart != now.LogStart || last.Snapshot != now.Snapshot || last.Divergence != _node.Divergence
-            || last.ConfigurationIndex != now.ConfigurationIndex || last.IsStarted != _node.IsStarted
-            || last.HasApplyBacklog != raft.HasApplyBacklog || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure)
+        bool hasNewLeadership = last.Role != now.Role || last.Term != now.Term || last.Leader != now.Leader;
+        bool hasProgressed = last.Commit != now.Commit || last.LastIndex != now.LastIndex || last.Applied != now.Applied;
+        bool hasCompacted = last.LogStart != now.LogStart || last.Snapshot != now.Snapshot;
+        if (hasNewLeadership || hasProgressed || hasCompacted
+            || last.Cluster != _node.Cluster
+            || last.Divergence != _node.Divergence
+            || last.ConfigurationIndex != now.ConfigurationIndex
+            || last.IsStarted != _node.IsStarted
+            || last.HasApplyBacklog != raft.HasApplyBacklog
+            || !ReferenceEquals(last.SnapshotFailure, _node.SnapshotFailure)
             || last.HasPendingSnapshot != _node.HasPendingSnapshot)
         {
             Publish(new ServerStatus

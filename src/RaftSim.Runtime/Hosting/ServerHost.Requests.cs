@@ -125,8 +125,9 @@ public sealed partial class ServerHost
             _lastRequestId++;
             ulong id = _lastRequestId;
             call.Id = id;
-            bool isAccepted = !_isStopping && !_isClosedToCalls && route switch
+            bool isAccepted = route switch
             {
+                _ when _isStopping || _isClosedToCalls => false,
                 CallRoute.Batched => _inbox.TryAddToBatch(id, request, BatchDelayMax),
                 CallRoute.Deferred => _inbox.TryDefer(ServerInput.Requested(id, request), BatchDelayMax),
                 _ => _inbox.TryPost(ServerInput.Requested(id, request), wakes: !runsInline),

@@ -360,7 +360,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
         else
         {
-            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !(_allowsInline && _disk is FileDisk));
+            bool runsInline = _allowsInline && _disk is FileDisk;
+            _inbox.TryPost(ServerInput.DiskCompleted(completion), wakes: !runsInline);
         }
     }
 
@@ -373,8 +374,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
                 _traces.RecordReceived((ForwardedRequest)envelope.Message.Body!);
             }
 
-            _metrics.RecordReceived(envelope.Message, _inbox.TryPostReceived(
-                envelope, wakes: !(_allowsInline && _transport is TcpTransport)));
+            bool runsInline = _allowsInline && _transport is TcpTransport;
+            bool isQueued = _inbox.TryPostReceived(envelope, wakes: !runsInline);
+            _metrics.RecordReceived(envelope.Message, isQueued);
         }
     }
 
@@ -473,6 +475,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
                 host._traces.RecordReply((ForwardedReply)envelope.Message.Body!);
             }
 
+            // A partition loses the message, but its sender must not notice.
             bool isQueued = !host._isKilled && (host._resources.Link is { IsPartitioned: true } || transport.TrySend(envelope));
             host._metrics.RecordSent(envelope.Message, isQueued);
             return isQueued;

@@ -87,7 +87,8 @@ internal static class ServerTags
             where tag.Value.Length > 0
             let reason = WhyIgnored(tag.Key, tag.Value, announced)
             where reason is not null
-            select $"autopilot ignores {options.NameInSource($"{nameof(options.Meta)}:{tag.Key}")} \"{tag.Value}\": {reason}";
+            let setting = options.NameInSource($"{nameof(options.Meta)}:{tag.Key}")
+            select $"autopilot ignores {setting} \"{tag.Value}\": {reason}";
     }
 
     private static string? WhyIgnored(string key, string value, SortedDictionary<string, string> announced)

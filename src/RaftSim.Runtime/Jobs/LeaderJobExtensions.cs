@@ -25,12 +25,14 @@ public static class LeaderJobExtensions
         }
 
         services.AddSingleton(registration).TryAddScoped<TJob>();
-        return Add(services, static provider => async (session, token) =>
+        return Add(services, InNewScope);
+
+        static Func<Tenure, CancellationToken, Task> InNewScope(IServiceProvider provider) => async (session, token) =>
         {
             AsyncServiceScope scope = provider.CreateAsyncScope();
             await using var disposal = scope.ConfigureAwait(false);
             await scope.ServiceProvider.GetRequiredService<TJob>().RunAsync(session, token).ConfigureAwait(false);
-        });
+        };
     }
 
     /// <summary>Adds a job, which is called like <see cref="ILeaderJob.RunAsync"/>.</summary>

@@ -24,12 +24,15 @@ internal sealed class KeepAliveResponder(TransportChannel channel, TcpTransportO
     {
         Timeout.Reset();
         TimeProvider time = options.SystemTime;
-        if (_sending.IsCompleted && (_acknowledgedAt is not { } at || time.GetElapsedTime(at) >= KeepAliveTimeout.Interval / 2))
+        if (_sending.IsCompleted && IsAckDue(time))
         {
             _acknowledgedAt = time.GetTimestamp();
             _sending = SendAsync();
         }
     }
+
+    private bool IsAckDue(TimeProvider time) =>
+        _acknowledgedAt is not { } at || time.GetElapsedTime(at) >= KeepAliveTimeout.Interval / 2;
 
     private async Task SendAsync()
     {

@@ -34,6 +34,10 @@ internal sealed class KeepAliveStream(Stream inner, KeepAliveTimeout timeout, Ac
     private int _isDisposed;
     private int _isClosed;
 
+    private bool NeedsHeader => _chunkBytes == 0;
+
+    private bool NeedsChunkData => _chunkBytes > 0 && _start == _end;
+
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         Interlocked.Increment(ref _pendingCalls);
@@ -158,9 +162,9 @@ internal sealed class KeepAliveStream(Stream inner, KeepAliveTimeout timeout, Ac
     {
         try
         {
-            while (_chunkBytes == KeepAlive || (_chunkBytes > 0 && _start == _end))
+            while (NeedsHeader || NeedsChunkData)
             {
-                if (_chunkBytes == KeepAlive && _end - _start >= HeaderBytes)
+                if (NeedsHeader && _end - _start >= HeaderBytes)
                 {
                     _chunkBytes = BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_start));
                     _start += HeaderBytes;

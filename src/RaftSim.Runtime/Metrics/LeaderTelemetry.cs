@@ -47,14 +47,15 @@ internal sealed class LeaderTelemetry
         [
             .. status.Configuration.Servers.ToArray()
                 .Where(server => isLeader && server.Suffrage == Suffrage.Voter && server.Id != self)
-                .Select(server => followers.FirstOrDefault(item => item.Server == server.Id).LastContact ?? _leaderSince)
+                .Select(server => LastContactOf(followers, server.Id))
                 .Select(lastContact => Math.Max(0, (now - lastContact).Nanos / 1_000_000)),
         ];
         lock (_gate)
         {
             _recent.Enqueue((now, _entries - _sampledEntries, contacts));
             _contacts = (_contacts.Count + contacts.Length, _contacts.Sum + contacts.Sum());
-            (_sampledEntries, _sampleAt) = (_entries, now + _samplingInterval);
+            _sampledEntries = _entries;
+            _sampleAt = now + _samplingInterval;
             Expire(now);
         }
     }
@@ -66,11 +67,14 @@ internal sealed class LeaderTelemetry
         {
             Expire(now);
             long entries = Interlocked.Read(ref _entries);
+            long recentEntries = entries - _sampledEntries + _recent.Sum(static item => item.Entries);
             return new(
-                entries, entries - _sampledEntries + _recent.Sum(static item => item.Entries),
-                [.. _recent.SelectMany(static item => item.Contacts)], _contacts.Count, _contacts.Sum);
+                entries, recentEntries, [.. _recent.SelectMany(static item => item.Contacts)], _contacts.Count, _contacts.Sum);
         }
     }
+
+    private MonoTime LastContactOf(IReadOnlyList<ProgressStatus> followers, ServerId server) =>
+        followers.FirstOrDefault(item => item.Server == server).LastContact ?? _leaderSince;
 
     private void Expire(MonoTime now)
     {

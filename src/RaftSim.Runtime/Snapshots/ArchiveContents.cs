@@ -43,7 +43,8 @@ internal sealed class StateValidator : IDisposable
     {
         if (Length < _prefix.Length)
         {
-            bytes[..(int)Math.Min(bytes.Length, _prefix.Length - Length)].CopyTo(_prefix.AsSpan((int)Length));
+            int prefixBytes = (int)Math.Min(bytes.Length, _prefix.Length - Length);
+            bytes[..prefixBytes].CopyTo(_prefix.AsSpan((int)Length));
         }
 
         int headerBytes = (int)Math.Clamp(SnapshotArchive.HeaderBytes - Length, 0, bytes.Length);

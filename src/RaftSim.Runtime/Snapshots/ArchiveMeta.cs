@@ -17,11 +17,7 @@ internal sealed record ArchiveMeta(
 {
     /// <summary>The time when the state was saved; <see langword="null"/> if the ID does not contain it.</summary>
     [JsonIgnore]
-    public DateTimeOffset? Created =>
-        ID.Split('-') is [_, _, string time] && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out long ms)
-        && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()
-            ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
-            : null;
+    public DateTimeOffset? Created => ID.Split('-') is [_, _, string time] ? ParseUnixMilliseconds(time) : null;
 
     /// <summary>The sizes of the state's sections; set when an archive is read.</summary>
     [JsonIgnore]
@@ -36,6 +32,13 @@ internal sealed record ArchiveMeta(
         size,
         stateMachine,
         SnapshotArchive.Format);
+
+    private static DateTimeOffset? ParseUnixMilliseconds(string text)
+    {
+        bool isValid = long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long ms)
+            && ms <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+        return isValid ? DateTimeOffset.FromUnixTimeMilliseconds(ms) : null;
+    }
 }
 
 /// <summary>Reads and writes <c>meta.json</c> without reflection.</summary>

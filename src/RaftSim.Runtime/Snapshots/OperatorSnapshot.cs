@@ -98,8 +98,8 @@ internal static class OperatorSnapshot
         {
             Term? term = await TermAsync().ConfigureAwait(false);
             ErrorReply? error = await RestoreOnceAsync(server, meta, archive, onProgress, cancellation).ConfigureAwait(false);
-            if (error is not { Kind: ServerErrorKind.Refused } || attempt == AttemptsMax
-                || term == await TermAsync().ConfigureAwait(false))
+            bool mayRetry = error is { Kind: ServerErrorKind.Refused } && attempt < AttemptsMax;
+            if (!mayRetry || term == await TermAsync().ConfigureAwait(false))
             {
                 return error;
             }

@@ -20,7 +20,7 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
     public ulong Count { get; private set; }
 
     /// <summary>The buffer for the next part.</summary>
-    public Memory<byte> Buffer => _buffer ??= _free.TryPop(out byte[]? free) ? free : new byte[Limits.CommandBytesMax];
+    public Memory<byte> Buffer => _buffer ??= RentBuffer();
 
     /// <summary>
     /// Sends the start of <see cref="Buffer"/>, and waits for a free slot in the window. Returns the error of any part.
@@ -37,6 +37,8 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
     /// <summary>Waits for all parts. Returns the error of any.</summary>
     public Task<ErrorReply?> EndAsync() => WaitAsync(isEnd: true);
 
+    private byte[] RentBuffer() => _free.TryPop(out byte[]? free) ? free : new byte[Limits.CommandBytesMax];
+
     private async Task<ErrorReply?> WaitAsync(bool isEnd)
     {
         while (_inFlight.Count >= (isEnd ? 1 : _windowSize))
@@ -45,7 +47,8 @@ internal sealed class RestoreWindow(Func<ulong, ReadOnlyMemory<byte>, Task<Serve
             if (await part.Reply.ConfigureAwait(false) is ErrorReply error)
             {
                 _windowSize = 1;
-                if (part.IsFirstInWindow || error.Kind is not (ServerErrorKind.Refused or ServerErrorKind.Busy)
+                bool mayRetry = !part.IsFirstInWindow && error.Kind is ServerErrorKind.Refused or ServerErrorKind.Busy;
+                if (!mayRetry
                     || await write(part.Number, part.Bytes.AsMemory(0, part.Length)).ConfigureAwait(false) is ErrorReply)
                 {
                     return error;

@@ -16,8 +16,7 @@ internal sealed class SaveThrottle(Func<LogIndex> commit, TimeProvider time)
     private (LogIndex Commit, long At) _partStart = (commit(), time.GetTimestamp());
 
     /// <summary>Returns the throttle for a server. A save from a server in another process is never throttled.</summary>
-    public static SaveThrottle Of(IOperator server) => new(
-        () => ((server as ServerHost)?.Status ?? (server as LocalServer)?.Status)?.Commit ?? LogIndex.Zero, TimeProvider.System);
+    public static SaveThrottle Of(IOperator server) => new(() => CommitOf(server), TimeProvider.System);
 
     /// <summary>Completes when the next part may begin.</summary>
     public async Task AfterPartAsync(CancellationToken cancellation)
@@ -31,4 +30,11 @@ internal sealed class SaveThrottle(Func<LogIndex> commit, TimeProvider time)
 
         _partStart = (now, time.GetTimestamp());
     }
+
+    private static LogIndex CommitOf(IOperator server) => server switch
+    {
+        ServerHost host => host.Status.Commit,
+        LocalServer local => local.Status.Commit,
+        _ => LogIndex.Zero,
+    };
 }

@@ -123,7 +123,8 @@ internal static class SnapshotArchive
             {
                 Require(bytes <= SmallFileBytesMax, $"{name} has {bytes} bytes: at most {SmallFileBytesMax} are allowed");
                 smallFiles.Add(name, new byte[bytes]);
-                sums.Add(name, SHA256.HashData((await tar.ReadAsync(smallFiles[name], cancellation).ConfigureAwait(false)).Span));
+                Memory<byte> content = await tar.ReadAsync(smallFiles[name], cancellation).ConfigureAwait(false);
+                sums.Add(name, SHA256.HashData(content.Span));
             }
         }
 
@@ -146,9 +147,8 @@ internal static class SnapshotArchive
 
     private static void RequireSpace(IOperator? server, long stateBytes)
     {
-        if (server is not null
-            && RestoreSpace.Check(
-                server.Name, stateBytes, DiskSpace.FreeBytes(TemporaryFile.DataDirectoryOf(server))) is { } problem)
+        long? freeBytes = DiskSpace.FreeBytes(TemporaryFile.DataDirectoryOf(server));
+        if (server is not null && RestoreSpace.Check(server.Name, stateBytes, freeBytes) is { } problem)
         {
             throw new IOException(problem);
         }

@@ -33,14 +33,14 @@ internal sealed class TarFiles(Stream tar)
     private int _padding;
 
     /// <summary>Returns the number of zeros that follow a file.</summary>
-    public static int PaddingOf(long bytes) => (int)(-bytes & (BlockBytes - 1));
+    public static int PaddingOf(long bytes) => (int)((BlockBytes - (bytes % BlockBytes)) % BlockBytes);
 
     /// <summary>Returns the header of a file that only its owner may read.</summary>
     public static byte[] HeaderOf(string name, long bytes, DateTimeOffset time)
     {
         byte[] header = new byte[BlockBytes];
         Encoding.ASCII.GetBytes(name, header.AsSpan(_name));
-        "0000600\00000000\00000000"u8.CopyTo(header.AsSpan(_name.End));
+        "0000600\00000000\00000000"u8.CopyTo(header.AsSpan(_name.End)); // Mode 600, user 0, group 0.
         if (bytes <= OctalMax)
         {
             WriteOctal(header.AsSpan(_size), bytes);
@@ -53,7 +53,7 @@ internal sealed class TarFiles(Stream tar)
 
         WriteOctal(header.AsSpan(_size.End.._checksum.Start), Math.Clamp(time.ToUnixTimeSeconds(), 0, OctalMax));
         header[TypeOffset] = (byte)'0';
-        "ustar\000"u8.CopyTo(header.AsSpan(257));
+        "ustar\000"u8.CopyTo(header.AsSpan(257)); // The magic, a NUL, and version 00.
         header.AsSpan(_checksum).Fill((byte)' ');
         WriteOctal(header.AsSpan(_checksum)[..^1], header.Sum(static b => b));
         return header;

@@ -86,11 +86,13 @@ internal sealed class PolledSocket(Socket socket)
         {
             if (_loop is not { } loop)
             {
-                bytes = bytes[await socket.SendAsync(bytes, cancellation).ConfigureAwait(false)..];
+                int sent = await socket.SendAsync(bytes, cancellation).ConfigureAwait(false);
+                bytes = bytes[sent..];
                 continue;
             }
 
-            bytes = bytes[Send(bytes.Span)..];
+            int accepted = Send(bytes.Span);
+            bytes = bytes[accepted..];
             if (!bytes.IsEmpty)
             {
                 await loop.WaitAsync(this, SelectMode.SelectWrite, cancellation).ConfigureAwait(false);

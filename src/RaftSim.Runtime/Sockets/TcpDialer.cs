@@ -110,12 +110,13 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             }
         }
 
-        // No failure was recorded, so name resolution used up the timeout.
-        throw reasons.Count == 0
-            ? new OperationCanceledException(cancellation)
-            : new IOException(
-                (isCached ? "its name was not resolved, and its previous address failed: " : "") + string.Join("; ", reasons),
-                refusals == reasons.Count ? refusal : null);
+        if (reasons.Count == 0)
+        {
+            // Name resolution used up the timeout.
+            throw new OperationCanceledException(cancellation);
+        }
+        string prefix = isCached ? "its name was not resolved, and its previous address failed: " : "";
+        throw new IOException(prefix + string.Join("; ", reasons), refusals == reasons.Count ? refusal : null);
     }
 
     private async Task<TransportChannel> ConnectAsync(

@@ -109,7 +109,8 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
     public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
     {
         ReadOnlyMemory<byte> rest = Encode(frames);
-        rest = rest[_polled.Send(rest.Span)..];
+        int accepted = _polled.Send(rest.Span);
+        rest = rest[accepted..];
         if (rest.IsEmpty)
         {
             return;

@@ -73,7 +73,8 @@ internal sealed class TcpFrameMemory(long bytesMax)
         }
 
         victims?.ForEach(victim => victim.OnEvicted());
-        return victims?.Contains(account) != true;
+        bool isVictim = victims?.Contains(account) == true;
+        return !isVictim;
     }
 
     private void Reserve(Account account, int bytes, bool needsBlock)

@@ -43,7 +43,9 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     public bool IsInFrame => _length > 0 || _end > _start;
 
     /// <summary>The buffer for the next receive; never empty after <see cref="TryTake"/> has returned false.</summary>
-    public Memory<byte> ReceiveBuffer => _length == 0 ? _buffer.AsMemory(_end) : _body?.AsMemory(_filled) ?? BlockRemainder();
+    public Memory<byte> ReceiveBuffer => _length == 0 ? _buffer.AsMemory(_end) : BodyRemainder;
+
+    private Memory<byte> BodyRemainder => _body?.AsMemory(_filled) ?? BlockRemainder();
 
     /// <summary>Reports the number of bytes that were written to <see cref="ReceiveBuffer"/>.</summary>
     public void Advance(int count)
@@ -64,7 +66,12 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     public bool TryTake([NotNullWhen(true)] out byte[]? body)
     {
         body = null;
-        if (Error is not null || (_length == 0 && !TryStartBody()) || !IsComplete())
+        if (Error is not null)
+        {
+            return false;
+        }
+        bool hasBody = _length != 0 || TryStartBody();
+        if (!hasBody || !IsComplete())
         {
             return false;
         }
@@ -195,7 +202,10 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     private bool CheckReserved(bool isReserved)
     {
         _hasReservation |= isReserved;
-        Error ??= isReserved ? null : "its buffer was needed for other connections";
+        if (!isReserved)
+        {
+            Error ??= "its buffer was needed for other connections";
+        }
         return isReserved;
     }
 }

@@ -71,11 +71,13 @@ internal static class TcpHandshake
 
         if (status is not "ok")
         {
-            throw version is Version1 && !isVersion1
-                ? new RedialException("it uses transport version 1") { IsVersion1 = true }
-                : new TcpHandshakeException(IsSupported(version)
-                    ? $"it does not accept connections for {purpose}"
-                    : $"it uses transport version {version}, but this server uses {Version2}");
+            if (version is Version1 && !isVersion1)
+            {
+                throw new RedialException("it uses transport version 1") { IsVersion1 = true };
+            }
+            throw new TcpHandshakeException(IsSupported(version)
+                ? $"it does not accept connections for {purpose}"
+                : $"it uses transport version {version}, but this server uses {Version2}");
         }
 
         channel.HasKeepAlives = !isVersion1 && version is Version2;
@@ -155,7 +157,9 @@ internal static class TcpHandshake
                 return null;
             }
 
-            if (count == 0 || line.AsSpan(0, length - 1).Contains((byte)'\n') || (length == LineBytesMax && line[^1] != '\n'))
+            bool hasSecondLine = line.AsSpan(0, length - 1).Contains((byte)'\n');
+            bool isTooLong = length == LineBytesMax && line[^1] != '\n';
+            if (count == 0 || hasSecondLine || isTooLong)
             {
                 return [];
             }

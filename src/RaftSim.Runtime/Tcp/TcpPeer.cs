@@ -163,10 +163,13 @@ internal sealed class TcpPeer
     {
         Task<IPAddress[]> lookup = _routes.ResolveAsync(_owner.LaneContext.Loop, _owner.Closing);
         await ((Task)lookup).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        IPAddress[]? current = lookup.IsCompletedSuccessfully ? await lookup.ConfigureAwait(false) : null;
-        foreach (TcpPeerLane lane in _lanes.Where(lane => lane.ConnectedTo is { } old && current?.Contains(old) == false))
+        if (lookup.IsCompletedSuccessfully)
         {
-            lane.Disconnect("the host name has another address now");
+            IPAddress[] current = await lookup.ConfigureAwait(false);
+            foreach (TcpPeerLane lane in _lanes.Where(lane => lane.ConnectedTo is { } old && !current.Contains(old)))
+            {
+                lane.Disconnect("the host name has another address now");
+            }
         }
 
         Volatile.Write(ref _isResolving, 0);

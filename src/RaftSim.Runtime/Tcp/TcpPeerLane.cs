@@ -185,14 +185,14 @@ internal sealed partial class TcpPeerLane
             return false;
         }
 
-        if (_channel is not null)
+        bool isConnected = _channel is not null;
+        if (!isConnected && !_isConnecting)
         {
-            return _pending.Frames < _owner.Options.QueueMessagesMax && _pending.Length < _owner.Options.QueueBytesMax;
+            return _backoff == TimeSpan.Zero || _owner.Time.GetElapsedTime(_failedAt) >= _backoff;
         }
 
-        return _isConnecting
-            ? _pending.Frames < _owner.Options.ConnectingMessagesMax && _pending.Length < _owner.Options.QueueBytesMax
-            : _backoff == TimeSpan.Zero || _owner.Time.GetElapsedTime(_failedAt) >= _backoff;
+        int messagesMax = isConnected ? _owner.Options.QueueMessagesMax : _owner.Options.ConnectingMessagesMax;
+        return _pending.Frames < messagesMax && _pending.Length < _owner.Options.QueueBytesMax;
     }
 
     private bool TryQueue(in Envelope envelope)
@@ -300,9 +300,10 @@ internal sealed partial class TcpPeerLane
         _backoff = TimeSpan.Zero;
         if (failures > 0)
         {
-            long ceiling = Math.Min(
-                _owner.Options.BackoffMax.Ticks, _owner.Options.BackoffMin.Ticks << Math.Min(failures - 1, 20));
-            _backoff = new(ceiling - (long)_prng.Below((ulong)(ceiling / 2) + 1));
+            int doublings = Math.Min(failures - 1, 20);
+            long ceiling = Math.Min(_owner.Options.BackoffMax.Ticks, _owner.Options.BackoffMin.Ticks << doublings);
+            long jitter = (long)_prng.Below((ulong)(ceiling / 2) + 1);
+            _backoff = new(ceiling - jitter);
         }
 
         Debug.Assert(_backoff <= _owner.Options.BackoffMax, "a backoff must be bounded");

@@ -45,7 +45,8 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
         }
 
         int first = Math.Max(0, Array.IndexOf(found, Volatile.Read(ref _preferred)));
-        return ([.. found[first..].Concat(found[..first]).Select(one => new IPEndPoint(one, address.Port))], isCached);
+        IEnumerable<IPAddress> rotated = found[first..].Concat(found[..first]);
+        return ([.. rotated.Select(one => new IPEndPoint(one, address.Port))], isCached);
     }
 
     /// <summary>Resolves the name, and returns at least one address.</summary>
@@ -63,7 +64,11 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
             Task ended = loop?.WhenEndedAsync(lookup) ?? lookup;
             await ended.WaitAsync(cancellation).ConfigureAwait(false);
             IPAddress[] found = [.. (await lookup.ConfigureAwait(false)).Distinct()];
-            Volatile.Write(ref _resolved, found.Length > 0 ? found : throw new SocketException((int)SocketError.HostNotFound));
+            if (found.Length == 0)
+            {
+                throw new SocketException((int)SocketError.HostNotFound);
+            }
+            Volatile.Write(ref _resolved, found);
             return found;
         }
         finally
@@ -91,7 +96,8 @@ internal sealed class TcpRoutes(TcpAddress address, Func<string, Task<IPAddress[
     {
         if (Volatile.Read(ref _resolved) is { Length: > 0 } found)
         {
-            Volatile.Write(ref _preferred, found[(Array.IndexOf(found, Volatile.Read(ref _preferred)) + 1) % found.Length]);
+            int current = Array.IndexOf(found, Volatile.Read(ref _preferred));
+            Volatile.Write(ref _preferred, found[(current + 1) % found.Length]);
         }
     }
 }

@@ -136,8 +136,7 @@ public sealed partial class TcpTransport
                     oldest = connection;
                 }
             }
-            else if (idlest is null
-                || (connection.LastActive, connection.Number).CompareTo((idlest.LastActive, idlest.Number)) < 0)
+            else if (idlest is null || IsIdleLonger(connection, idlest))
             {
                 idlest = connection;
             }
@@ -148,6 +147,9 @@ public sealed partial class TcpTransport
         victim?.Reject(TcpRejection.ConnectionLimit, "there are too many connections");
         return victim is not null;
     }
+
+    private static bool IsIdleLonger(TcpIncomingConnection one, TcpIncomingConnection other) =>
+        (one.LastActive, one.Number).CompareTo((other.LastActive, other.Number)) < 0;
 
     // Closes connections whose frames have timed out, and logs the rejections since the last check.
     private void CheckIncoming()

@@ -137,11 +137,16 @@ public sealed partial class TlsCertificates : IDisposable
     private RemoteCertificateValidationCallback Validator(TlsFiles inUse, string usage, string? name, Action<string> reject) =>
         (_, certificate, chain, _) =>
         {
-            // The platform puts the other certificates that were sent into the extra store.
-            string? reason = certificate is X509Certificate2 presented && chain is not null
-                ? inUse.Trust.TrustError(presented, chain.ChainPolicy.ExtraStore, usage, _time.GetUtcNow())
-                    ?? (name is null ? null : TlsTrust.HostnameError(presented, name))
-                : "it has no certificate";
+            string? reason = "it has no certificate";
+            if (certificate is X509Certificate2 presented && chain is not null)
+            {
+                // The platform puts the other certificates that were sent into the extra store.
+                reason = inUse.Trust.TrustError(presented, chain.ChainPolicy.ExtraStore, usage, _time.GetUtcNow());
+                if (name is not null)
+                {
+                    reason ??= TlsTrust.HostnameError(presented, name);
+                }
+            }
             if (reason is not null)
             {
                 reject(reason);
@@ -196,9 +201,10 @@ public sealed partial class TlsCertificates : IDisposable
 
         _loadedContent = content;
         string? problem = files.Problems.Count > 0 ? files.Problems[0] : null;
-        problem ??= files.Chain.FirstToExpire.NotAfter < now && TimeLeft > TimeSpan.Zero
-            ? $"the new one expired at {FormatTime(files.Chain.FirstToExpire.NotAfter)}"
-            : null;
+        if (problem is null && files.Chain.FirstToExpire.NotAfter < now && TimeLeft > TimeSpan.Zero)
+        {
+            problem = $"the new one expired at {FormatTime(files.Chain.FirstToExpire.NotAfter)}";
+        }
         if (problem is not null)
         {
             Log.Kept(_logger, problem);
@@ -220,7 +226,8 @@ public sealed partial class TlsCertificates : IDisposable
         TimeSpan left = validity.NotAfter - now;
         TimeSpan quarter = (validity.NotAfter - validity.NotBefore) / 4;
         TimeSpan interval = left < TimeSpan.FromDays(1) ? TimeSpan.FromHours(1) : TimeSpan.FromDays(1);
-        if (left > (quarter < _warningWindow ? quarter : _warningWindow) || now - _warnedAt < interval)
+        TimeSpan window = quarter < _warningWindow ? quarter : _warningWindow;
+        if (left > window || now - _warnedAt < interval)
         {
             return;
         }

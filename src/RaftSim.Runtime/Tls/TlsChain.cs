@@ -74,19 +74,28 @@ internal sealed class TlsChain(IReadOnlyList<TlsCertInfo> links)
 
     /// <summary>Checks that all certificates allow an extended key usage: a CA constrains the certificates below it.</summary>
     /// <param name="usage"><see cref="ServerAuthentication"/> or <see cref="ClientAuthentication"/>.</param>
-    public string? UsageError(string usage) => First(link =>
-        link.Usages.Count == 0 || link.Usages.Contains(usage, StringComparer.Ordinal)
-            ? null
-            : $"does not allow {(usage is ServerAuthentication ? "server" : "client")} authentication");
+    public string? UsageError(string usage)
+    {
+        string side = usage is ServerAuthentication ? "server" : "client";
+        return First(link => AllowsUsage(link) ? null : $"does not allow {side} authentication");
+
+        bool AllowsUsage(TlsCertInfo link) => link.Usages.Count == 0 || link.Usages.Contains(usage, StringComparer.Ordinal);
+    }
 
     /// <summary>Checks that all certificates are valid at a time.</summary>
     public string? ValidityError(DateTimeOffset now) =>
         First(link => link.NotAfter < now ? $"expired at {FormatTime(link.NotAfter)}" : null)
         ?? First(link => link.NotBefore > now ? $"is valid only from {FormatTime(link.NotBefore)}" : null);
 
-    private string? First(Func<TlsCertInfo, string?> check) => links
-        .Select((link, position) => check(link) is { } text
-            ? $"{(position == 0 ? "its certificate" : $"its CA {link.Subject}")} {text}"
-            : null)
-        .FirstOrDefault(static text => text is not null);
+    private string? First(Func<TlsCertInfo, string?> check)
+    {
+        for (int i = 0; i < links.Count; i++)
+        {
+            if (check(links[i]) is { } error)
+            {
+                return i == 0 ? $"its certificate {error}" : $"its CA {links[i].Subject} {error}";
+            }
+        }
+        return null;
+    }
 }

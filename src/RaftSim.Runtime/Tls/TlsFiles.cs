@@ -44,8 +44,8 @@ internal sealed class TlsFiles
     public static string ContentOf(TlsOptions options)
     {
         TlsFiles files = new(options);
-        return string.Join('\0', ((string[])[options.CaFile, options.CertFile, options.KeyFile])
-            .Select(file => file.Length > 0 ? files.TryLoad("", file, File.ReadAllText) : ""));
+        string[] paths = [options.CaFile, options.CertFile, options.KeyFile];
+        return string.Join('\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, File.ReadAllText) : ""));
     }
 
     private void ReadAll(TlsOptions options, string region)
@@ -103,7 +103,7 @@ internal sealed class TlsFiles
     {
         X509Certificate2 certificate = local.TargetCertificate;
         TlsChain? trusted = Trust.ChainsOf(certificate, [.. local.IntermediateCertificates])
-            .OrderBy(static chain => (chain.ChainError() ?? MutualUsageError(chain)) is not null)
+            .OrderByDescending(static chain => chain.ChainError() is null && MutualUsageError(chain) is null)
             .ThenByDescending(static chain => chain.FirstToExpire.NotAfter)
             .FirstOrDefault();
         Chain =

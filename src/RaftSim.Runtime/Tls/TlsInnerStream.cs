@@ -102,7 +102,8 @@ internal sealed class TlsInnerStream(PolledSocket socket) : Stream
 
         while (!buffer.IsEmpty)
         {
-            buffer = buffer[socket.Socket.Send(buffer)..];
+            int sent = socket.Socket.Send(buffer);
+            buffer = buffer[sent..];
         }
     }
 

@@ -59,8 +59,7 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
 
     /// <summary>Returns a chain to each CA that has signed a certificate, directly or through intermediates.</summary>
     public IEnumerable<TlsChain> ChainsOf(X509Certificate2 certificate, X509Certificate2Collection others) => anchors
-        .Where(anchor => AreSame(anchor, certificate) || others.Append(certificate)
-            .Any(one => AreSame(one.Issuer, anchor.Subject)))
+        .Where(anchor => AreSame(anchor, certificate) || IsIssuerOfAny(anchor, others.Append(certificate)))
         .Select(anchor => ChainTo(anchor, certificate, others))
         .OfType<TlsChain>()
         .Where(static chain => !chain.HasBadSignature);
@@ -77,8 +76,7 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
         chain.ChainPolicy.ExtraStore.Add(anchor);
 
         // A reissued certificate of the CA, or a certificate above it, must not replace it in the chain or add errors.
-        chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !one.GetPublicKey().SequenceEqual(anchor.GetPublicKey())
-            && (!AreSame(one.Subject, anchor.Issuer) || AreSame(one.Subject, anchor.Subject))).ToArray());
+        chain.ChainPolicy.ExtraStore.AddRange(others.Where(one => !HasSameKey(one, anchor) && !IsAbove(one, anchor)).ToArray());
         _ = chain.Build(certificate);
         X509ChainElement[] elements = [.. chain.ChainElements];
         int end = Array.FindIndex(elements, element => AreSame(element.Certificate, anchor));
@@ -93,6 +91,15 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
     private static X509ChainStatusFlags ErrorsOf(X509ChainElement element) =>
         element.ChainElementStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status)
         & ~(X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotTimeValid);
+
+    private static bool IsIssuerOfAny(X509Certificate2 anchor, IEnumerable<X509Certificate2> certificates) =>
+        certificates.Any(one => AreSame(one.Issuer, anchor.Subject));
+
+    private static bool HasSameKey(X509Certificate2 one, X509Certificate2 anchor) =>
+        one.GetPublicKey().SequenceEqual(anchor.GetPublicKey());
+
+    private static bool IsAbove(X509Certificate2 one, X509Certificate2 anchor) =>
+        AreSame(one.Subject, anchor.Issuer) && !AreSame(one.Subject, anchor.Subject);
 
     private static bool AreSame(string name, string other) => string.Equals(name, other, StringComparison.OrdinalIgnoreCase);
 
