@@ -38,8 +38,8 @@ public static class CommandLine
         ParseResult? parsed = args is [string name, ..] && Create(name, terminal) is { } named
             ? Parse(new RootCommand { named }, args)
             : null;
-        if (parsed is null || parsed.Action != parsed.CommandResult.Command.Action || parsed.Action is null
-            || ParseErrors.HasErrors(parsed))
+        bool runsCommand = parsed?.Action is not null && parsed.Action == parsed.CommandResult.Command.Action;
+        if (parsed is null || !runsCommand || ParseErrors.HasErrors(parsed))
         {
             parsed = Parse(CreateRoot(terminal), args);
         }

@@ -73,9 +73,9 @@ public sealed class ClusterClient : IDisposable
         string path = $"{AutopilotConfiguration.Path}?cas={settings.ModifyIndex}";
         ApiResponse response = await WriteAsync(HttpMethod.Put, path, settings.ToJson(), cancellationToken).ConfigureAwait(false);
         bool isApplied = response.Read(static json => json).Bool;
-        return isApplied || !response.IsOutcomeUnknown
-            ? isApplied
-            : throw (response with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException();
+        return !isApplied && response.IsOutcomeUnknown
+            ? throw (response with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException()
+            : isApplied;
     }
 
     /// <summary>

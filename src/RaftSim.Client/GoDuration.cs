@@ -17,13 +17,15 @@ internal static class GoDuration
     public static TimeSpan? Parse(string text)
     {
         decimal? nanos = text.Length > 0 ? 0 : null;
-        for (ReadOnlySpan<char> rest = text.TrimStart('-'); nanos is not null && !rest.IsEmpty;)
+        ReadOnlySpan<char> rest = text.TrimStart('-');
+        while (nanos is not null && !rest.IsEmpty)
         {
-            ReadOnlySpan<char> unit = rest.TrimStart(Digits), number = rest[..^unit.Length];
-            rest = unit.TrimStart("hmsnuµ");
-            nanos += decimal.TryParse(number, CultureInfo.InvariantCulture, out decimal count) && count < 1e15m
-                ? count * NanosOf(unit[..^rest.Length])
-                : null;
+            ReadOnlySpan<char> afterNumber = rest.TrimStart(Digits);
+            ReadOnlySpan<char> number = rest[..^afterNumber.Length];
+            rest = afterNumber.TrimStart("hmsnuµ");
+            ReadOnlySpan<char> unit = afterNumber[..^rest.Length];
+            bool isNumber = decimal.TryParse(number, CultureInfo.InvariantCulture, out decimal count) && count < 1e15m;
+            nanos = isNumber ? nanos + (count * NanosOf(unit)) : null;
             if (nanos > NanosMax)
             {
                 nanos = NanosMax;

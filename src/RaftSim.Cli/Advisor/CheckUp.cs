@@ -64,8 +64,8 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     public static CheckUp Run(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
-        if (runner.Run(
-            _ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance") is not [RunStory idle])
+        RunStory[] idleRuns = runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
+        if (idleRuns is not [RunStory idle])
         {
             throw new UsageException("interrupted before the first scenario");
         }
@@ -99,8 +99,8 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         yield return Kill("one-more", $"{VotersDie(tolerance + 1)}, one more than the tolerance", $"any {tolerance + 1} voters")
             with { MayBeLost = true };
 
-        foreach (Check check in cluster.Zones.Select(zone => Kill("zone", $"Zone {zone} is lost", zone))
-            .DefaultIfEmpty(new("zone", "A zone is lost") { SkipReason = "no server has a zone" }))
+        Check noZones = new("zone", "A zone is lost") { SkipReason = "no server has a zone" };
+        foreach (Check check in cluster.Zones.Select(zone => Kill("zone", $"Zone {zone} is lost", zone)).DefaultIfEmpty(noZones))
         {
             yield return check;
         }

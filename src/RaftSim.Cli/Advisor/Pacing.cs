@@ -68,7 +68,8 @@ internal static class Pacing
     private static StepGroup[] GroupsOf(WhatIfScenario whatIf)
     {
         TimedLine[][] groups = [.. whatIf.Lines.GroupBy(static line => line.At).Select(static lines => lines.ToArray())];
-        return [.. groups.Select((lines, i) => new StepGroup(lines[0].At - (i == 0 ? default : groups[i - 1][0].At), lines))];
+        IEnumerable<Duration> previousTimes = groups.Select(static lines => lines[0].At).Prepend(Duration.Zero);
+        return [.. groups.Zip(previousTimes, static (lines, previous) => new StepGroup(lines[0].At - previous, lines))];
     }
 
     // Splits simultaneous planned outages. If the next action restarts the servers, each one restarts before the next stops.

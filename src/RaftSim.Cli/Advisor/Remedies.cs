@@ -24,8 +24,8 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
     /// <summary>The kinds of remedies that could matter here. Each has its variants, the mildest first.</summary>
     public IEnumerable<RemedyKind> Kinds =>
-        ((RemedyKind[])[.. ProcedureKinds(), .. ClusterKinds(), .. AutopilotKinds(), .. TimingKinds()])
-        .Where(static kind => kind.Variants.Length > 0);
+        ProcedureKinds().Concat(ClusterKinds()).Concat(AutopilotKinds()).Concat(TimingKinds())
+            .Where(static kind => kind.Variants.Length > 0).ToArray();
 
     // The servers that could vote. The community edition of Nomad has no read replicas.
     private int EligibleVoters => Enumerable.Range(0, whatIf.InitialSize)
@@ -33,17 +33,15 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
     private bool HasSlowFault => AnyStepHas(VerbTraits.Slowdown);
 
-    private string WaitCondition => (new WaitConditions(_cluster), AnyStepHas(VerbTraits.StartsServers)) switch
-    {
-        (var until, true) =>
-            $"{until.Started("each server that has started")}, and autopilot has removed any that are permanently down",
-        (var until, false) => until.Removed("the servers that are down"),
-    };
+    private string WaitCondition => AnyStepHas(VerbTraits.StartsServers)
+        ? new WaitConditions(_cluster).Started("each server that has started")
+            + ", and autopilot has removed any that are permanently down"
+        : new WaitConditions(_cluster).Removed("the servers that are down");
 
     private IEnumerable<RemedyKind> ProcedureKinds()
     {
         Duration baseWait = Duration.Seconds(whatIf.Product == Product.RaftSim ? 30 : 60);
-        Duration needed = ((Duration[])[RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster)]).Max();
+        Duration needed = new[] { RollingPlan.TimeToRemove(_cluster), RollingPlan.TimeToPromote(_cluster) }.Max();
         Duration[] times = [baseWait, baseWait * 2, baseWait * 4];
         if (needed > times[^1] && needed <= _spacingMax)
         {
@@ -101,15 +99,16 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         Duration stabilizationTime = _config.ServerStabilizationTime;
         Duration[] shorter = [Duration.Seconds(10), Duration.Seconds(5), Duration.Seconds(1)];
         Duration[] longer = [Duration.Seconds(10), Duration.Seconds(30)];
+        int oddVoters = EligibleVoters % 2 == 0 ? EligibleVoters - 1 : EligibleVoters;
+        ulong[] quorums = [3, (ulong)oddVoters, 0];
+        ulong[] trailingLogs = [1_000, 10_000];
         yield return Setting(nameof(_config.CleanupDeadServers), [Flag(!_config.CleanupDeadServers)]);
-        yield return Setting(
-            nameof(_config.MinQuorum), ((ulong[])[3, (ulong)(EligibleVoters - 1 + (EligibleVoters % 2)), 0]).Distinct()
-            .Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)whatIf.InitialSize));
-        yield return Setting(
-            nameof(_config.LastContactThreshold),
-                contactThresholds.Where(time => HasSlowFault && time > _config.LastContactThreshold));
+        yield return Setting(nameof(_config.MinQuorum),
+            quorums.Distinct().Where(quorum => quorum != _config.MinQuorum && quorum <= (ulong)whatIf.InitialSize));
+        yield return Setting(nameof(_config.LastContactThreshold),
+            contactThresholds.Where(time => HasSlowFault && time > _config.LastContactThreshold));
         yield return Setting(nameof(_config.MaxTrailingLogs),
-            ((ulong[])[1_000, 10_000]).Where(logs => HasSlowFault && logs > _config.MaxTrailingLogs));
+            trailingLogs.Where(logs => HasSlowFault && logs > _config.MaxTrailingLogs));
         yield return Setting(nameof(_config.ServerStabilizationTime),
             [.. shorter.Where(time => time < stabilizationTime), .. longer.Where(time => time > stabilizationTime)]);
         if (whatIf.Product == Product.Nomad)
@@ -143,8 +142,9 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         }
 
         int multiplier = timing.RaftMultiplier ?? 1;
+        int[] factors = [1, 2, 5];
         yield return Timing(
-            "raft_multiplier", ((int[])[1, 2, 5]).Where(factor => factor < multiplier || (HasSlowFault && factor > multiplier)));
+            "raft_multiplier", factors.Where(factor => factor < multiplier || (HasSlowFault && factor > multiplier)));
         if (AnyStepHas(VerbTraits.GracefulStop))
         {
             yield return Timing("leave_on_terminate", [Flag(timing.LeaveOnTerminate != true)]);
@@ -156,8 +156,11 @@ internal sealed class Remedies(WhatIfScenario whatIf)
     {
         IEnumerable<IEnumerable<TimedLine>> outages = whatIf.Lines.Where(static line => line.IsOutage)
             .GroupBy(line => _cluster.Added > 0 ? Duration.Zero : line.At);
-        return whatIf.InitialSize > 1 && outages.Any(lines => !Enumerable.Range(0, whatIf.InitialSize).Select(_cluster.NameOf)
-            .Except(lines.SelectMany(static line => line.Tokens), StringComparer.OrdinalIgnoreCase).Any());
+        IEnumerable<string> names = Enumerable.Range(0, whatIf.InitialSize).Select(_cluster.NameOf);
+        return whatIf.InitialSize > 1 && outages.Any(NamesAll);
+
+        bool NamesAll(IEnumerable<TimedLine> lines) =>
+            lines.SelectMany(static line => line.Tokens).ToHashSet(StringComparer.OrdinalIgnoreCase).IsSupersetOf(names);
     }
 
     private bool AnyStepHas(VerbTraits trait) => whatIf.Lines.Any(line => line.Has(trait));

@@ -57,8 +57,8 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
     // Runs a remedy, and adds it to the working ones if it passes.
     private bool TryRemedy(Remedy remedy)
     {
-        if (runner.IsInterrupted || TryBuild(remedy) is not { } whatIf || IsRedundant(whatIf)
-            || !_attempted.Add(whatIf.Scenario.ToString()))
+        WhatIfScenario? whatIf = runner.IsInterrupted ? null : TryBuild(remedy);
+        if (whatIf is null || IsRedundant(whatIf) || !_attempted.Add(whatIf.Scenario.ToString()))
         {
             return false;
         }

@@ -49,7 +49,8 @@ internal static class RollingPlan
         }
 
         // A cluster that only waits for the return of a server survives, but the plan is meant to avoid that outage.
-        Duration outage = Duration.Seconds(removal.Nanos / Duration.Seconds(1).Nanos * 2 / 3);
+        long removalSeconds = removal.Nanos / Duration.Seconds(1).Nanos;
+        Duration outage = Duration.Seconds(removalSeconds * 2 / 3);
         SimScenario template = whatIf.Scenario with
         {
             Duration = now > whatIf.Scenario.Duration ? now : whatIf.Scenario.Duration,

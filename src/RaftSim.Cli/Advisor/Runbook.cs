@@ -42,6 +42,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     private const string Label = "runbook";
     private const string NoTolerance = "First give the cluster a failure tolerance.";
     private const int RebootLengths = 17;
+    private const int GapStepsMax = 54;
 
     private readonly ScenarioCluster _servers = cluster.Scenario.Cluster;
     private readonly WaitConditions _conditions = new(cluster.Scenario.Cluster);
@@ -114,8 +115,10 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     private RunbookWait NextFailure()
     {
         Duration step = RunbookWait.RoundUp(_timeToRemove / 18, 1);
-        Duration? needed = Enumerable.Range(1, tolerance > 0 && IsSurvived(step * 54) ? 54 : 0).Select(steps => step * steps)
-            .Where(gap => IsSurvived(gap) && IsSurvived(RunbookWait.WithMargin(gap))).Cast<Duration?>().FirstOrDefault();
+        IEnumerable<Duration> safeGaps = Enumerable.Range(1, GapStepsMax).Select(steps => step * steps)
+            .Where(gap => IsSurvived(gap) && IsSurvived(RunbookWait.WithMargin(gap)));
+        bool survivesLongestGap = tolerance > 0 && IsSurvived(step * GapStepsMax);
+        Duration? needed = survivesLongestGap ? safeGaps.Cast<Duration?>().FirstOrDefault() : null;
         string title = tolerance > 1
             ? $"A second failure is survived immediately. From {tolerance} failures until one more is survived"
             : "From one failure until a second is survived";
@@ -141,7 +144,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
         .GroupBy(static change => change.Server)
         .SelectMany(static serverChanges => serverChanges.Prepend(default).Zip(serverChanges))
         .Where(static pair => pair.First.State with { IsUnhealthy = false } != pair.Second.State with { IsUnhealthy = false })
-        .Select(static pair => pair.Second.At).Where(at => !(at >= until)).Append(from).Max() - from;
+        .Select(static pair => pair.Second.At).Where(at => until is null || at < until).Append(from).Max() - from;
 
     private int Server(ulong seed) => _liveVoters[(int)(seed % (ulong)_liveVoters.Length)];
 

@@ -59,7 +59,8 @@ internal static class ScaleOut
             if (words is ["expect" or "never", "voters" or "servers", string size, ..]
                 && int.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out int count))
             {
-                words[2] = ((long)count + (words[1] is "voters" ? moreVoters : more)).ToString(CultureInfo.InvariantCulture);
+                long added = words[1] is "voters" ? moreVoters : more;
+                words[2] = (count + added).ToString(CultureInfo.InvariantCulture);
             }
 
             return string.Join(' ', words);
@@ -70,10 +71,10 @@ internal static class ScaleOut
     private static string NextZone(ScenarioCluster cluster, int servers)
     {
         IGrouping<string, string>[] zones = [.. cluster.ZonesOf(servers).GroupBy(static zone => zone, StringComparer.Ordinal)];
-        return zones.Length is 0 or >= ZonesMin
-            ? zones.MinBy(static zone => zone.Count())?.Key ?? ""
-            : Enumerable.Range(zones.Length, int.MaxValue / 2).Select(static number => $"z{number}")
-                .Except(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase).First();
+        IEnumerable<string> unusedNames = Enumerable.Range(zones.Length, int.MaxValue / 2).Select(static number => $"z{number}")
+            .Except(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase);
+        string smallest = zones.MinBy(static zone => zone.Count())?.Key ?? "";
+        return zones.Length is > 0 and < ZonesMin ? unusedNames.First() : smallest;
     }
 
     /// <summary>Returns the zone of each of the first servers that has one.</summary>

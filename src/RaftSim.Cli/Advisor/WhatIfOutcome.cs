@@ -100,9 +100,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     {
         ScenarioCluster cluster = WhatIf.Scenario.Cluster;
         (string? name, Grade? worst) = WhatIf.LiveVoters.Where(server => server != cluster.Leader)
-            .Select(server => (Name: cluster.NameOf(server), Reports: runner.Run(
-                _ => WhatIf.Scenario with { Cluster = cluster.With(server, static one => one with { HasJustFailed = true }) },
-                SeedList.Auxiliary(20), $"without {cluster.NameOf(server)}")))
+            .Select(server => (Name: cluster.NameOf(server), Reports: RunWithout(server)))
             .Where(static one => one.Reports.Length > 0).Select(static one => (one.Name, Grade: new Grade(one.Reports)))
             .OrderByDescending(static one => one.Grade.Level).FirstOrDefault();
         string change = worst?.Level > Result.Grade.Level
@@ -113,5 +111,12 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
             Caveat = $"The cluster does not show whether all its servers are up. {change}",
             IsUncertain = Survives && worst.Level >= GradeLevel.MayBeLost,
         };
+
+        RunStory[] RunWithout(int server)
+        {
+            ScenarioCluster degraded = cluster.With(server, static one => one with { HasJustFailed = true });
+            string label = $"without {cluster.NameOf(server)}";
+            return runner.Run(_ => WhatIf.Scenario with { Cluster = degraded }, SeedList.Auxiliary(20), label);
+        }
     }
 }

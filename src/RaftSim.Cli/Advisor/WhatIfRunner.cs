@@ -40,9 +40,14 @@ internal sealed class WhatIfRunner(Terminal terminal)
         {
             try
             {
-                while (!cancellation.IsCancellationRequested && Interlocked.Increment(ref started) - 1 is int run
-                    && run < seeds.Count)
+                while (!cancellation.IsCancellationRequested)
                 {
+                    int run = Interlocked.Increment(ref started) - 1;
+                    if (run >= seeds.Count)
+                    {
+                        return;
+                    }
+
                     RunStory report = scenarioOf(seeds[run]).RunReport(
                         () => cancellation.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
                     reports[run] = report;

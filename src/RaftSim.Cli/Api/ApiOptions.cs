@@ -163,7 +163,8 @@ internal static class ApiOptions
 
         public SourcedValue? Read(ParseResult parsed, Terminal terminal)
         {
-            if ((ValueName is null ? Flag(parsed)?.ToString() : parsed.GetValue<string?>(Option)) is { Length: > 0 } value)
+            string? value = ValueName is null ? Flag(parsed)?.ToString() : parsed.GetValue<string?>(Option);
+            if (!string.IsNullOrEmpty(value))
             {
                 return new(Option, value);
             }

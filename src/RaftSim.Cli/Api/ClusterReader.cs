@@ -31,11 +31,11 @@ internal static class ClusterReader
         await client.ChooseServerAsync(timeout, cancellation);
         EndpointClient server = client.Servers.Current;
         ApiResponse first = await GetAsync("/v1/status/leader?stale");
-        if (first.Body.TrimStart() is not ['"', ..] || first.TryRead(static address => address.Text) is not { } knownLeader)
+        bool isJsonString = first.Body.TrimStart().StartsWith('"');
+        if (!isJsonString || first.TryRead(static address => address.Text) is not { } knownLeader)
         {
-            throw UsageException.Verbatim(
-                errorPrefix
-                    + (first.Status == 200 ? $"{client.Address} did not respond like a RaftSim server" : first.ErrorMessage));
+            string cause = first.Status == 200 ? $"{client.Address} did not respond like a RaftSim server" : first.ErrorMessage;
+            throw UsageException.Verbatim(errorPrefix + cause);
         }
 
         // Skips requests that need the leader if the server knows none, because they would block for seconds.
@@ -127,11 +127,15 @@ internal static class ClusterReader
             {
                 LivenessProbe liveness = await LivenessProbe.RunAsync(HealthAfterAsync);
                 raft = await GetAsync(RaftConfiguration.Path);
-                ApiResponse? report = raft.Status is 500 ? null : await GetAsync(ClusterHealth.Path);
-                if (report is null
-                    || string.Equals(LeaderOf(report.TryRead(ClusterHealth.Read)), LeaderOf(first), StringComparison.Ordinal))
+                if (raft.Status is 500)
                 {
-                    return (raft, report, report is null ? LivenessProbe.None : liveness);
+                    break;
+                }
+
+                ApiResponse report = await GetAsync(ClusterHealth.Path);
+                if (string.Equals(LeaderOf(report.TryRead(ClusterHealth.Read)), LeaderOf(first), StringComparison.Ordinal))
+                {
+                    return (raft, report, liveness);
                 }
             }
 

@@ -32,18 +32,25 @@ internal sealed record LivenessProbe(IReadOnlyList<string> Unresponsive, bool Is
         ulong committed = indexes.ElementAtOrDefault((indexes.Length - 1) / 2);
         List<PeerHealth> unresponsive = [.. first.Servers.Where(static one => one is { Peer.IsLeader: false, Status: "alive" })];
         bool isRefreshed = false;
-        for (int poll = 0; poll < PollsMax && unresponsive.Count > 0 && await readAfter(_pollInterval) is { } next; poll++)
+        for (int poll = 0; poll < PollsMax && unresponsive.Count > 0; poll++)
         {
+            if (await readAfter(_pollInterval) is not { } next)
+            {
+                break;
+            }
+
             TimeSpan elapsed = _pollInterval * (poll + 1);
             isRefreshed |= !next.Servers.ToHashSet().SetEquals(first.Servers);
-            unresponsive.RemoveAll(before => next.Of(before.Peer.Id) is { } now && (now.LastIndex > before.LastIndex
-                || (now.LastIndex >= committed && HasHeardFromLeader(before, now, elapsed))));
+            unresponsive.RemoveAll(before => next.Of(before.Peer.Id) is { } now && IsAlive(before, now, elapsed));
         }
 
         // A single report shows only which servers are behind.
         return new(
             [.. unresponsive.Where(one => isRefreshed || one.LastIndex < committed).Select(static one => one.Peer.Id)],
             isRefreshed || unresponsive.Count == 0);
+
+        bool IsAlive(PeerHealth before, PeerHealth now, TimeSpan elapsed) =>
+            now.LastIndex > before.LastIndex || (now.LastIndex >= committed && HasHeardFromLeader(before, now, elapsed));
     }
 
     // In RaftSim, the last contact of a dead server grows with each health check. However short their interval is, it has then

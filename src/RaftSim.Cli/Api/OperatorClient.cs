@@ -41,14 +41,16 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     /// Calls a method of <see cref="ClusterClient"/>, with the retry policy and the error messages of a command.
     /// </summary>
     /// <typeparam name="T">The result of the call.</typeparam>
-    public Task<T> CallAsync<T>(string errorPrefix, Func<ClusterClient, Task<T>> call) =>
-        WrapErrorsAsync(errorPrefix, () => call(new(
-        Servers,
-        async (method, path, body, cancellation) =>
+    public Task<T> CallAsync<T>(string errorPrefix, Func<ClusterClient, Task<T>> call)
+    {
+        return WrapErrorsAsync(errorPrefix, () => call(new ClusterClient(Servers, SendOrThrowAsync)));
+
+        async Task<ApiResponse> SendOrThrowAsync(HttpMethod method, string path, string? body, CancellationToken cancellation)
         {
             ApiResponse response = await SendAsync(method, path, body, errorPrefix, cancellation);
             return response.Status is 200 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
-        })));
+        }
+    }
 
     /// <summary>Runs a call, and prepends the command's error prefix to the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>
@@ -148,10 +150,9 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     public async Task ChooseServerAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         const string Path = "/v1/status/leader?stale";
-        RetryPolicy withLeader = RetryPolicy.Once(
-            timeout) with { ShouldRetry = static response => !response.HasResult || !response.BodyContains(":") };
-        if (Servers.Count > 1
-            && withLeader.ShouldRetry(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
+        static bool HasNoLeader(ApiResponse response) => !response.HasResult || !response.BodyContains(":");
+        RetryPolicy withLeader = RetryPolicy.Once(timeout) with { ShouldRetry = HasNoLeader };
+        if (Servers.Count > 1 && HasNoLeader(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
         {
             await Servers.SendAsync(HttpMethod.Get, Path, null, RetryPolicy.Once(timeout), cancellation);
         }
@@ -167,7 +168,11 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
         // A write that gets no response cannot be retried safely, so it must not go to a server that hangs.
-        await (method == HttpMethod.Get ? Task.CompletedTask : ChooseServerAsync(cancellation));
+        if (method != HttpMethod.Get)
+        {
+            await ChooseServerAsync(cancellation);
+        }
+
         TimeSpan timeout = Servers.Count > 1 && method == HttpMethod.Get ? RetryPolicy.ResponseTimeout : TimeSpan.FromMinutes(1);
         ApiResponse response = await Servers.SendAsync(method, path, body, RetryPolicy.Once(timeout), cancellation);
         return response.Status > 0 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);

@@ -42,10 +42,8 @@ internal static class CampaignChecks
         // If a fault was never injected in this many worlds, the run has not shown that the cluster survives it. With a custom
         // number of servers or zones, some of the swarm's fault kinds cannot be injected.
         bool isDefaultShape = request is { Servers: null, Zones: null };
-        IReadOnlyList<FaultKind> neverInjected =
-            campaign.Worlds >= CoverageSeedsMin && (isDefaultShape || !request.Faults.IsSwarm)
-            ? campaign.NeverStruck(request.Faults.Kinds)
-            : [];
+        bool expectsAllFaults = campaign.Worlds >= CoverageSeedsMin && (isDefaultShape || !request.Faults.IsSwarm);
+        IReadOnlyList<FaultKind> neverInjected = expectsAllFaults ? campaign.NeverStruck(request.Faults.Kinds) : [];
         if (neverInjected.Count > 0)
         {
             report(

@@ -45,8 +45,7 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
         terminal.Out.Flush();
         CancellationToken interruption = terminal.CatchInterruption();
         using CancellationTokenRegistration stop = interruption.Register(Stop);
-        SeedWorker? hanging = Supervise([.. _workers.Select(worker => Task.Factory.StartNew(
-            () => Work(worker), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default))]);
+        SeedWorker? hanging = Supervise([.. _workers.Select(StartWorker)]);
         string progress = Progress();
         WriteHashes();
         Save();
@@ -206,6 +205,9 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
         terminal.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"seed {hanging.Seed}"));
         hanging.ReportHang(ProgramInfo.CommandLineFor(request.CommandFor(hanging.Seed)), terminal);
     }
+
+    private Task StartWorker(SeedWorker worker) =>
+        Task.Factory.StartNew(() => Work(worker), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void Work(SeedWorker worker)
     {

@@ -25,17 +25,17 @@ internal sealed class ClientHints(string address, TlsCertificates? certificates,
         ? null
         : $"export NOMAD_ADDR={Url}{Files(" NOMAD_CACERT=", " NOMAD_CLIENT_CERT=", " NOMAD_CLIENT_KEY=")}";
 
-    // A wildcard is neither a destination nor a name in a certificate.
-    private string Url => ProgramInfo.Quote($"{(_https is null ? "http" : "https")}://" + IPEndPoint.Parse(address) switch
-    {
-        var any when any.Address.Equals(IPAddress.Any) || any.Address.Equals(IPAddress.IPv6Any) =>
-            new IPEndPoint(IPAddress.Loopback, any.Port),
-        var specific => specific,
-    });
+    private string Url => ProgramInfo.Quote($"{(_https is null ? "http" : "https")}://{Reachable(IPEndPoint.Parse(address))}");
 
     /// <summary>Returns a command line of this program, with the options that reach the server.</summary>
     public string CommandLineFor(string arguments) => ProgramInfo.AbsoluteCommandLineFor(
         $"{arguments} --address {Url}{Files(" --ca-cert ", " --client-cert ", " --client-key ")}");
+
+    // A wildcard is neither a destination nor a name in a certificate.
+    private static IPEndPoint Reachable(IPEndPoint bound) =>
+        bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any)
+            ? new(IPAddress.Loopback, bound.Port)
+            : bound;
 
     private string Files(string ca, string certificate, string key) =>
         (_https is { CaFile.Length: > 0 } ? ca + ProgramInfo.Quote(_https.CaFile) : "")

@@ -19,22 +19,19 @@ internal sealed record HelpOptions(IReadOnlyList<Option> Common, IReadOnlyList<O
     {
         // An option of the command may have the name of a general one, as --region does.
         (string, string?)[] general = [.. HelpCommand.Connection().Options.Select(Identity)];
-        ILookup<bool, Option> options = command.Options.Where(static option => !option.Hidden)
-            .ToLookup(option => general.Contains(Identity(option)));
+        Option[] visible = [.. command.Options.Where(static option => !option.Hidden)];
+        Option[] connection = Array.FindAll(visible, option => general.Contains(Identity(option)));
         string[] inExamples =
         [
             .. (command.Description ?? "").Split('\n').Where(static line => line.StartsWith("  ", StringComparison.Ordinal))
                 .SelectMany(static example => example.Split(' ', '=')).Where(static word => word.StartsWith('-'))
                 .Select(static word => "--" + word.TrimStart('-')),
         ];
-        Option[] specific = [.. options[false]];
-        Option[] common =
-        [
-            .. specific.Where(option => specific.Length <= ShowAllMax || inExamples.Contains(option.Name, StringComparer.Ordinal))
-                .ToArray() is [_, ..] chosen ? chosen : specific,
-            .. options[true].Where(static option => option.Name is "--address" or ApiOptions.TokenOption),
-        ];
-        return new(common, [.. specific.Except(common)], [.. options[true].Except(common)]);
+        Option[] specific = [.. visible.Except(connection)];
+        Option[] used = Array.FindAll(specific, option => inExamples.Contains(option.Name, StringComparer.Ordinal));
+        Option[] featured = specific.Length > ShowAllMax && used.Length > 0 ? used : specific;
+        Option[] common = [.. featured, .. connection.Where(static one => one.Name is "--address" or ApiOptions.TokenOption)];
+        return new(common, [.. specific.Except(common)], [.. connection.Except(common)]);
     }
 
     private static (string, string?) Identity(Option option) => (option.Name, option.Description);

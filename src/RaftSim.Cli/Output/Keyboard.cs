@@ -104,7 +104,8 @@ internal sealed partial class Keyboard
             // Clears IXON in c_iflag, and ECHO and ICANON in c_lflag. Source: termios.h, whose flags have 64 bits on macOS.
             uint[] mode = [.. current];
             mode[0] &= OperatingSystem.IsMacOS() ? ~0x200u : ~0x400u;
-            mode[OperatingSystem.IsMacOS() ? 6 : 3] &= OperatingSystem.IsMacOS() ? ~0x108u : ~0xAu;
+            int lflagIndex = OperatingSystem.IsMacOS() ? 6 : 3;
+            mode[lflagIndex] &= OperatingSystem.IsMacOS() ? ~0x108u : ~0xAu;
             if (mode.SequenceEqual(current))
             {
                 return true;

@@ -55,8 +55,8 @@ internal static class PlainText
         StringBuilder plain = new(text.Length);
         for (int i = 0; i < text.Length; i++)
         {
-            bool isKept = !NeedsEscaping(text[i]) || (keepsLines && text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..]);
-            if (isKept)
+            bool isTabOrLineBreak = text.AsSpan(i) is ['\n' or '\t', ..] or ['\r', '\n', ..];
+            if (!NeedsEscaping(text[i]) || (keepsLines && isTabOrLineBreak))
             {
                 plain.Append(text[i]);
             }

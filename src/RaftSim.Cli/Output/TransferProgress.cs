@@ -31,7 +31,8 @@ internal sealed class TransferProgress(Terminal terminal) : IDisposable
                 _stage = (stage, time.GetTimestamp(), null);
             }
 
-            if (done <= QuietBytesMax || (done != total && _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval))
+            bool WasJustShown() => _stage.ShownAt is { } at && time.GetElapsedTime(at) < _interval;
+            if (done <= QuietBytesMax || (done != total && WasJustShown()))
             {
                 return;
             }

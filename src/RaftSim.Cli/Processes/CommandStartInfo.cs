@@ -44,7 +44,8 @@ internal static partial class CommandStartInfo
     // Probes $SHELL first, because service accounts have a shell that runs nothing, such as /bin/false.
     private static async Task<string> ShellAsync(Terminal terminal)
     {
-        if (terminal.EnvVar("SHELL") is not ({ } shell and not DefaultShell))
+        string? shell = terminal.EnvVar("SHELL");
+        if (shell is null or DefaultShell)
         {
             return DefaultShell;
         }

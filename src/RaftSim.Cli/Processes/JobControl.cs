@@ -32,7 +32,8 @@ internal static partial class JobControl
         }
 
         // After SIGCONT, .NET sets the terminal's mode, even in the background. Only commands that read lines need that.
-        return Console.IsInputRedirected || args is ["acl" or "autopilot" or "storage", ..] or ["var", "put" or "lock", ..]
+        bool readsLines = args is ["acl" or "autopilot" or "storage", ..] or ["var", "put" or "lock", ..];
+        return Console.IsInputRedirected || readsLines
             ? null
             : Signals.Catch(Signals.SigCont, static () => Interlocked.Increment(ref _resumptions));
     }

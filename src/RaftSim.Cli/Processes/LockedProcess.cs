@@ -46,8 +46,8 @@ internal sealed class LockedProcess : IAsyncDisposable
     /// </summary>
     public void ReraiseSignal(int exitCode)
     {
-        if (_terminal.OwnsProcess && !OperatingSystem.IsWindows() && exitCode == SignalExitCode
-            && _signal is (Signals.SigInt or Signals.SigTerm or Signals.SigHup))
+        bool diedFromSignal = exitCode == SignalExitCode && _signal is (Signals.SigInt or Signals.SigTerm or Signals.SigHup);
+        if (diedFromSignal && _terminal.OwnsProcess && !OperatingSystem.IsWindows())
         {
             Signals.Reset(_signal);
             Signals.Send(Environment.ProcessId, _signal);
@@ -230,7 +230,11 @@ internal sealed class LockedProcess : IAsyncDisposable
             List<int> stopped = LiveProcesses().FindAll(id => _isSuspended || id == _child!.Id);
             _suspendRequested = false;
             _isSuspended = false;
-            stopped.AddRange(_child is null ? [] : [_groupProbe!.Id]);
+            if (_child is not null)
+            {
+                stopped.Add(_groupProbe!.Id);
+            }
+
             stopped.ForEach(static id => Signals.Send(id, Signals.SigCont));
         }
     }
@@ -240,8 +244,9 @@ internal sealed class LockedProcess : IAsyncDisposable
     private void SendToAll(int signal)
     {
         HashSet<int> signalled = [];
-        while (LiveProcesses().FindAll(signalled.Add) is { Count: > 0 } more)
+        while (LiveProcesses().Except(signalled).ToList() is { Count: > 0 } more)
         {
+            signalled.UnionWith(more);
             more.ForEach(id => Signals.Send(id, signal));
             if (signal == Signals.SigTerm)
             {

@@ -70,8 +70,9 @@ internal static partial class Posix
     {
         try
         {
-            return int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id)
-                && File.ReadAllText(directory + "/stat").Split(") ")[^1].Split(' ') is [string state, string parent, ..]
+            bool isProcess = int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id);
+            string afterName = isProcess ? File.ReadAllText(directory + "/stat").Split(") ")[^1] : "";
+            return afterName.Split(' ') is [string state, string parent, ..]
                 ? [(id, int.Parse(parent, CultureInfo.InvariantCulture), state is "Z")]
                 : [];
         }

@@ -36,9 +36,8 @@ internal static class ProgramInfo
             string library = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
             string? host = Environment.ProcessPath;
             string name = Path.GetFileNameWithoutExtension(host) ?? "";
-            return host is not null && (string.Equals(name, "raftsim", StringComparison.Ordinal) || !File.Exists(library))
-                ? [host]
-                : [string.Equals(name, "dotnet", StringComparison.Ordinal) ? host! : "dotnet", library];
+            string dotnet = name is "dotnet" ? host! : "dotnet";
+            return host is not null && (name is "raftsim" || !File.Exists(library)) ? [host] : [dotnet, library];
         }
     }
 

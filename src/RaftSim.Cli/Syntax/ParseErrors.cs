@@ -10,8 +10,8 @@ namespace RaftSim.Cli.Syntax;
 internal static class ParseErrors
 {
     /// <summary>Whether a command line has errors. Missing arguments are not errors when help is requested.</summary>
-    public static bool HasErrors(ParseResult parsed) => UnknownToken(parsed) is not null || parsed.Errors.Any(error =>
-        parsed.Action is not GroupedHelp || error.SymbolResult is not ArgumentResult { Tokens.Count: 0, Parent: CommandResult });
+    public static bool HasErrors(ParseResult parsed) => UnknownToken(parsed) is not null
+        || parsed.Errors.Any(error => parsed.Action is not GroupedHelp || !IsMissingArgument(error));
 
     /// <summary>Returns the explanation, without a full stop.</summary>
     public static string Explain(ParseResult parsed)
@@ -60,14 +60,17 @@ internal static class ParseErrors
         ?? Descendants(RootOf(command)).Where(other => string.Equals(other.Name, typed, StringComparison.Ordinal))
             .Select(PathOf).FirstOrDefault();
 
+    private static bool IsMissingArgument(ParseError error) =>
+        error.SymbolResult is ArgumentResult { Tokens.Count: 0, Parent: CommandResult };
+
     // The parser accepts an unknown option as a positional argument if the command takes any. After -- it really is one.
     private static string? UnknownToken(ParseResult parsed)
     {
         IEnumerable<Token> arguments =
             parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(static one => one.Tokens);
-        return parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash).Intersect(arguments)
-            .Select(static token => token.Value).FirstOrDefault(static word => word is ['-', _, ..])
-            ?? (parsed.Errors.Count > 0 && parsed.UnmatchedTokens is [string first, ..] ? first : null);
+        string? unknownOption = parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash).Intersect(arguments)
+            .Select(static token => token.Value).FirstOrDefault(static word => word is ['-', _, ..]);
+        return unknownOption ?? (parsed.Errors.Count > 0 && parsed.UnmatchedTokens is [string first, ..] ? first : null);
     }
 
     private static string? Suggest(string typed, Command command)

@@ -25,7 +25,8 @@ internal static class VarArguments
         {
             if (word is ['-', _, ..])
             {
-                options.Add(TakesValue(command, word) && rest.TryDequeue(out string? value) ? $"{word}={value}" : word);
+                bool hasValue = TakesValue(command, word) && rest.Count > 0;
+                options.Add(hasValue ? $"{word}={rest.Dequeue()}" : word);
                 continue;
             }
 

@@ -13,17 +13,18 @@ internal sealed class ProxyRules(Func<string, SourcedValue?> getEnv)
     public Uri? ProxyFor(Uri server)
     {
         // Never proxy a loopback address: the proxy would resolve it to its own machine.
-        if ((Find(server.Scheme + "_proxy") ?? Find("all_proxy")) is not { } proxy || server.IsLoopback || IsExcluded(server))
+        SourcedValue? proxy = Find(server.Scheme + "_proxy") ?? Find("all_proxy");
+        if (proxy is null || server.IsLoopback || IsExcluded(server))
         {
             return null;
         }
 
         string url = proxy.Value.Contains("://", StringComparison.Ordinal) ? proxy.Value : "http://" + proxy.Value;
-        return Uri.TryCreate(url.Replace("socks5h:", "socks5:", StringComparison.Ordinal), UriKind.Absolute, out Uri? found)
-            && found.Scheme is "http" or "https" or "socks4" or "socks4a" or "socks5"
-                ? found
-                : throw (proxy with { Value = ApiAddress.Masked(proxy.Value) })
-                    .Invalid("must be a URL such as http://proxy:3128");
+        url = url.Replace("socks5h:", "socks5:", StringComparison.Ordinal);
+        Uri? found = Uri.TryCreate(url, UriKind.Absolute, out Uri? parsed) ? parsed : null;
+        return found?.Scheme is "http" or "https" or "socks4" or "socks4a" or "socks5"
+            ? found
+            : throw (proxy with { Value = ApiAddress.Masked(proxy.Value) }).Invalid("must be a URL such as http://proxy:3128");
     }
 
     private static bool Matches(string entry, Uri server)

@@ -26,7 +26,8 @@ internal sealed class RedirectHandler(HttpMessageHandler inner, Uri[] configured
         for (int redirects = 0; ; redirects++)
         {
             HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            if (redirects == RedirectsMax || (int)response.StatusCode is not (>= 300 and <= 303 or 307 or 308)
+            bool isRedirect = (int)response.StatusCode is (>= 300 and <= 303) or 307 or 308;
+            if (!isRedirect || redirects == RedirectsMax
                 || !Uri.TryCreate(request.RequestUri, response.Headers.Location, out Uri? target))
             {
                 return response;
@@ -71,7 +72,8 @@ internal sealed class RedirectHandler(HttpMessageHandler inner, Uri[] configured
 
     private string? BrokenRule(HttpRequestMessage request, Uri target)
     {
-        if ((request.RequestUri!.Scheme, target.Scheme) is not ((_, "https") or ("http", "http")))
+        bool staysOnHttp = request.RequestUri!.Scheme is "http" && target.Scheme is "http";
+        if (target.Scheme is not "https" && !staysOnHttp)
         {
             return "it must use https";
         }

@@ -28,14 +28,15 @@ internal sealed record RetryPolicy(TimeSpan AttemptTimeout, TimeSpan TotalTimeou
     /// The deadline of the last attempt. It includes a grace period after <see cref="TotalTimeout"/>, because cancelling a write
     /// leaves its outcome unknown. A total timeout of zero means one full attempt per address.
     /// </summary>
-    public TimeSpan Deadline =>
-        TotalTimeout > TimeSpan.Zero
-            && TotalTimeout < TimeSpan.MaxValue / 2 ? Min(TotalTimeout + GraceAfter(TotalTimeout), HardLimit) : HardLimit;
+    public TimeSpan Deadline => TotalTimeout > TimeSpan.Zero && TotalTimeout < TimeSpan.MaxValue / 2
+        ? Min(TotalTimeout + GraceAfter(TotalTimeout), HardLimit)
+        : HardLimit;
 
     /// <summary>Tries each address at most once, and never retries a write that may have been applied.</summary>
-    public static RetryPolicy Once(TimeSpan attemptTimeout) =>
-        new(attemptTimeout,
-            TimeSpan.Zero) { ShouldRetry = static response => response is { IsTransient: true, IsOutcomeUnknown: false } };
+    public static RetryPolicy Once(TimeSpan attemptTimeout) => new(attemptTimeout, TimeSpan.Zero)
+    {
+        ShouldRetry = static response => response is { IsTransient: true, IsOutcomeUnknown: false },
+    };
 
     /// <summary>Returns the grace period for a response after a timeout.</summary>
     public static TimeSpan GraceAfter(TimeSpan timeout) => Min(Max(timeout / 2, GraceMin), ResponseTimeout);

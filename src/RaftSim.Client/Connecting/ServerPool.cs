@@ -70,7 +70,8 @@ internal sealed class ServerPool : IDisposable
             RecordResponse(response);
             isOutcomeUnknown |= method != HttpMethod.Get && response is { IsTransient: true, IsSafeToRetry: false };
             response = response with { SentAt = sentAt, IsOutcomeUnknown = isOutcomeUnknown };
-            if (!(policy.ShouldRetry?.Invoke(response) ?? response.IsTransient))
+            bool shouldRetry = policy.ShouldRetry?.Invoke(response) ?? response.IsTransient;
+            if (!shouldRetry)
             {
                 return response;
             }
@@ -83,8 +84,9 @@ internal sealed class ServerPool : IDisposable
                 lastResponse = response;
             }
 
-            if (attempts > policy.RetriesMax || TimeLeft() <= _backoff
-                || (attempts >= Count && Options.Time.GetElapsedTime(start) >= RetryTimeFor(policy)))
+            bool isAtLimit = attempts > policy.RetriesMax || TimeLeft() <= _backoff;
+            bool hasTriedAll = attempts >= Count;
+            if (isAtLimit || (hasTriedAll && Options.Time.GetElapsedTime(start) >= RetryTimeFor(policy)))
             {
                 // Prefer an HTTP response: "no leader" is more informative than a connection failure.
                 return (lastResponse ?? response) with { IsOutcomeUnknown = isOutcomeUnknown };
@@ -151,8 +153,9 @@ internal sealed class ServerPool : IDisposable
                 .Select(static one => (one["Name"].Text, one["State"].Text, Port: PortOf("http://" + one["Http"].Text)))
                 .Where(static one => one.Port > 0),
         ];
-        if (Array.Find(servers, one => one.Port == PortOf(failed.Address.Url)) is not { State: not (null or "running") } target
-            || Array.Find(servers, static one => one.State is "running") is not { Port: > 0 } other)
+        (string? Name, string? State, int Port) target = Array.Find(servers, one => one.Port == PortOf(failed.Address.Url));
+        (string? Name, string? State, int Port) other = Array.Find(servers, static one => one.State is "running");
+        if (target.State is null or "running" || other.State is null)
         {
             return false;
         }
@@ -163,7 +166,10 @@ internal sealed class ServerPool : IDisposable
         {
             _current = _endpoints.Find(endpoint => endpoint.Address == address)
                 ?? new(address, Options, _certificates, _configured);
-            _endpoints.AddRange(_endpoints.Contains(_current) ? [] : [_current]);
+            if (!_endpoints.Contains(_current))
+            {
+                _endpoints.Add(_current);
+            }
         }
 
         Options.Log?.Invoke($"{target.Name} is {target.State}; trying {other.Name} at {url}");

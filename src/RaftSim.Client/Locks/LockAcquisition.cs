@@ -43,10 +43,8 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
     private async Task<bool> CompletesWithinAsync(Task task, TimeSpan timeout, CancellationToken cancellation)
     {
-        Task waited =
-            task.WaitAsync(
-                timeout.TotalMilliseconds < uint.MaxValue - 1 ? timeout : Timeout.InfiniteTimeSpan, _time, cancellation);
-        await waited.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        TimeSpan limit = timeout.TotalMilliseconds < uint.MaxValue - 1 ? timeout : Timeout.InfiniteTimeSpan;
+        await task.WaitAsync(limit, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         return task.IsCompleted;
     }
@@ -58,10 +56,16 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         {
             // The blocking query returns when the holder releases the lock. A token without read permission can only poll.
             TimeSpan wait = RetryPolicy.Min(RetryPolicy.Max(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
-            bool polls = lastRead?.Status is 403;
-            await (polls ? Task.Delay(wait, _time, cancellation) : Task.CompletedTask).ConfigureAwait(false);
-            Task<ApiResponse?> change = lastRead is null || polls ? Task.FromResult<ApiResponse?>(null)
-                : client.BlockingQueries.WaitAsync(path, lastRead.Index, wait, cancellation);
+            Task<ApiResponse?> change = Task.FromResult<ApiResponse?>(null);
+            if (lastRead?.Status is 403)
+            {
+                await Task.Delay(wait, _time, cancellation).ConfigureAwait(false);
+            }
+            else if (lastRead is not null)
+            {
+                change = client.BlockingQueries.WaitAsync(path, lastRead.Index, wait, cancellation);
+            }
+
             lastRead = await client.ReadAfterAsync(path, change, lastRead is not null, () => RetriesFor(timeout), cancellation)
                 .ConfigureAwait(false);
             VarData? stored = lastRead.Status is 403 ? null : VarClient.ParseVariable(lastRead);
@@ -96,15 +100,19 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
 
     private RetryPolicy RetriesFor(TimeSpan timeout) => client.Servers.DefaultPolicy with
     {
-        TotalTimeout = timeout > TimeSpan.Zero ? RetryPolicy.Max(
-            timeout - Elapsed, RetryPolicy.GraceMin) : client.Servers.DefaultPolicy.TotalTimeout,
+        TotalTimeout = timeout > TimeSpan.Zero
+            ? RetryPolicy.Max(timeout - Elapsed, RetryPolicy.GraceMin)
+            : client.Servers.DefaultPolicy.TotalTimeout,
         RetriesMax = options.RetriesMax,
     };
 
     // A claim is valid for one TTL. After a longer outage, or a response that came too late to use, retry with a new claim.
-    private bool MayRetry(ApiResponse response, TimeSpan timeout) => response.Status is 200
-        || (response.IsTransient && options.RetriesMax is int.MaxValue
-            && Elapsed < (timeout > TimeSpan.Zero ? timeout : client.Servers.DefaultPolicy.TotalTimeout));
+    private bool MayRetry(ApiResponse response, TimeSpan timeout)
+    {
+        TimeSpan retryTime = timeout > TimeSpan.Zero ? timeout : client.Servers.DefaultPolicy.TotalTimeout;
+        bool isRetryable = response.IsTransient && options.RetriesMax is int.MaxValue;
+        return response.Status is 200 || (isRetryable && Elapsed < retryTime);
+    }
 
     private void WarnIfUnreadable(ApiResponse read)
     {

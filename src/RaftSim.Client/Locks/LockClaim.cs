@@ -79,7 +79,10 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
         finally
         {
-            await (isHeld ? Task.CompletedTask : ReleaseAsync(RetryPolicy.GraceMin)).ConfigureAwait(false);
+            if (!isHeld)
+            {
+                await ReleaseAsync(RetryPolicy.GraceMin).ConfigureAwait(false);
+            }
         }
     }
 
@@ -151,8 +154,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
 
         // A retried release is refused if its first attempt was applied.
-        if (isValid && response is { Status: not 200 } and ({ IsTransient: true } or { IsOutcomeUnknown: false })
-            && !IsLockLost(response))
+        bool isRefusedRetry = response is { IsTransient: false, IsOutcomeUnknown: true };
+        if (isValid && response is { Status: not 200 } && !isRefusedRetry && !IsLockLost(response))
         {
             client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {response.ErrorMessage}");
         }

@@ -64,8 +64,9 @@ internal sealed class VarClient(ServerPool servers)
         }
 
         // A retried delete conflicts with its own first attempt, if that was applied.
-        if (response.Status is Conflict
-            && !(response.IsOutcomeUnknown && await IsMissingAsync(path, cancellation).ConfigureAwait(false)))
+        bool wasDeleted = response is { Status: Conflict, IsOutcomeUnknown: true }
+            && await IsMissingAsync(path, cancellation).ConfigureAwait(false);
+        if (response.Status is Conflict && !wasDeleted)
         {
             throw ConflictError(response, index);
         }
@@ -81,7 +82,8 @@ internal sealed class VarClient(ServerPool servers)
     {
         RetryPolicy retries = servers.DefaultPolicy with { TotalTimeout = TimeSpan.MaxValue };
         path = VarData.NormalizePath(path);
-        for (ApiResponse? response = null; ;)
+        ApiResponse? response = null;
+        while (true)
         {
             Task<ApiResponse?> change = response is null
                 ? Task.FromResult<ApiResponse?>(null)
@@ -146,7 +148,7 @@ internal sealed class VarClient(ServerPool servers)
             (0, _) => $"{conflict} exists with the index {current.ModifyIndex}",
             _ => $"{conflict} has the index {current.ModifyIndex}, not {index}",
         };
-        return new(response.IsOutcomeUnknown ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict,
-            message) { Conflicting = current };
+        ClusterErrorKind kind = response.IsOutcomeUnknown ? ClusterErrorKind.OutcomeUnknown : ClusterErrorKind.Conflict;
+        return new(kind, message) { Conflicting = current };
     }
 }

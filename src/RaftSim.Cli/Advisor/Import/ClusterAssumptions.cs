@@ -60,8 +60,8 @@ internal static class ClusterAssumptions
     {
         bool isStandby = report.Autopilot.EnableRedundancyZones && server.Zone.Length > 0;
         bool isUpgrading = report.Servers.DistinctBy(static one => (one.Version, one.UpgradeVersion)).Skip(1).Any();
-        return server.HealthyFor - _promotionMax > report.Autopilot.ServerStabilizationTime
-            && (report.Product == Product.Nomad || !(isStandby || isUpgrading));
+        bool mayBeDeferred = report.Product != Product.Nomad && (isStandby || isUpgrading);
+        return server.HealthyFor - _promotionMax > report.Autopilot.ServerStabilizationTime && !mayBeDeferred;
     }
 
     private static IEnumerable<string> Servers(ClusterReport report)
@@ -101,9 +101,12 @@ internal static class ClusterAssumptions
     private static IEnumerable<string> Rules(ClusterReport report)
     {
         AutopilotConfig settings = report.Autopilot;
+        bool hasBothEditions = report.Servers.Where(static server => server.Version.Length > 0)
+            .DistinctBy(static server => server.IsEnterprise).Skip(1).Any();
+        bool votersShareZone = report.Servers.Where(static server => server.IsVoter && server.Zone.Length > 0)
+            .CountBy(static server => server.Zone, StringComparer.Ordinal).Any(static zone => zone.Value > 1);
         yield return If(
-            report.Product != Product.RaftSim && report.Servers.Where(static server => server.Version.Length > 0)
-                .DistinctBy(static server => server.IsEnterprise).Skip(1).Any(),
+            report.Product != Product.RaftSim && hasBothEditions,
             "The servers run both editions, and the leader's decides what autopilot does. Every leader is simulated as "
                 + $"{report.Product.Title()}; --product chooses the other edition.");
         yield return If(
@@ -116,9 +119,7 @@ internal static class ClusterAssumptions
             report.Product != Product.RaftSim && !report.CommonVersion.StartsWith("1.11.", StringComparison.Ordinal),
             "The servers behave like Nomad 1.11, the only release with which the model was compared.");
         yield return If(
-            report.Product != Product.Nomad && settings.EnableRedundancyZones && report.Servers
-                .Where(static server => server.IsVoter && server.Zone.Length > 0)
-                .CountBy(static server => server.Zone, StringComparer.Ordinal).Any(static zone => zone.Value > 1),
+            report.Product != Product.Nomad && settings.EnableRedundancyZones && votersShareZone,
             "A zone has several voters. Those that autopilot would demote have no vote when the simulation starts.");
         yield return If(
             report.IsReconciliationDisabled,

@@ -94,7 +94,8 @@ internal static class ClusterFindings
         yield return report.PruneDelay > Duration.Zero
             ? $"A failed server is kept for {report.PruneDelay}, unless its removal raises the failure tolerance."
             : "";
-        yield return report.Timing.Length > 0 ? $"{report.QueriedServer!.Name} has "
-            + $"{ReportText.Join(report.Timing.Split(' '))}." : "";
+        yield return report.Timing.Length > 0
+            ? $"{report.QueriedServer!.Name} has {ReportText.Join(report.Timing.Split(' '))}."
+            : "";
     }
 }

@@ -122,18 +122,18 @@ internal sealed class ClusterReport
     private string[] JoinTiming()
     {
         Duration interval = new((long)Math.Min(JoinSettings["RetryInterval"].Number, (ulong)Duration.Seconds(3600).Nanos));
-        return RetryJoin.Count == 0 ? [] :
-        [
-            $"retry_join={string.Join(',', RetryJoin.Select(static entry => entry.Word))}",
-            .. interval >= Duration.Milliseconds(1) ? [$"retry_interval={interval}"] : (string[])[],
-        ];
+        string retryJoin = $"retry_join={string.Join(',', RetryJoin.Select(static entry => entry.Word))}";
+        string[] timing = interval >= Duration.Milliseconds(1) ? [retryJoin, $"retry_interval={interval}"] : [retryJoin];
+        return RetryJoin.Count == 0 ? [] : timing;
     }
 
     // The default port of gossip may be left out. An IP address without a server may belong to a decommissioned machine.
-    private string TokenOf(string address) => Servers
-        .FirstOrDefault(server =>
-            ((string?[])[address, $"{address}:4648"]).Contains(server.Member?.JoinAddress, StringComparer.Ordinal))?.Name
-        ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostToken(address));
+    private string TokenOf(string address)
+    {
+        string?[] forms = [address, $"{address}:4648"];
+        ReportedServer? owner = Servers.FirstOrDefault(one => forms.Contains(one.Member?.JoinAddress, StringComparer.Ordinal));
+        return owner?.Name ?? (IPEndPoint.TryParse(address, out _) ? ScenarioTiming.SilentAddress : HostToken(address));
+    }
 
     private string HostToken(string address) => Servers
         .FirstOrDefault(server => address.Split('.', ':')[0].Equals(server.RealName, StringComparison.OrdinalIgnoreCase))?.Name
@@ -176,11 +176,12 @@ internal sealed class ClusterReport
         string word = string.Concat(wanted.Select(static character =>
             char.IsLetterOrDigit(character) || "_.:/@+".Contains(character, StringComparison.Ordinal) ? character : '-'));
         string name = word;
-        for (int number = 2; IsKeyword(name.ToLowerInvariant()) || !taken.Add(name); number++)
+        for (int number = 2; IsKeyword(name.ToLowerInvariant()) || taken.Contains(name); number++)
         {
             name = string.Create(CultureInfo.InvariantCulture, $"{word}-{number}");
         }
 
+        taken.Add(name);
         return name;
 
         static bool IsKeyword(string name) => ServerResolver.IsReserved(name) || name is "newer";

@@ -28,11 +28,13 @@ internal sealed record ReportedServer
         PeerHealth? health = observed.Health;
         IsUnhealthy = health is { IsHealthy: false };
         Status = Member?.Status ?? "";
-        IsFailedOrLeft = !IsLeader && (Status is not ("alive" or "leaving") || health?.Status is "failed" or "left");
+        bool isReportedGone = Status is not ("alive" or "leaving") || health?.Status is "failed" or "left";
+        IsFailedOrLeft = !IsLeader && isReportedGone;
         IsLeaving = !IsFailedOrLeft && Status is "leaving" or "left";
-        IsUnresponsive =
-            !IsLeader && !IsFailedOrLeft && !IsLeaving && (responses.Liveness.Unresponsive.Contains(Id, StringComparer.Ordinal)
-            || (IsUnhealthy && (health!.LastContact > _contactTimeout || (IsVoter && health.LastTerm == 0))));
+        bool isActiveFollower = !IsLeader && !IsFailedOrLeft && !IsLeaving;
+        bool failedProbe = responses.Liveness.Unresponsive.Contains(Id, StringComparer.Ordinal);
+        bool hasNoContact = health?.LastContact > _contactTimeout || (IsVoter && health?.LastTerm == 0);
+        IsUnresponsive = isActiveFollower && (failedProbe || (IsUnhealthy && hasNoContact));
         if (!IsFailedOrLeft && health is { IsHealthy: true, StableSince.Ticks: > 0 } && responses.Date is { } now)
         {
             HealthyFor = Duration.Seconds(Math.Clamp((long)(now - health.StableSince).TotalSeconds, 0, int.MaxValue));

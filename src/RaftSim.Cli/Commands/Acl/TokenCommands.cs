@@ -86,7 +86,7 @@ internal static class TokenCommands
 
     private static JsonObject ApplyOptions(AclCall call, JsonObject token)
     {
-        foreach ((string option, string member) in ((string, string)[])[("--name", "Name"), ("--type", "Type")])
+        foreach ((string option, string member) in new[] { ("--name", "Name"), ("--type", "Type") })
         {
             if (call.Parsed.GetValue<string?>(option) is { Length: > 0 } value)
             {

@@ -52,7 +52,8 @@ internal sealed record ClusterLayout(
                 $"the directory {directory} contains a cluster of {stored.Count}; use that number, or another --data-dir");
         }
 
-        bool hasPortConflict = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null
+        bool hasBasePort = basePort != 0 && values.TextOrNull(KnownSettings.BasePort) is not null;
+        bool hasPortConflict = hasBasePort
             && !Of(stored.InitialSize, basePort).Raft.SequenceEqual(stored.Raft.Take(stored.InitialSize), StringComparer.Ordinal);
         return hasPortConflict
             ? throw values.Invalid(KnownSettings.BasePort,
@@ -103,6 +104,13 @@ internal sealed record ClusterLayout(
 
     private static string Loopback(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
 
+    private bool IsValid()
+    {
+        bool isSizeValid = Count is >= 1 and <= LocalCluster.ServersMax && Raft.Count == Count;
+        bool areFoundersValid = Founders >= 0 && Founders <= Count;
+        return isSizeValid && areFoundersValid && Http.Concat(Raft).All(address => IPEndPoint.TryParse(address, out _));
+    }
+
     private static ClusterLayout? Load(string directory)
     {
         string path = Path.Combine(directory, FileName);
@@ -113,10 +121,8 @@ internal sealed record ClusterLayout(
 
         try
         {
-            if (JsonSerializer.Deserialize<ClusterLayout>(File.ReadAllText(path)) is { Http: not null, Raft: not null } stored
-                && stored.Count is >= 1 and <= LocalCluster.ServersMax && stored.Raft.Count == stored.Count
-                && stored.Founders >= 0 && stored.Founders <= stored.Count
-                && stored.Http.Concat(stored.Raft).All(address => IPEndPoint.TryParse(address, out _)))
+            ClusterLayout? stored = JsonSerializer.Deserialize<ClusterLayout>(File.ReadAllText(path));
+            if (stored is { Http: not null, Raft: not null } && stored.IsValid())
             {
                 return stored;
             }

@@ -83,12 +83,11 @@ internal sealed record ClusterView(IReadOnlyList<ServerRow> Servers, int Selecte
     ];
 
     /// <summary>Renders the panel.</summary>
-    public IReadOnlyList<IReadOnlyList<Segment>> Lines() =>
-    [
-        .. Servers.Select(Line),
-        .. Notice.Length > 0 ? new Segment[][] { [new(Notice, new Style(Color.Yellow))] } : [],
-        HelpLine(),
-    ];
+    public IReadOnlyList<IReadOnlyList<Segment>> Lines()
+    {
+        Segment[] notice = [new(Notice, new Style(Color.Yellow))];
+        return Notice.Length > 0 ? [.. Servers.Select(Line), notice, HelpLine()] : [.. Servers.Select(Line), HelpLine()];
+    }
 
     private static string DetailsOf(ServerExplanation explained) => explained switch
     {

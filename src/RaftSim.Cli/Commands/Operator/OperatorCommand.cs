@@ -74,10 +74,15 @@ internal static class OperatorCommand
     private static string FilterByServer(string server, string response)
     {
         JsonNode? explanation = JsonNode.Parse(response, documentOptions: new() { AllowDuplicateProperties = false });
-        JsonArray[] lists = [.. ((string[])["Servers", "Events"]).Select(name => explanation?[name]).OfType<JsonArray>()];
+        JsonArray[] lists = [.. new[] { explanation?["Servers"], explanation?["Events"] }.OfType<JsonArray>()];
         ServerSelector present = new(server, LabelsIn(lists.Take(1)));
-        string id = (present.IsUnknown ? new(server, LabelsIn(lists)) : present).Require("error: ").Id;
-        Array.ForEach(lists, list => list.RemoveAll(item => !id.Equals($"{item?["ID"]}", StringComparison.Ordinal)));
+        ServerSelector choice = present.IsUnknown ? new(server, LabelsIn(lists)) : present;
+        string id = choice.Require("error: ").Id;
+        foreach (JsonArray items in lists)
+        {
+            items.RemoveAll(item => !id.Equals($"{item?["ID"]}", StringComparison.Ordinal));
+        }
+
         return explanation!.ToJsonString();
 
         static IEnumerable<ServerLabel> LabelsIn(IEnumerable<JsonArray> lists) => lists.SelectMany(static list => list)

@@ -98,7 +98,8 @@ internal static class RaftPeerCommands
         string idKind = parsed.GetValue(_id) is null ? "address" : "id";
         string value = target;
         ServerLabel? server = null;
-        if (!isOption || !(idKind is "id" ? IsUuid(target) : target.Contains(':', StringComparison.Ordinal)))
+        bool isWellFormed = idKind is "id" ? IsUuid(target) : target.Contains(':', StringComparison.Ordinal);
+        if (!isOption || !isWellFormed)
         {
             ServerSelector choice = new(target, await KnownServers.InRaftAsync(client, ErrorPrefix, cancellation));
             server = isOption && choice.IsUnknown ? null : choice.Require(ErrorPrefix);

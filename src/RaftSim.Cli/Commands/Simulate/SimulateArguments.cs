@@ -144,8 +144,8 @@ internal sealed record SimulateArguments(
         };
         if (Scenario is not null)
         {
-            bool isValid = Seed is null && Seeds is null && Servers is null && Zones is null && Duration is null && Faults is null
-                && !Twice && Require.Count == 0 && Hashes is null && Shard is null && Results is null;
+            string?[] conflicting = [Seed, Seeds, Servers, Zones, Duration, Faults, Hashes, Shard, Results];
+            bool isValid = Array.TrueForAll(conflicting, static value => value is null) && !Twice && Require.Count == 0;
             error = isValid
                 ? ""
                 : $"--scenario {Scenario}: the file defines the whole run; only --trace, --html, --shrink and --variables can be "
@@ -194,7 +194,7 @@ internal sealed record SimulateArguments(
     private bool TryReadSeeds(ref SimulationRequest request, out string error)
     {
         error = "";
-        if ((Seed is null) == (Seeds is null))
+        if ((Seed is null && Seeds is null) || (Seed is not null && Seeds is not null))
         {
             error = "specify one of --seed N, --seeds A..B and --scenario FILE";
             return false;
@@ -256,7 +256,7 @@ internal sealed record SimulateArguments(
         };
         return error.Length == 0;
 
-        // Avoids a product that could overflow.
+        // Equals seeds * shard / count, without the product, which could overflow.
         UInt128 StartOf(UInt128 shard) => (seeds / count * shard) + (seeds % count * shard / count);
     }
 

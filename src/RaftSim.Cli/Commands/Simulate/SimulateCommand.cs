@@ -225,11 +225,11 @@ public static class SimulateCommand
     private static int RunSingleWorld(SingleWorld single, SimulationRequest request, TimelinePage? page, Terminal terminal)
     {
         SimWorld running = single.World;
+        Action<SimWorld> trackRunning = other => running = other;
         SimulationResult? result;
         try
         {
-            result =
-                SingleRun.Run(single.World, watch => single.Run(watch + (other => running = other)), single.Replay, terminal);
+            result = SingleRun.Run(single.World, watch => single.Run(watch + trackRunning), single.Replay, terminal);
         }
         catch (OperationCanceledException)
         {

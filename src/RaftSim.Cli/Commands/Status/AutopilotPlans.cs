@@ -19,14 +19,12 @@ internal static partial class AutopilotPlans
             return [];
         }
 
-        string[] plans =
-        [
-            .. status.Peers.Select(server => (Server: server, Plan: PlanFor(server, status)))
-                .Where(static one => one.Plan is not ("" or ServerExplanation.NothingToDo))
-                .GroupBy(static one => ElapsedPattern().Replace(one.Plan, ""), StringComparer.Ordinal)
-                .Select(static group => Expand(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))))
-                .Prepend(status.Responses.Explanation?["Problem"].Text ?? "").Where(static plan => plan.Length > 0),
-        ];
+        IEnumerable<string> serverPlans = status.Peers.Select(server => (Server: server, Plan: PlanFor(server, status)))
+            .Where(static one => one.Plan is not ("" or ServerExplanation.NothingToDo))
+            .GroupBy(static one => ElapsedPattern().Replace(one.Plan, ""), StringComparer.Ordinal)
+            .Select(static group => Expand(group.First().Plan, StatusServer.NamesOf(group.Select(static one => one.Server))));
+        string problem = status.Responses.Explanation?["Problem"].Text ?? "";
+        string[] plans = [.. serverPlans.Prepend(problem).Where(static plan => plan.Length > 0)];
         return plans.Length > 0 ? plans : ["nothing to do"];
     }
 

@@ -83,8 +83,9 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
     // A command at the end of a sentence stays in one line, so that it can be copied.
     private static IEnumerable<string> SplitWords(string sentence, int width)
     {
-        int command = sentence.IndexOf(": raftsim ", StringComparison.Ordinal);
-        string[] words = command < 0 ? sentence.Split(' ') : [.. sentence[..(command + 1)].Split(' '), sentence[(command + 2)..]];
+        string[] words = sentence.Split(": raftsim ", 2) is [string text, string arguments]
+            ? [.. $"{text}:".Split(' '), $"raftsim {arguments}"]
+            : sentence.Split(' ');
         return words.SelectMany(word => word.Chunk(width)).Select(static chars => new string(chars));
     }
 }

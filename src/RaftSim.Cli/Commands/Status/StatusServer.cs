@@ -39,11 +39,10 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     public static string NamesOf(IEnumerable<StatusServer> servers, int width = 30)
     {
         string[] names = [.. servers.Select(static server => server.Name)];
-        string[] lists =
-        [
-            .. Enumerable.Range(1, Math.Min(names.Length, width)).Select(shown => string.Join(", ", names.Take(shown))
-                + (shown < names.Length ? FormattableString.Invariant($" and {names.Length - shown} more") : "")),
-        ];
+        string[] lists = [.. Enumerable.Range(1, Math.Min(names.Length, width)).Select(ListFirst)];
         return lists.LastOrDefault(list => list.Length <= width) ?? lists.FirstOrDefault("");
+
+        string ListFirst(int shown) => string.Join(", ", names.Take(shown))
+            + (shown < names.Length ? FormattableString.Invariant($" and {names.Length - shown} more") : "");
     }
 }

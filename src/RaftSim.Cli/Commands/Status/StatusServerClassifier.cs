@@ -18,13 +18,9 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         // Nomad lists the members of all regions.
         string region = peers.Select(static peer => peer.Label.Region)
             .FirstOrDefault(static region => region.Length > 0, responses.Members?.ServerRegion ?? "");
-        StatusServer[] all =
-        [
-            .. peers.Select(Describe),
-            .. responses.AllMembers.Where(member => member.Tag("region").Equals(region, StringComparison.Ordinal)
-                && !peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal)))
-                .Select(DescribeNonPeer),
-        ];
+        IEnumerable<ClusterMember> nonPeers = responses.AllMembers
+            .Where(member => member.Tag("region").Equals(region, StringComparison.Ordinal) && !IsPeer(member, peers));
+        StatusServer[] all = [.. peers.Select(Describe), .. nonPeers.Select(DescribeNonPeer)];
         ServerLabel[] labels = [.. all.Select(static server => server.Label)];
         return
         [
@@ -32,11 +28,14 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
                 {
                     Name = ServerSelector.HasUniqueName(server.Label, labels) ? server.Label.Name : server.Label.Address,
                 })
-                .OrderBy(static server => (!server.IsDown, !server.IsFailing, server.IsPeer, server.Role is not "leader"))
+                .OrderByDescending(static server => (server.IsDown, server.IsFailing, !server.IsPeer, server.Role is "leader"))
                 .ThenBy(static server => server.Name.TrimEnd("0123456789".ToCharArray()), StringComparer.Ordinal)
                 .ThenBy(static server => server.Name.Length).ThenBy(static server => server.Name, StringComparer.Ordinal),
         ];
     }
+
+    private static bool IsPeer(ClusterMember member, ObservedPeer[] peers) =>
+        peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal));
 
     private static StatusServer DescribeNonPeer(ClusterMember member) =>
         new(KnownServers.LabelOf(member), "none", member.Status is "alive" ? "joining" : "removed")
@@ -59,7 +58,8 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
 
         // A server that has never reported has no term.
         PeerHealth? stats = health?.LastTerm > 0 ? health : null;
-        Int128? lag = (Int128?)_health.FirstOrDefault(static one => one.Peer.IsLeader)?.LastIndex - stats?.LastIndex;
+        Int128? leaderIndex = _health.FirstOrDefault(static one => one.Peer.IsLeader)?.LastIndex;
+        Int128? lag = leaderIndex - stats?.LastIndex;
         StatusServer server = new(label, role, "")
         {
             Version = member?.Tag("build") is { Length: > 0 } build ? build : health?.Version ?? "",

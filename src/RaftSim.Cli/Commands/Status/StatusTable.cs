@@ -24,7 +24,8 @@ internal static class StatusTable
     {
         StatusServer[][] groups = Group(servers, height - 1);
         string[][] cells = [_headers[1..], .. groups.Select(Cells)];
-        int space = width - Enumerable.Range(0, cells[0].Length).Sum(column => cells.Max(row => row[column].Length) + 2);
+        int PaddedWidth(int column) => cells.Max(row => row[column].Length) + 2;
+        int space = width - Enumerable.Range(0, cells[0].Length).Sum(PaddedWidth);
         IEnumerable<string> names = groups.Select(group => Elide(StatusServer.NamesOf(group, space), space)).Prepend(_headers[0]);
         return [.. names.Zip(cells, static (name, rest) => (string[])[name, .. rest])];
     }
@@ -39,7 +40,8 @@ internal static class StatusTable
             static server => (server.Role is "leader", server.Health),
             static server => (server.Role is "leader", server.IsFailing),
         ];
-        StatusServer[][][] layouts = [.. keys.Select(key => servers.GroupBy(key).Select(static one => one.ToArray()).ToArray())];
+        StatusServer[][] LayoutBy(Func<StatusServer, object> key) => [.. servers.GroupBy(key).Select(one => one.ToArray())];
+        StatusServer[][][] layouts = [.. keys.Select(LayoutBy)];
         return layouts.FirstOrDefault(layout => layout.Length <= rows, layouts[^1]);
     }
 
@@ -67,9 +69,11 @@ internal static class StatusTable
     }
 
     // Elides the middle, because the names in a cluster differ at the beginning or the end.
-    private static string Elide(string text, int width) => PlainText.EscapeCell(text) switch
+    private static string Elide(string text, int width)
     {
-        var plain when plain.Length > width => $"{plain[..(width / 2)]}…{plain[^((width - 1) / 2)..]}",
-        var plain => plain,
-    };
+        string plain = PlainText.EscapeCell(text);
+        int head = width / 2;
+        int tail = (width - 1) / 2;
+        return plain.Length > width ? $"{plain[..head]}…{plain[^tail..]}" : plain;
+    }
 }

@@ -46,8 +46,13 @@ internal static class StorageInspection
     private static List<LogEntry> EntriesInRange(LogReading reading, (ulong First, ulong Last) range, string text)
     {
         List<LogEntry> listed = [];
-        reading.ForEachEntry(
-            entry => listed.AddRange(entry.Index.Value >= range.First && entry.Index.Value <= range.Last ? [entry] : []));
+        reading.ForEachEntry(entry =>
+        {
+            if (entry.Index.Value >= range.First && entry.Index.Value <= range.Last)
+            {
+                listed.Add(entry);
+            }
+        });
         LogIndex start = reading.State.LogStart.Index;
         LogIndex last = reading.State.LastIndex;
         return listed.Count > 0 ? listed : throw new UsageException(start == last

@@ -26,9 +26,9 @@ internal static partial class VarFormatter
     /// <summary>Prints a variable as json, hcl or table. Any other format prints nothing.</summary>
     public static void Print(Terminal terminal, VarData variable, string format)
     {
-        if (format switch { "json" => Json(variable, "  "), "hcl" => Hcl(variable), _ => null } is { } text)
+        if (format is "json" or "hcl")
         {
-            ValueWriter(terminal).WriteLine(text);
+            ValueWriter(terminal).WriteLine(format is "json" ? Json(variable, "  ") : Hcl(variable));
         }
         else if (format is "table")
         {
@@ -149,10 +149,15 @@ internal static partial class VarFormatter
         StringBuilder quoted = new("\"");
         foreach (char character in text)
         {
-            quoted.Append("\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal) switch
+            quoted.Append(character switch
             {
-                >= 0 and int at => "\\" + "\"\\bfnrt"[at],
-                _ when character is < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => Escape(character),
+                '"' or '\\' => $"\\{character}",
+                '\b' => @"\b",
+                '\f' => @"\f",
+                '\n' => @"\n",
+                '\r' => @"\r",
+                '\t' => @"\t",
+                < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => Escape(character),
                 _ => character.ToString(),
             });
         }

@@ -169,14 +169,16 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
         }
     }
 
+    private static byte[] ReadFile(string path)
+    {
+        using FileStream file = File.OpenRead(path);
+        return ReadAll(file);
+    }
+
     private byte[] ReadBytes(string reference)
     {
         byte[] bytes =
-            reference is "-" ? ReadInput() : OptionFile.WithPath("file", reference[1..], terminal.CurrentDirectory, static path =>
-        {
-            using FileStream file = File.OpenRead(path);
-            return ReadAll(file);
-        });
+            reference is "-" ? ReadInput() : OptionFile.WithPath("file", reference[1..], terminal.CurrentDirectory, ReadFile);
         return bytes.Length <= BytesMax
             ? bytes
             : throw new UsageException($"{NameOf(reference)}: is too large; a variable has at most 64 KiB");
@@ -184,7 +186,12 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
 
     private byte[] ReadInput()
     {
-        _hasReadInput = _hasReadInput ? throw new UsageException("\"-\": the standard input can be read only once") : true;
+        if (_hasReadInput)
+        {
+            throw new UsageException("\"-\": the standard input can be read only once");
+        }
+
+        _hasReadInput = true;
 
         // Read raw bytes: a StreamReader would drop a byte order mark and replace invalid UTF-8.
         return terminal.In is StreamReader piped ? ReadAll(piped.BaseStream) : Encoding.UTF8.GetBytes(terminal.In.ReadToEnd());

@@ -60,6 +60,7 @@ internal static class VarLock
         LockOptions defaults = new();
         Duration ttl = options.DurationOf("ttl", variable.Lock?.TTL) ?? defaults.Ttl;
         string lockedMessage = $"\"{variable.Path}\" is locked; {(options.Flag("early-return") ? "nothing was run" : "waiting")}";
+        bool reportsContention = context.Terminal.ErrorDisplay is not null || options.Flag("verbose");
         return new()
         {
             Ttl = ttl <= TimeSpan.FromDays(1)
@@ -72,8 +73,7 @@ internal static class VarLock
             Backoff =
                 RetryPolicy.Min(options.DurationOf("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),
             RetriesMax = (int)(options.Number("max-retry", int.MaxValue) ?? int.MaxValue),
-            OnContended = context.Terminal.ErrorDisplay is not null || options.Flag("verbose") ? () =>
-                context.Terminal.Error.WriteLine(lockedMessage) : null,
+            OnContended = reportsContention ? () => context.Terminal.Error.WriteLine(lockedMessage) : null,
         };
     }
 

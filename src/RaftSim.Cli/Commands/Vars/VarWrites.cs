@@ -64,9 +64,10 @@ internal sealed class VarWrites(VarContext context)
         return 0;
     }
 
-    private static UsageException WithHint(ClusterException conflict, ulong? index, string alternative) =>
-        UsageException.Verbatim(
-        conflict.Conflicting?.ModifyIndex is > 0 and ulong stored
-            ? $"{conflict.Message}; to change it{(index is 0 ? "" : " anyway")}, use -check-index={stored}{alternative}"
-            : conflict.Message);
+    private static UsageException WithHint(ClusterException conflict, ulong? index, string alternative)
+    {
+        ulong stored = conflict.Conflicting?.ModifyIndex ?? 0;
+        string hint = $"to change it{(index is 0 ? "" : " anyway")}, use -check-index={stored}{alternative}";
+        return UsageException.Verbatim(stored > 0 ? $"{conflict.Message}; {hint}" : conflict.Message);
+    }
 }

@@ -10,20 +10,15 @@ namespace RaftSim.Cli.Commands.WhatIf;
 internal sealed record ReportTable(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
 {
     /// <summary>The titles of the columns.</summary>
-    public string[] Titles => ["Time", .. TimesOf is null ? [] : (string[])["Range"], "Health", "Tolerance", "What happens"];
+    public string[] Titles => TimesOf is null
+        ? ["Time", "Health", "Tolerance", "What happens"]
+        : ["Time", "Range", "Health", "Tolerance", "What happens"];
 
     /// <summary>The column with the health.</summary>
     public int HealthColumn => Titles.Length - 3;
 
     /// <summary>The cells of each line.</summary>
-    public IEnumerable<string[]> Rows => Lines.Select(line => (string[])
-    [
-        TimeOf(line.At),
-        .. TimesOf is null ? [] : (string[])[TimesOf(line).ToString()],
-        LabelOf(line.Health),
-        ToleranceOf(line),
-        line.Text,
-    ]);
+    public IEnumerable<string[]> Rows => Lines.Select(RowOf);
 
     /// <summary>Formats a time for a report.</summary>
     public static string TimeOf(Duration time) => RunStory.Round(time).ToString();
@@ -35,6 +30,10 @@ internal sealed record ReportTable(string Heading, IReadOnlyList<StoryLine> Line
         StoryHealth.Unhealthy => "unhealthy",
         _ => "no leader",
     };
+
+    private string[] RowOf(StoryLine line) => TimesOf is null
+        ? [TimeOf(line.At), LabelOf(line.Health), ToleranceOf(line), line.Text]
+        : [TimeOf(line.At), TimesOf(line).ToString(), LabelOf(line.Health), ToleranceOf(line), line.Text];
 
     private static string ToleranceOf(StoryLine line) => line switch
     {

@@ -69,7 +69,8 @@ internal sealed class TimelineChart(RunStory run, ScenarioCluster cluster)
     private string Row(string name, IEnumerable<RowSegment> changes)
     {
         RowSegment[] all = [.. changes];
-        IEnumerable<string> bars = all.Zip([.. all.Skip(1).Select(static next => next.From), _end], (one, until) =>
+        Duration[] ends = [.. all.Skip(1).Select(static next => next.From), _end];
+        IEnumerable<string> bars = all.Zip(ends, (one, until) =>
             $"<i class=\"{one.Style}\" style=\"left:{PercentOf(one.From)};width:{PercentOf(until - one.From)}\" "
                 + $"title=\"{ReportTable.TimeOf(one.From)} to {ReportTable.TimeOf(until)}: {one.Text}\"><u>{one.Text}</u></i>");
         return $"<b title=\"{WhatIfPage.Encode(name)}\">{WhatIfPage.Encode(name)}</b><div>{string.Concat(bars)}</div>";

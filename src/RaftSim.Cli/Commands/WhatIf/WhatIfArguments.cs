@@ -15,13 +15,16 @@ namespace RaftSim.Cli.Commands.WhatIf;
 internal sealed record WhatIfArguments(string? ScenarioSource, IReadOnlyList<(string Option, string? Value)> Options)
 {
     /// <summary>Captures a parsed command line, without the options that only select the output destination.</summary>
-    public static WhatIfArguments Of(ParseResult parsed) => new WhatIfArguments(
-        parsed.GetValue(WhatIfOptions.ScenarioSource),
-        [
-            .. parsed.CommandResult.Children.OfType<OptionResult>().Where(static result => !result.Implicit)
-                .SelectMany(static result => result.Tokens.Select(static token => (string?)token.Value).DefaultIfEmpty()
-                    .Select(value => (result.Option.Name, value))),
-        ]).Without(WhatIfOptions.Json, WhatIfOptions.Html, WhatIfOptions.Save);
+    public static WhatIfArguments Of(ParseResult parsed)
+    {
+        IEnumerable<(string, string?)> options =
+            from result in parsed.CommandResult.Children.OfType<OptionResult>()
+            where !result.Implicit
+            from token in result.Tokens.DefaultIfEmpty()
+            select (result.Option.Name, token?.Value);
+        return new WhatIfArguments(parsed.GetValue(WhatIfOptions.ScenarioSource), [.. options])
+            .Without(WhatIfOptions.Json, WhatIfOptions.Html, WhatIfOptions.Save);
+    }
 
     /// <summary>Returns the value of an option; null if it is not given.</summary>
     public string? ValueOf(Option option) => ValuesOf(option).LastOrDefault();

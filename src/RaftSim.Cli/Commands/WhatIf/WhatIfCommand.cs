@@ -58,11 +58,16 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         SeedList.Of(arguments);
         WhatIfInput input = await ReadAsync(arguments, cancellation);
         WhatIfScenario scenario = input.BuildScenario(arguments);
-        if (scenario.HasEvents == isCheckUp)
+        if (isCheckUp && scenario.HasEvents)
         {
-            throw new UsageException(isCheckUp
-                ? $"--check-up: {input.Source} must describe only a cluster, without events or 'expect' lines"
-                : $"{input.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
+            throw new UsageException(
+                $"--check-up: {input.Source} must describe only a cluster, without events or 'expect' lines");
+        }
+
+        if (!isCheckUp && !scenario.HasEvents)
+        {
+            throw new UsageException(
+                $"{input.Source}: contains no events: add a line such as 'at 10s stop any 1', or use --check-up");
         }
 
         TimelinePage.EnsureWritable(_htmlPath, terminal);
@@ -83,8 +88,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             || (arguments.ScenarioSource is null && eventOption is null && arguments.ValueOf(WhatIfOptions.From) is not null);
         if (!isCheckUp)
         {
-            return (hasEvent || arguments.ScenarioSource is not null ? arguments : arguments.With(WhatIfOptions.Stop, "1"),
-                false);
+            bool hasScenario = hasEvent || arguments.ScenarioSource is not null;
+            return (hasScenario ? arguments : arguments.With(WhatIfOptions.Stop, "1"), false);
         }
 
         if (eventOption is not null)
@@ -105,7 +110,7 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             return input;
         }
 
-        IEnumerable<string> ignored = ((Option[])[WhatIfOptions.Servers, WhatIfOptions.Zones])
+        IEnumerable<string> ignored = new[] { WhatIfOptions.Servers, WhatIfOptions.Zones }
             .Where(option => arguments.ValueOf(option) is not null)
             .Select(static option => $"{option.Name} is ignored, because the servers were read; --more-servers adds some.");
         using OperatorClient client = ApiOptions.Connect(parsed, terminal, "--from", address);

@@ -37,13 +37,14 @@ internal sealed record WhatIfInput(string Source, string Text)
     /// <summary>
     /// The warning about unresponsive or leaving servers, which comes first in every result; empty if there are none.
     /// </summary>
-    public IEnumerable<string> SuspectWarning => new[]
+    public IEnumerable<string> SuspectWarning =>
+        Suspects.Any() ? [$"In doubt, and treated as down: {string.Join("; ", Suspects)}."] : [];
+
+    private IEnumerable<string> Suspects => new[]
     {
         ClusterFindings.DescribeServers(Servers.Where(static one => one.IsUnresponsive), "does not respond", "do not respond"),
         ClusterFindings.DescribeServers(Servers.Where(static one => one.IsLeaving), "is leaving", "are leaving"),
-    }.Where(static part => part.Length > 0).ToArray() is [_, ..] parts
-        ? [$"In doubt, and treated as down: {string.Join("; ", parts)}."]
-        : [];
+    }.Where(static part => part.Length > 0);
 
     /// <summary>The findings and assumptions with their headings. Empty lists are omitted.</summary>
     public IEnumerable<(string Heading, IReadOnlyList<string> Sentences)> Sections =>
@@ -57,8 +58,10 @@ internal sealed record WhatIfInput(string Source, string Text)
             return new("", "");
         }
 
-        if (terminal.CurrentDirectory is "" ? File.Exists(nameOrPath) : OptionFile.WithPath(
-            "what-if", nameOrPath, terminal.CurrentDirectory, File.Exists))
+        bool isFile = terminal.CurrentDirectory is ""
+            ? File.Exists(nameOrPath)
+            : OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.Exists);
+        if (isFile)
         {
             return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
         }

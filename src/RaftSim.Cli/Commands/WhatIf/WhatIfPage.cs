@@ -100,8 +100,8 @@ internal sealed class WhatIfPage
     private void Add(WhatIfOutcome outcome, string heading)
     {
         WhatIfAnswer summary = outcome.Result;
-        Add("p", VerdictOf(outcome),
-            $"verdict {(outcome is { Passes: true, IsUncertain: false } ? CssClassOf(summary.Grade.Label) : "bad")}");
+        string verdictClass = outcome is { Passes: true, IsUncertain: false } ? CssClassOf(summary.Grade.Label) : "bad";
+        Add("p", VerdictOf(outcome), $"verdict {verdictClass}");
         Add("p", summary.Verdict);
         _html.Append(new TimelineChart(summary.Worst, outcome.WhatIf.Scenario.Cluster).Draw("The worst run."));
         Add("pre", outcome.WhatIf.Arguments.ToString());
@@ -109,8 +109,8 @@ internal sealed class WhatIfPage
         {
             _html.Append("<details>");
             Add("summary", report.Heading);
-            AddTable("story", report.Titles, report.Rows.Select(
-                row => row.Select((cell, column) => column == report.HealthColumn ? Badge(cell) : Encode(cell)).ToArray()));
+            string CellHtml(string cell, int column) => column == report.HealthColumn ? Badge(cell) : Encode(cell);
+            AddTable("story", report.Titles, report.Rows.Select(row => row.Select(CellHtml).ToArray()));
             _html.Append("</details>\n");
         }
 

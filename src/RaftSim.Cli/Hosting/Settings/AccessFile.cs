@@ -74,15 +74,19 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     private Contents Read() => OptionFile.WithPath(_settingName, _file!, terminal.CurrentDirectory, static path =>
     {
         Contents contents = JsonSerializer.Deserialize<Contents>(File.ReadAllText(path), _json) ?? new(null, null);
-        bool hasNull = contents.Policies?.ContainsValue(null!) is true
-            || contents.Tokens?.Any(static token => token is null || token.Policies?.Contains(null) is true) is true;
-        string? problem = hasNull ? "must not have null in place of a token or a policy" : null;
-        problem ??= contents.Tokens?.FirstOrDefault(
-            static token => token.Kind is not ("" or "CLIENT" or "MANAGEMENT")) is { } invalid
-            ? $"Type \"{invalid.Type}\": must be client or management"
-            : null;
-        problem ??= Fill(new(), contents).Problems() is [{ } first, ..] ? first : null;
-        return problem is null ? contents : throw new JsonException(problem);
+        Token[] tokens = contents.Tokens ?? [];
+        bool hasNullInTokens = tokens.Any(static token => token is null || token.Policies?.Contains(null) is true);
+        if (hasNullInTokens || contents.Policies?.ContainsValue(null!) is true)
+        {
+            throw new JsonException("must not have null in place of a token or a policy");
+        }
+
+        if (Array.Find(tokens, static token => token.Kind is not ("" or "CLIENT" or "MANAGEMENT")) is { } invalid)
+        {
+            throw new JsonException($"Type \"{invalid.Type}\": must be client or management");
+        }
+
+        return Fill(new(), contents).Problems() is [{ } problem, ..] ? throw new JsonException(problem) : contents;
     });
 
     private static AccessOptions Fill(AccessOptions access, Contents contents)

@@ -17,17 +17,19 @@ internal static class EnvironmentSettings
         {
             string[] segments = name.Split(['_', ':'], StringSplitOptions.RemoveEmptyEntries);
             bool hasHostPrefix = segments is [var prefix, ..] && (Is(prefix, "DOTNET") || Is(prefix, "ASPNETCORE"));
-            if (segments.AsSpan(hasHostPrefix ? 1 : 0) is not [var section, _, ..] || !Is(section, Setting.Section))
+            string[] path = hasHostPrefix ? segments[1..] : segments;
+            if (path.Length < 2 || !Is(path[0], Setting.Section))
             {
                 WarnIfMisspelled(name, value, warnings);
                 continue;
             }
 
             int? item = int.TryParse(segments[^1], NumberStyles.None, CultureInfo.InvariantCulture, out int index) ? index : null;
-            Setting? setting = hasHostPrefix ? null : KnownSettings.Find(string.Concat(segments[1..(item is null ? ^0 : ^1)]));
+            string[] keyWords = item is null ? path[1..] : path[1..^1];
+            Setting? setting = hasHostPrefix ? null : KnownSettings.Find(string.Concat(keyWords));
             if (setting is null || (item is not null && setting.ValuePlaceholder is not Setting.List))
             {
-                string key = string.Concat(segments.Skip(hasHostPrefix ? 2 : 1));
+                string key = string.Concat(path.Skip(1));
                 BootstrapInput lost =
                     BootstrapKeys.ServiceLink().IsMatch(name) ? BootstrapInput.None : BootstrapKeys.OfOwn(key, value);
                 warnings.Add(Warning($"{name} is not a setting and is ignored", lost));
@@ -70,7 +72,7 @@ internal static class EnvironmentSettings
         // In .NET, an indexed variable replaces one item of a lower-priority source. Here the indexed variables replace the whole
         // list, so a gap would lose items.
         int[] numbers = [.. variants.Select(static one => one.Item).OfType<int>().Order()];
-        if (numbers.Index().Any(static one => one.Index != one.Item))
+        if (!numbers.SequenceEqual(Enumerable.Range(0, numbers.Length)))
         {
             foreach (SourcedSetting item in items)
             {
@@ -88,13 +90,14 @@ internal static class EnvironmentSettings
         SourcedSetting[] all =
         [
             .. variants.Where(static one => one.Item is null).Select(static one => one.Sourced)
-                .OrderBy(static given => !string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
-            .. items.Take(1).Select(first => first with
-            {
-                Text = string.Join(',', items.Select(static item => item.Text).Where(static text => text.Length > 0)),
-                IsIndexed = true,
-            }),
+                .OrderByDescending(static given => string.Equals(given.Name, given.Setting.Variable, StringComparison.Ordinal)),
         ];
+        if (items.Length > 0)
+        {
+            string list = string.Join(',', items.Select(static item => item.Text).Where(static text => text.Length > 0));
+            all = [.. all, items[0] with { Text = list, IsIndexed = true }];
+        }
+
         all = Array.FindAll(all, one => one.CheckIsSet(warnings));
         foreach (SourcedSetting other in all.Where(one => !string.Equals(one.Text, all[0].Text, StringComparison.Ordinal)))
         {

@@ -43,7 +43,8 @@ internal static class IgnoredSettings
         ];
         Setting[] zones = [KnownSettings.RedundancyZone, KnownSettings.RedundancyZones];
         Setting[] versions = [KnownSettings.UpgradeVersion, KnownSettings.UpgradeVersions];
-        while (configured.Length > 0 || zones.Concat(versions).Any(one => values.TextOrNull(one) is not null))
+        bool hasTags = zones.Concat(versions).Any(one => values.TextOrNull(one) is not null);
+        while (configured.Length > 0 || hasTags)
         {
             if (await server.RequestAsync(new GetAutopilotConfigRequest(Stale: false), stopping) is AutopilotConfigReply stored)
             {
@@ -57,14 +58,14 @@ internal static class IgnoredSettings
                         + hints.CommandLineFor($"operator autopilot set-config {change}"));
                 }
 
-                foreach (Setting zone in stored.Config.EnableRedundancyZones ? [] : zones)
+                if (!stored.Config.EnableRedundancyZones)
                 {
-                    values.WarnIgnored(zone, "the cluster has not set EnableRedundancyZones");
+                    Array.ForEach(zones, one => values.WarnIgnored(one, "the cluster has not set EnableRedundancyZones"));
                 }
 
-                foreach (Setting version in stored.Config.EnableCustomUpgrades ? [] : versions)
+                if (!stored.Config.EnableCustomUpgrades)
                 {
-                    values.WarnIgnored(version, "the cluster has not set EnableCustomUpgrades");
+                    Array.ForEach(versions, one => values.WarnIgnored(one, "the cluster has not set EnableCustomUpgrades"));
                 }
 
                 return;

@@ -311,8 +311,8 @@ public static class KnownSettings
     }
 
     // Converts ElectionTimeout to election-timeout.
-    private static string OptionOf(string property) => string.Concat(property.Select((character, i) =>
-        char.IsUpper(character) ? $"{(i > 0 ? "-" : "")}{char.ToLowerInvariant(character)}" : $"{character}"));
+    private static string OptionOf(string property) =>
+        string.Concat(property.Select(static one => char.IsUpper(one) ? $"-{one}" : $"{one}")).TrimStart('-').ToLowerInvariant();
 
     private static string TextOf(object value) => value switch
     {

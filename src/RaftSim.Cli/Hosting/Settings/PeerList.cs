@@ -74,10 +74,8 @@ internal static class PeerList
         }
 
         int colon = text.LastIndexOf(':');
-        return colon > 0 && Uri.CheckHostName(text[..colon]) == UriHostNameType.Dns
-            && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
-            && port > 0
-                ? text.ToLowerInvariant()
-                : null;
+        bool hasHostName = colon > 0 && Uri.CheckHostName(text[..colon]) == UriHostNameType.Dns;
+        bool hasPort = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port);
+        return hasHostName && hasPort && port > 0 ? text.ToLowerInvariant() : null;
     }
 }

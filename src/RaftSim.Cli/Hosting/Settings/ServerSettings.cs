@@ -162,17 +162,23 @@ internal static class ServerSettings
             values.WarnIgnored(KnownSettings.Advertise, $"a server has one address, so only {advertised} counts");
         }
 
-        foreach (ListedPeer peer in values.TextOrNull(KnownSettings.Peers) is { } text
-            ? PeerList.Parse(text, rule => values.Invalid(KnownSettings.Peers, rule)) : [])
+        if (values.TextOrNull(KnownSettings.Peers) is { } text)
         {
-            options.Peers.Add(peer);
+            foreach (ListedPeer peer in PeerList.Parse(text, rule => values.Invalid(KnownSettings.Peers, rule)))
+            {
+                options.Peers.Add(peer);
+            }
         }
 
-        if ((options.WaitToJoin && options.Peers.Count > 0) || (options.Join.Count > 0 && options.Peers.Count == 1))
+        if (options.WaitToJoin && options.Peers.Count > 0)
         {
-            throw values.Invalid(KnownSettings.Join, options.WaitToJoin
-                ? "must not be given together with --peers: a server waits for a cluster or forms one"
-                : "must not be given together with --peers of only one server");
+            throw values.Invalid(
+                KnownSettings.Join, "must not be given together with --peers: a server waits for a cluster or forms one");
+        }
+
+        if (options.Join.Count > 0 && options.Peers.Count == 1)
+        {
+            throw values.Invalid(KnownSettings.Join, "must not be given together with --peers of only one server");
         }
 
         bool isInitialPeer = options.Join.Count == 0
@@ -191,10 +197,12 @@ internal static class ServerSettings
     {
         string text = values.TextOrNull(KnownSettings.Join) ?? "";
         options.WaitToJoin = text is "none";
-        foreach (ServerAddress member in text is "" or "none"
-            ? [] : PeerList.ParseAddresses(text, rule => values.Invalid(KnownSettings.Join, rule)))
+        if (text is not ("" or "none"))
         {
-            options.Join.Add(member);
+            foreach (ServerAddress member in PeerList.ParseAddresses(text, rule => values.Invalid(KnownSettings.Join, rule)))
+            {
+                options.Join.Add(member);
+            }
         }
     }
 

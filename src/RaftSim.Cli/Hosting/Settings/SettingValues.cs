@@ -156,8 +156,10 @@ public sealed class SettingValues
     {
         foreach (SourcedSetting list in _entries.Where(static specified => specified.IsIndexed))
         {
-            if (_entries.SkipWhile(specified => specified != list).FirstOrDefault(specified => specified.Setting == list.Setting
-                && specified.Text.AsSpan().Count(',') > list.Text.AsSpan().Count(',')) is { } longer)
+            int commas = list.Text.AsSpan().Count(',');
+            SourcedSetting? longer = _entries.SkipWhile(one => one != list)
+                .FirstOrDefault(one => one.Setting == list.Setting && one.Text.AsSpan().Count(',') > commas);
+            if (longer is not null)
             {
                 string text = $"{longer.Name} is ignored, because {list.Name} replaces the whole list";
                 _warnings.Add(new(text, list.Source, longer.Input));

@@ -200,8 +200,11 @@ internal readonly struct JsonInput
     }
 
     // Returns whether the value is present; throws if it has another kind.
-    private bool IsPresentAs(JsonValueKind kind, string rule) =>
-        IsMissing || _value.ValueKind == kind ? !IsMissing : throw Invalid(rule);
+    private bool IsPresentAs(JsonValueKind kind, string rule)
+    {
+        bool isPresent = !IsMissing;
+        return isPresent && _value.ValueKind != kind ? throw Invalid(rule) : isPresent;
+    }
 
     private string ChildPath(string name) => _path.Length == 0 ? name : $"{_path}.{name}";
 }

@@ -20,7 +20,7 @@ internal static class PlannedCalls
     {
         json.WriteStartArray(name);
         string roundError = "";
-        foreach (AutopilotAction action in plan.Actions.TakeWhile(_ => roundError.Length == 0))
+        foreach (AutopilotAction action in plan.Actions)
         {
             string op = Op(action.Kind);
             string id = action.Server.ToString();
@@ -45,7 +45,11 @@ internal static class PlannedCalls
             json.WriteEndObject();
 
             // The membership layer removes servers in the background, so a failure there does not end the round.
-            roundError = op is RemoveFailedOp ? "" : failure;
+            if (failure.Length > 0 && op is not RemoveFailedOp)
+            {
+                roundError = failure;
+                break;
+            }
         }
 
         json.WriteEndArray();

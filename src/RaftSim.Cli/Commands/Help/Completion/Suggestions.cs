@@ -27,7 +27,12 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
 
         // Skips the name of the program.
         int start = line.IndexOf(' ', StringComparison.Ordinal);
-        foreach (string word in start < 0 ? [] : Complete(line[start..]))
+        if (start < 0)
+        {
+            return 0;
+        }
+
+        foreach (string word in Complete(line[start..]))
         {
             parseResult.InvocationConfiguration.Output.WriteLine(word);
         }
@@ -38,11 +43,10 @@ internal sealed class Suggestions(RootCommand root, SuggestDirective directive) 
     private IEnumerable<string> Complete(string line)
     {
         string word = line[(line.LastIndexOf(' ') + 1)..];
-        int equals = word.IndexOf('=', StringComparison.Ordinal);
-        if (word.StartsWith('-') && equals > 0)
+        if (word.StartsWith('-') && word.Split('=', 2) is [string option, string typedValue])
         {
-            string option = word[..(equals + 1)];
-            return Complete($"{line[..^word.Length]}{word[..equals]} {word[(equals + 1)..]}").Select(value => option + value);
+            string earlierWords = line[..^word.Length];
+            return Complete($"{earlierWords}{option} {typedValue}").Select(value => $"{option}={value}");
         }
 
         string normalized = new SingleDashOptions(root).NormalizeLine(line);

@@ -9,6 +9,7 @@ internal sealed class RestartProgram
 {
     private const string Shell = "/bin/sh";
     private const string Placeholder = "$1";
+    private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private readonly string _command;
     private readonly Terminal _terminal;
@@ -74,9 +75,8 @@ internal sealed class RestartProgram
             : throw new UsageException($"\"{server}\": on Windows, a name must be letters, digits, '-', '_' and '.'");
     }
 
-    private static bool IsExecutable(string path) => File.Exists(path) && (OperatingSystem.IsWindows()
-        || (File.GetUnixFileMode(path) & (UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute))
-            != UnixFileMode.None);
+    private static bool IsExecutable(string path) =>
+        File.Exists(path) && (OperatingSystem.IsWindows() || (File.GetUnixFileMode(path) & AnyExecute) != UnixFileMode.None);
 
     private string Locate()
     {

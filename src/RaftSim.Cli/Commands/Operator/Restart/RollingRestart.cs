@@ -148,11 +148,13 @@ internal sealed class RollingRestart(
         Log(server.Name, string.Create(
             CultureInfo.InvariantCulture, $"back after {seconds:0}s with version {self!.Version}: healthy, caught up, {role}"));
 
+        async Task<bool> DetectRestartAsync() => startMarker is null
+            ? await server.Api.IsDownAsync(cancellation) || await server.Api.GetStartMarkerAsync(cancellation) is not null
+            : !string.Equals(await server.Api.GetStartMarkerAsync(cancellation), startMarker, StringComparison.Ordinal);
+
         async Task<ClusterObservation> CheckRejoinedAsync()
         {
-            hasRestarted = hasRestarted || (startMarker is null
-                ? await server.Api.IsDownAsync(cancellation) || await server.Api.GetStartMarkerAsync(cancellation) is not null
-                : !string.Equals(await server.Api.GetStartMarkerAsync(cancellation), startMarker, StringComparison.Ordinal));
+            hasRestarted = hasRestarted || await DetectRestartAsync();
             self = hasRestarted
                 ? await server.SelfAsync(cancellation)
                 : throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");

@@ -64,8 +64,9 @@ internal static class RollingRestartCommand
         try
         {
             IReadOnlyList<RestartServer> servers = await finder.FindAsync(parsed.GetValue<string[]>("server") ?? [], interrupted);
+            IEnumerable<ServerLabel> labels = servers.Select(static server => server.Label);
             IEnumerable<string> skipped = (parsed.GetValue<string[]>(Skip) ?? []).SelectMany(static list => list.Split(','))
-                .Select(name => new ServerSelector(name, servers.Select(static server => server.Label)).Require($"{Skip} ").Name);
+                .Select(name => new ServerSelector(name, labels).Require($"{Skip} ").Name);
             run = new(servers, skipped, program, terminal, interrupted)
             {
                 Timeout = timeout,
@@ -77,9 +78,9 @@ internal static class RollingRestartCommand
         catch (Exception e) when (e is UsageException or OperationCanceledException)
         {
             string reason = interrupted.IsCancellationRequested ? "interrupted" : e.Message;
+            string skipHint = run is { Finished.Count: > 0 } ? $" with {Skip} {string.Join(',', run.Finished)}" : "";
             throw new UsageException(run is { Current: { } current }
-                ? $"stopped at {current}: {reason}. To continue, repeat the command"
-                    + (run.Finished.Count > 0 ? $" with {Skip} {string.Join(',', run.Finished)}" : "")
+                ? $"stopped at {current}: {reason}. To continue, repeat the command{skipHint}"
                 : $"nothing was restarted: {reason}", e);
         }
     }

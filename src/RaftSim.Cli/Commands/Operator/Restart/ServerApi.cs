@@ -85,12 +85,14 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     {
         TimeSpan timeout = method == HttpMethod.Get ? _readTimeout : _writeTimeout;
         ApiResponse response = await client.ExchangeAsync(method, path, null, timeout, cancellation);
+        if (response.Status is not ApiResponse.NotSent || plaintext is null)
+        {
+            return response;
+        }
 
         // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
-        return response.Status is ApiResponse.NotSent && plaintext is not null
-            && await plaintext.ExchangeAsync(method, path, null, timeout, cancellation) is { Status: > 0 and not 400 } fallback
-            ? fallback
-            : response;
+        ApiResponse fallback = await plaintext.ExchangeAsync(method, path, null, timeout, cancellation);
+        return fallback.Status is > 0 and not 400 ? fallback : response;
     }
 
     // Omits the hint to try another server: a rolling restart needs a response from each one.

@@ -37,18 +37,21 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
         ServerLabel queried = LabelOf(cluster.PeerOf(self));
         ServerLabel[] all = [.. cluster.Peers.Select(LabelOf)];
 
-        List<RestartServer> servers = [];
-        foreach ((ServerLabel label, ServerApi? explicitApi) in named.Length > 0
+        IEnumerable<(ServerLabel, ServerApi?)> targets = named.Length > 0
             ? named.Select(item => (new ServerSelector(item.Word, all).Require(""), item.Api))
-            : all.Select(static label => (label, (ServerApi?)null)))
+            : all.Select(static label => (label, (ServerApi?)null));
+        List<RestartServer> servers = [];
+        foreach ((ServerLabel label, ServerApi? explicitApi) in targets)
         {
-            RestartServer server = label.Name.Length > 0
-                ? new(label, explicitApi ?? (label == queried ? first : await GuessAsync(label)))
-                : throw new UsageException($"the leader has not heard from the server at {label.Address}");
+            if (label.Name.Length == 0)
+            {
+                throw new UsageException($"the leader has not heard from the server at {label.Address}");
+            }
+
+            RestartServer server = new(label, explicitApi ?? (label == queried ? first : await GuessAsync(label)));
             await server.SelfAsync(cancellation);
-            servers.Add(servers.Exists(other => other.Label == label)
-                ? throw new UsageException($"{server.Name} must be named only once")
-                : server);
+            bool isDuplicate = servers.Exists(other => other.Label == label);
+            servers.Add(isDuplicate ? throw new UsageException($"{server.Name} must be named only once") : server);
         }
 
         return servers;
@@ -81,12 +84,17 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
 
     private static bool IsSecure(string address) => address.StartsWith("https:", StringComparison.OrdinalIgnoreCase);
 
-    private static string InferHttpAddress(string raft, string knownRaft, Uri knownHttp) =>
-        Uri.TryCreate("tcp://" + raft, UriKind.Absolute, out Uri? peer)
-        && Uri.TryCreate("tcp://" + knownRaft, UriKind.Absolute, out Uri? queried)
-            ? $"{knownHttp.Scheme}://{(string.Equals(peer.Host, queried.Host, StringComparison.Ordinal) ? knownHttp : peer).Host}"
-                + $":{peer.Port - queried.Port + knownHttp.Port}"
-            : throw new UsageException($"its Raft address {raft} has no host and port");
+    private static string InferHttpAddress(string raft, string knownRaft, Uri knownHttp)
+    {
+        if (!Uri.TryCreate("tcp://" + raft, UriKind.Absolute, out Uri? peer)
+            || !Uri.TryCreate("tcp://" + knownRaft, UriKind.Absolute, out Uri? queried))
+        {
+            throw new UsageException($"its Raft address {raft} has no host and port");
+        }
+
+        string host = string.Equals(peer.Host, queried.Host, StringComparison.Ordinal) ? knownHttp.Host : peer.Host;
+        return $"{knownHttp.Scheme}://{host}:{peer.Port - queried.Port + knownHttp.Port}";
+    }
 
     private ServerApi Connect(string name, string address, bool hasNoScheme = false, bool isAnonymous = false) =>
         WithFallback(Open(name, address, isAnonymous), hasNoScheme, isAnonymous);
