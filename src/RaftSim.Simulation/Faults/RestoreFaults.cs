@@ -114,7 +114,7 @@ internal static class RestoreFaults
             {
                 int from = state.Length / parts * part;
                 int to = part == parts - 1 ? state.Length : from + (state.Length / parts);
-                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, id, (ulong)part), state[from..to]));
+                _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Write, id, (ulong)part), state.AsMemory(from..to)));
             }
 
             _steps.Add(new RestoreSnapshotRequest(new(RestoreVerb.Verify, id, (ulong)parts)));
