@@ -95,11 +95,19 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
 
     // A directory has two snapshots until the older one is deleted. A server can fall back to the older one if the log has all
     // entries between the two, or if it has not acknowledged the newer one yet.
-    private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading inspection) =>
-        inspection.Snapshot is { } previous && intact.Inspect().Snapshot is { } newer
-        && intact.Files.TryGetValue(previous.File, out byte[]? bytes) && bytes.SequenceEqual(corrupt.Files[previous.File])
-        && (intact.DurableCommit < newer.Snapshot.Last.Index
-            || inspection.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == newer.Snapshot.Last));
+    private static bool FallsBack(DataDirectoryCopy intact, DataDirectoryCopy corrupt, LogReading inspection)
+    {
+        if (inspection.Snapshot is not { } previous || intact.Inspect().Snapshot is not { } newer)
+        {
+            return false;
+        }
+
+        bool isUnchanged = intact.Files.TryGetValue(previous.File, out byte[]? bytes)
+            && bytes.SequenceEqual(corrupt.Files[previous.File]);
+        bool isUnacknowledged = intact.DurableCommit is { } commit && commit < newer.Snapshot.Last.Index;
+        bool IsInLog(LogPosition last) => inspection.State.Entries.Any(entry => new LogPosition(entry.Index, entry.Term) == last);
+        return isUnchanged && (isUnacknowledged || IsInLog(newer.Snapshot.Last));
+    }
 
     // Returns the length of a segment up to the last frame, if that proves all batches to be synced.
     private static int SyncedLength(ReadOnlySpan<byte> segment)

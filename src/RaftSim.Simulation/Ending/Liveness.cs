@@ -154,9 +154,10 @@ internal sealed class Liveness(SimWorld world)
             return true;
         }
 
-        return world.Leader is int leader && world.Node(leader).AutopilotState is { Upgrade: { } upgrade } && !Servers.Any(
-            server => PriorityOf(server) > PriorityOf(leader) && upgrade.Target.Voters.Contains(world.Status(server).Self));
+        return world.Leader is int leader && world.Node(leader).AutopilotState is { Upgrade: { } upgrade }
+            && !Servers.Any(server => PriorityOf(server) > PriorityOf(leader) && VotesOn(upgrade.Target, server));
 
+        bool VotesOn(UpgradeSide side, int server) => side.Voters.Contains(world.Status(server).Self);
         int PriorityOf(int server) => ReferenceRules.PriorityOf(world.At(server).Options.Meta);
     }
 
@@ -190,7 +191,8 @@ internal sealed class Liveness(SimWorld world)
             () =>
             {
                 // The server may still fail because of an earlier fault, and restart. Then the probe is retried.
-                if (world.IsUp(server) && probe is null or { IsOver: true, Reply: not CommandReply })
+                bool hasFailed = probe is { IsOver: true, Reply: not CommandReply };
+                if (world.IsUp(server) && (probe is null || hasFailed))
                 {
                     probe = world.Call(server, new ProposeRequest(Encoding.UTF8.GetBytes($"probe {world.Requests.Count}")));
                 }

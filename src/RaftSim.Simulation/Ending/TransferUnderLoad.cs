@@ -34,7 +34,8 @@ internal sealed class TransferUnderLoad(SimWorld world)
             return true;
         }
 
-        bool isDue = _transfer is not { IsOver: false } && world.Now >= (_transfer?.AnsweredAt ?? Duration.Zero) + _backoff;
+        bool isPending = _transfer is { IsOver: false };
+        bool isDue = !isPending && world.Now >= (_transfer?.AnsweredAt ?? Duration.Zero) + _backoff;
         if (isDue && world.Leader is int leader)
         {
             _target = Next(leader);

@@ -306,7 +306,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     // now, so that events of the same moment keep their order.
     private void ScheduleSelected(FaultKind kind, int from)
     {
-        for (int i = from; i < _selected?.Count; i++)
+        for (int i = from; _selected is not null && i < _selected.Count; i++)
         {
             if (_selected[i].Fault == kind)
             {

@@ -23,7 +23,7 @@ internal static class FaultRequestExtensions
         // The first polls come early, so that the next request can arrive before the effect of this one has propagated.
         void Poll(Duration next)
         {
-            if (sent is not { IsOver: false } || fault.World.Now >= end)
+            if (sent is null || sent.IsOver || fault.World.Now >= end)
             {
                 onReply(sent?.Reply);
             }

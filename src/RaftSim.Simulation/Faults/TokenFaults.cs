@@ -133,8 +133,12 @@ internal static class TokenFaults
                 OnlyChanges = draw.PerMille(OperatorKey.OnlyChanges, 600),
             });
 
-        private RecordWrite Put(string record) => new(
-            record, Encoding.UTF8.GetBytes($"{draw.Key:x40}"[^draw.Below(OperatorKey.Length, ValueBytesMax + 1)..]));
+        private RecordWrite Put(string record)
+        {
+            string digits = $"{draw.Key:x40}";
+            int length = draw.Below(OperatorKey.Length, ValueBytesMax + 1);
+            return new(record, Encoding.UTF8.GetBytes(digits[^length..]));
+        }
 
         private void Write(params RecordWrite[] writes) => fault.Send(_server, new WriteRecordsRequest(writes), reply =>
         {

@@ -35,7 +35,7 @@ internal sealed class UpgradeMigrationDriver(SimWorld world, FaultInjector injec
         if (isEarly)
         {
             // Under heavy faults, few leaders last for long enough to take an upgrade through all of its steps.
-            injector.WaitFor(() => world.Leader >= initial);
+            injector.WaitFor(() => world.Leader is int leader && leader >= initial);
         }
 
         // A leader that has just been elected would not wait for the joining servers to become stable.

@@ -88,11 +88,11 @@ internal sealed class AutopilotModel(SettingsHistory settings, Contacts contacts
         }
 
         IssuedAction? issued = _leaders[observation.Server].Issued;
+        MonoTime now = contacts.ViewOf(observation.Server).Now;
         ConfiguredServer subject = default;
-        AutopilotStepKind kind = issued?.At == contacts.ViewOf(observation.Server).Now
-            && observation.Before.Configuration.TryFind(issued.Subject, out subject)
-            ? KindOf(subject, observation.Now, isConfigChange)
-            : AutopilotStepKind.None;
+        bool isJustIssued = issued is not null && issued.At == now
+            && observation.Before.Configuration.TryFind(issued.Subject, out subject);
+        AutopilotStepKind kind = isJustIssued ? KindOf(subject, observation.Now, isConfigChange) : AutopilotStepKind.None;
         if (kind != AutopilotStepKind.None)
         {
             Step = new(

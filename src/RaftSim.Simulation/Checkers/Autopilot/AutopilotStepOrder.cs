@@ -28,13 +28,15 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
         {
             bool isOdd = view.Voters.Length % 2 == 1;
             bool isOlderWithoutZone = subject.Zone.Length == 0 && view.IsOlder(subject) && !subject.IsReadReplica;
+            bool outranksLeader = view.Leader is { } leader && subject.Priority > leader.Priority;
             string? error = step.Kind switch
             {
                 AutopilotStepKind.Promotion => isOdd && step.BeginsRound ? ExpectedChange.UnhealthyVoter(view) : null,
                 AutopilotStepKind.Demotion when !subject.IsHealthy => isOdd ? null : ExpectedChange.MissingVoter(view),
-                AutopilotStepKind.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view)
-                    ?? (isOlderWithoutZone ? UnhealthyOlder(view) : null),
-                _ when subject.Priority > view.Leader?.Priority && subject is { IsVoter: true, IsReadReplica: false } => null,
+                AutopilotStepKind.Demotion when isOlderWithoutZone =>
+                    ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view) ?? UnhealthyOlder(view),
+                AutopilotStepKind.Demotion => ExpectedChange.MissingVoter(view) ?? ExpectedChange.UnhealthyVoter(view),
+                _ when outranksLeader && subject is { IsVoter: true, IsReadReplica: false } => null,
                 _ => TransferError(view, subject) ?? ExpectedChange.MissingVoter(view),
             };
             return error is null ? null : $"although {error}";

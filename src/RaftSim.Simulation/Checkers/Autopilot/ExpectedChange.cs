@@ -54,8 +54,10 @@ internal sealed record ExpectedChange(string Checker, string Reason)
 
         bool MustDemote(ModelMember one, ModelMember[] zone) =>
             one.IsReadReplica || Array.Exists(zone, static other => other.IsHealthyVoter)
-            || (NeedsVoter(zone) && Array.Exists(zone, static other => other.IsPromotable))
-            || (zone.Length > 0 && ModelCluster.IsLost(zone) && one.IsDead && view.Config.CleanupDeadServers);
+            || HasSuccessor(zone) || IsPrunableInLostZone(one, zone);
+        static bool HasSuccessor(ModelMember[] zone) => NeedsVoter(zone) && Array.Exists(zone, static one => one.IsPromotable);
+        bool IsPrunableInLostZone(ModelMember one, ModelMember[] zone) =>
+            zone.Length > 0 && ModelCluster.IsLost(zone) && one.IsDead && view.Config.CleanupDeadServers;
     }
 
     // Whether a zone without a healthy voter must get one, whichever version autopilot prefers.

@@ -143,8 +143,7 @@ internal sealed class ModelCluster
     public bool IsMigrating => OlderVoters > 0 && MayTakeOver;
 
     /// <summary>Whether the leader may transfer leadership: it is older, and no other older voter can be demoted.</summary>
-    public bool MayTransfer => Leader is { IsReadReplica: false, IsOutdated: true } && !Array.Exists(
-        Older, one => one.IsVoter && one != Leader && (IsAboveMinQuorum || (one.IsHealthy && Config.EnableRedundancyZones)));
+    public bool MayTransfer => Leader is { IsReadReplica: false, IsOutdated: true } && !Array.Exists(Older, PrecedesTransfer);
 
     public bool HaveNewerMajority =>
         Newer.Count(static one => one.IsHealthyVoter) >= ReferenceRules.Majority(Newer.Count(static one => one.IsVoter));
@@ -170,6 +169,12 @@ internal sealed class ModelCluster
     {
         int remainingHealthy = voter.IsHealthy ? HealthyVoters - 1 : HealthyVoters;
         return remainingHealthy >= ReferenceRules.Majority(Voters.Length - 1);
+    }
+
+    private bool PrecedesTransfer(ModelMember older)
+    {
+        bool isExemptFromMinQuorum = older.IsHealthy && Config.EnableRedundancyZones;
+        return older.IsVoter && older != Leader && (IsAboveMinQuorum || isExemptFromMinQuorum);
     }
 
     private static IEnumerable<IGrouping<string, ModelMember>> ByZone(IEnumerable<ModelMember> servers) => servers

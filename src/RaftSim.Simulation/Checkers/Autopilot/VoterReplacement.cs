@@ -100,13 +100,13 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
             remaining += view.Members.Count(static one => one.IsPromotable);
         }
 
-        bool isProtected = !demoted.IsHealthy || !(demoted.IsReadReplica || view.Config.EnableRedundancyZones);
+        bool isExempt = demoted.IsHealthy && (demoted.IsReadReplica || view.Config.EnableRedundancyZones);
         if (!view.CanDemote(demoted))
         {
             return "and left no healthy majority";
         }
 
-        return isProtected && (ulong)remaining < view.Config.MinQuorum
+        return !isExempt && (ulong)remaining < view.Config.MinQuorum
             ? $"and left fewer voters than MinQuorum {view.Config.MinQuorum}"
             : null;
     }

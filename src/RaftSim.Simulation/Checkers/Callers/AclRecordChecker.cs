@@ -188,14 +188,14 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
         AclRecordModel.Version version = RequireVersion(reply.Index, _lowerBounds[request], claim);
         bool hasCache = request.Known > LogIndex.Zero;
         bool hasChanges = !hasCache || reply.Index > request.Known || (reply.Index < request.Known && !request.OnlyChanges);
-        if (reply.Records is null || !hasChanges)
+        string Subject() => $"records of index {reply.Index} to a client that has those of {request.Known}";
+        if (reply.Records is null)
         {
-            Require(claim, reply.Records is null && !hasChanges
-                ? null
-                : $"{(hasChanges ? "no " : "")}records of index {reply.Index} to a client that has those of {request.Known}");
+            Require(claim, hasChanges ? $"no {Subject()}" : null);
             return;
         }
 
+        Require(claim, hasChanges ? null : Subject());
         IEnumerable<ClusterRecord> expected = version.WithPrefix(request.Prefix);
         if (reply.Deleted is { } deleted)
         {

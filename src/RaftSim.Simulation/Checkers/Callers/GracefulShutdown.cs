@@ -43,8 +43,11 @@ internal sealed class GracefulShutdown(
     public void AfterStep(SimServer server)
     {
         bool isStopping = server.Node!.IsReadyToStop;
-        string? error = _shutdowns[server.Number] is { } shutdown ? ShutdownError(server, shutdown, isStopping) : null;
-        error ??= isStopping && _shutdowns[server.Number] is null ? "stops without being asked" : null;
+        string? error = _shutdowns[server.Number] switch
+        {
+            { } shutdown => ShutdownError(server, shutdown, isStopping),
+            null => isStopping ? "stops without being asked" : null,
+        };
         if (error is not null)
         {
             throw new ViolationException(Name, $"server {server.Number} {error}");

@@ -145,7 +145,7 @@ public static class HistorySearch
             {
                 if (at < _operations.Length)
                 {
-                    bool isCandidate = IsUnknown(at) == isUnknownPass;
+                    bool isCandidate = isUnknownPass ? IsUnknown(at) : !IsUnknown(at);
                     if (isCandidate && TriesLeft == 0)
                     {
                         return new HistoryVerdict(IsDecided: false, LaterOfFirstReturnAnd(stuck));
@@ -209,8 +209,9 @@ public static class HistorySearch
             }
 
             int first = at - _operations.Length;
-            return other is int known
-                && (_operations[known].ReturnedAt, known).CompareTo((_operations[first].ReturnedAt, first)) > 0 ? known : first;
+            return other is int known && ReturnOrder(known).CompareTo(ReturnOrder(first)) > 0 ? known : first;
+
+            (long? Time, int Number) ReturnOrder(int operation) => (_operations[operation].ReturnedAt, operation);
         }
 
         // A search that reached the same state without one of the unknown operations had all the options of this one.

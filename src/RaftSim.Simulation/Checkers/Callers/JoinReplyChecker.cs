@@ -98,8 +98,8 @@ internal sealed class JoinReplyChecker : IReplyChecker
             bool isSelf = node.IsStarted && envelope.From == node.Id;
             bool isResponse = !announcement.AskedAt.IsNone;
             bool accepts = isResponse && !isForeign && !isSelf && announcement.Rejection.Length == 0;
-            MayBeRejected |= isSelf || announcement.Intent == JoinIntent.Unknown
-                || (isResponse && (!accepts || announcement.IsEmpty));
+            bool isUnhelpfulResponse = isResponse && (!accepts || announcement.IsEmpty);
+            MayBeRejected |= isSelf || announcement.Intent == JoinIntent.Unknown || isUnhelpfulResponse;
             if (accepts)
             {
                 Accepted.Add(new PeerIdentity(announcement.AskedAt, envelope.From, envelope.FromDisk));

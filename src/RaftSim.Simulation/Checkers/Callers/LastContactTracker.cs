@@ -26,7 +26,7 @@ internal sealed class LastContactTracker
             return;
         }
 
-        if (peer.RaftResponse?.At < now)
+        if (peer.RaftResponse is { } latest && latest.At < now)
         {
             peer.Previous = peer.RaftResponse;
         }
@@ -71,7 +71,7 @@ internal sealed class LastContactTracker
             return null;
         }
 
-        return peer.RaftResponse?.At < now ? peer.RaftResponse : peer.Previous;
+        return peer.RaftResponse is { } latest && latest.At < now ? latest : peer.Previous;
     }
 
     private PeerContact Find(in Envelope envelope)

@@ -57,9 +57,9 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
 
         HasJudged = true;
         string step = Describe(request.Step, request.Payload);
-        if (observation.Reply is CommandReply done
-            && (done.Index <= _calls[request].MinIndex || !_unreported.TryTake(done.Index, out string logged)
-                || !string.Equals(logged, step, StringComparison.Ordinal)))
+        bool TryTakeStepAt(LogIndex index) =>
+            _unreported.TryTake(index, out string logged) && string.Equals(logged, step, StringComparison.Ordinal);
+        if (observation.Reply is CommandReply done && (done.Index <= _calls[request].MinIndex || !TryTakeStepAt(done.Index)))
         {
             throw new ViolationException(Name, $"server {observation.Server} replied that {step} was done at index "
                 + $"{done.Index}, but it is not there, is out of order, or is invalid for the state machine");
@@ -245,8 +245,12 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
         bool isIdle = status.Applied >= open.Steps[^1] && status.TransferTarget.IsNone
             && backlog < (ulong)world.At(leader).Options.UncommittedEntriesMax;
         open.IdleSince = isIdle ? open.IdleSince ?? world.Now : null;
-        open.DropBy ??= world.Now - open.IdleSince > _idleTimeoutMax ? status.LastIndex : null;
-        if (open.DropBy <= history.Last && _newestTerm == open.Term)
+        if (open.IdleSince is { } idleSince && world.Now - idleSince > _idleTimeoutMax)
+        {
+            open.DropBy ??= status.LastIndex;
+        }
+
+        if (open.DropBy is { } dropBy && dropBy <= history.Last && _newestTerm == open.Term)
         {
             throw new ViolationException(
                 Name, $"server {leader} has not dropped restore {open.Name} after a pause of {_idleTimeoutMax}");

@@ -47,7 +47,8 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
         HasJudged = true;
         Replay();
         ReasonCode outcome = reply is ErrorReply error ? error.Reason : ReasonCode.None;
-        bool isValid = (reply is not ErrorReply || outcome != ReasonCode.None) && call.Request switch
+        bool lacksReason = reply is ErrorReply && outcome == ReasonCode.None;
+        bool isValid = !lacksReason && call.Request switch
         {
             OpenSessionRequest open =>
                 _sessions.TryFind(((SessionReply)reply).Session, out Session opened) && opened.Lifetime == open.Lifetime,

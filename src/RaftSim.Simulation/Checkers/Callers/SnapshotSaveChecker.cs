@@ -183,7 +183,11 @@ internal sealed class SnapshotSaveChecker(
         bool BelongsTo(Save open) =>
             (part.Save, part.Last, part.StateMachine) == (open.First.Save, open.First.Last, open.First.StateMachine);
 
-        save ??= _saves.TryFind(request.Save, out Save found) ? found : null;
+        if (save is null && _saves.TryFind(request.Save, out Save found))
+        {
+            save = found;
+        }
+
         if (save is null || !IsInOrder(save) || !BelongsTo(save))
         {
             throw NewViolation(

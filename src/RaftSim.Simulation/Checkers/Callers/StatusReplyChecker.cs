@@ -50,12 +50,12 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
 
     private static string? FindError(RaftConfigurationReply reported, RaftStatus now)
     {
-        bool isAccurate = (reported.Index, reported.Commit) == (now.ConfigurationIndex, now.Commit)
-            && reported.Servers.Select(static one => (one.Id, one.Address, one.Suffrage, one.IsLeader)).SequenceEqual(
-                now.Configuration.Servers.ToArray().Select(one => (one.Id, one.Address, one.Suffrage, one.Id == now.Leader)))
-            && reported.Absent.Select(static one => (one.Id, one.Address))
-                .SequenceEqual(now.Configuration.Absent.Select(static one => (one.Id, one.Address)));
-        return isAccurate
+        bool HasSameServers() => reported.Servers.Select(static one => (one.Id, one.Address, one.Suffrage, one.IsLeader))
+            .SequenceEqual(
+                now.Configuration.Servers.ToArray().Select(one => (one.Id, one.Address, one.Suffrage, one.Id == now.Leader)));
+        bool HasSameAbsent() => reported.Absent.Select(static one => (one.Id, one.Address))
+            .SequenceEqual(now.Configuration.Absent.Select(static one => (one.Id, one.Address)));
+        return reported.Index == now.ConfigurationIndex && reported.Commit == now.Commit && HasSameServers() && HasSameAbsent()
             ? null : $"that is not its configuration of index {now.ConfigurationIndex}, its leader or its commit index";
     }
 

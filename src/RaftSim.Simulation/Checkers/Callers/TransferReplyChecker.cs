@@ -41,35 +41,38 @@ internal sealed class TransferReplyChecker(PerServer<LastContactTracker> contact
         ConfiguredServer target =
             Array.Find(
                 now.Configuration.Servers.ToArray(), one => ReferenceRules.IsIdentifiedBy(one, request.Id, request.Address));
+        bool hasConfigChanged = now.ConfigurationIndex != call.Before.ConfigurationIndex;
         bool isValid = reply switch
         {
-            TransferLeadershipReply result => IsAccurate(call, result, now) && request switch
-            {
-                { Id: { } id } => result.To == new ServerId(id),
-                { Address: { } address } =>
-                    target.Id == result.To || _addresses.Contains((result.To, new ServerAddress(address))),
-                _ => result.To != result.From,
-            },
+            TransferLeadershipReply result => IsAccurate(call, result, now) && IsAsRequested(result),
             ErrorReply { Kind: ServerErrorKind.NotFound } => hasTarget && target.Id.IsNone,
             ErrorReply { Reason: ReasonCode.AnotherElected } => !now.Leader.IsNone && now.Term > call.Before.Term
-                && (now.Leader != target.Id || now.ConfigurationIndex != call.Before.ConfigurationIndex),
+                && (now.Leader != target.Id || hasConfigChanged),
             _ when call.IsExpired || call.Elapsed >= call.Server.Options.ElectionTimeout * Attempts => true,
-            _ when hasTarget => target.Id.IsNone
-                ? now.ConfigurationIndex != call.Before.ConfigurationIndex
-                : target.Suffrage == Suffrage.NonVoter,
+            _ when hasTarget && target.Id.IsNone => hasConfigChanged,
+            _ when hasTarget => target.Suffrage == Suffrage.NonVoter,
             _ => !contacts[call.Server.Number].HasSuccessor(now, call.Server.Options.ElectionTimeout, call.Now),
         };
         return isValid
             ? null
             : $"the target was {request.Id ?? request.Address ?? "any voter"}, it knows {now.Leader} as the leader of term "
                 + $"{now.Term}, and has the configuration of index {now.ConfigurationIndex}";
+
+        bool IsAsRequested(TransferLeadershipReply done) => request switch
+        {
+            { Id: { } id } => done.To == new ServerId(id),
+            { Address: { } address } => target.Id == done.To || _addresses.Contains((done.To, new ServerAddress(address))),
+            _ => done.To != done.From,
+        };
     }
 
     private bool IsAccurate(TrackedCall call, TransferLeadershipReply result, in RaftStatus now) =>
-        (result.From, result.FromAddress, result.To) == (now.Self, call.Server.Options.Address, now.Leader)
-        && ((result.To, result.ToAddress) == (result.From, result.FromAddress)
-            || _addresses.Contains((result.To, result.ToAddress))
-                || contacts[call.Server.Number].HasHeardAt(result.To, result.ToAddress));
+        result.From == now.Self && result.FromAddress == call.Server.Options.Address && result.To == now.Leader
+        && HasKnownAddress(call, result);
+
+    private bool HasKnownAddress(TrackedCall call, TransferLeadershipReply result) =>
+        (result.To, result.ToAddress) == (result.From, result.FromAddress) || _addresses.Contains((result.To, result.ToAddress))
+        || contacts[call.Server.Number].HasHeardAt(result.To, result.ToAddress);
 
     private void RecordAddresses(Configuration configuration)
     {

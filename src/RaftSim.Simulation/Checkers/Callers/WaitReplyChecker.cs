@@ -42,7 +42,7 @@ internal sealed class WaitReplyChecker(CommitHistory history) : IReplyChecker
 
         // After a restore, client-visible indexes differ from log indexes by the restore index offset.
         bool isOverdue = call.Elapsed > Duration.Zero && history.Restores.Committed.Count == 0
-            && awaited <= AppliedBefore(call.Server.Number, call.Now);
+            && awaited is { } index && index <= AppliedBefore(call.Server.Number, call.Now);
         return isOverdue ? $"it had applied index {awaited} earlier" : null;
     }
 

@@ -59,7 +59,7 @@ internal sealed class ResponseLiveness(
             follower.Heartbeat ??= at;
 
             // The leader knows this server's log up to here, although the network may have refused to send a response.
-            if (message.Commit >= follower.Append?.Last)
+            if (follower.Append is { } pending && message.Commit >= pending.Last)
             {
                 follower.Append = null;
             }
@@ -91,7 +91,8 @@ internal sealed class ResponseLiveness(
             HasJudged = true;
             follower.Heartbeat = null;
         }
-        else if (message.Kind == RaftMessageKind.AppendReply && (message.Reject || message.Index >= follower.Append?.Last))
+        else if (message.Kind == RaftMessageKind.AppendReply && follower.Append is { } pending
+            && (message.Reject || message.Index >= pending.Last))
         {
             follower.Append = null;
         }

@@ -98,7 +98,8 @@ internal sealed class VoteLiveness(Func<int, MonoTime> clock, Func<int, Duration
         // §4.2.3: a leader that the voter still hears from must not be deposed, except by its own leadership transfer
         // (§3.10).
         bool isLeaderless = at >= voter.LeaderHeardAt + timeoutOf(server) || (status.Leader.IsNone && !hasLeases(server));
-        return canVote && isUpToDate && (message.IsTransfer || (status.Role != RaftRole.Leader && isLeaderless));
+        bool mayDepose = message.IsTransfer || (status.Role != RaftRole.Leader && isLeaderless);
+        return canVote && isUpToDate && mayDepose;
     }
 
     private void Require(int server, Voter voter, in RaftStatus now)

@@ -108,11 +108,16 @@ public sealed class ConfigurationSafety(Func<ReadOnlyMemory<byte>, Configuration
 
     // A member keeps the name under which it joined, and its AddedAt index unless its address changes. A server that rejoins
     // has a name if it had one before.
-    private static bool KeepsJoinMetadata(ConfiguredServer server, Configuration old) =>
-        old.TryFind(server.Id, out ConfiguredServer previous) && previous.Disk == server.Disk
-            ? string.Equals(previous.JoinedAs, server.JoinedAs, StringComparison.Ordinal)
-                && (previous.AddedAt == server.AddedAt || previous.Address != server.Address)
-            : server.JoinedAs.Length > 0 || !old.Absent.Any(absent => absent.Id == server.Id && absent.JoinedAs.Length > 0);
+    private static bool KeepsJoinMetadata(ConfiguredServer server, Configuration old)
+    {
+        if (old.TryFind(server.Id, out ConfiguredServer previous) && previous.Disk == server.Disk)
+        {
+            bool keepsName = string.Equals(previous.JoinedAs, server.JoinedAs, StringComparison.Ordinal);
+            return keepsName && (previous.AddedAt == server.AddedAt || previous.Address != server.Address);
+        }
+
+        return server.JoinedAs.Length > 0 || !old.Absent.Any(absent => absent.Id == server.Id && absent.JoinedAs.Length > 0);
+    }
 
     // Counts the servers that are in only one of the configurations, or vote in only one. A server with a new disk
     // counts as another server.

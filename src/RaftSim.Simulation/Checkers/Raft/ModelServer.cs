@@ -132,7 +132,12 @@ internal sealed class ModelServer(int number)
     }
 
     /// <summary>Records why the server campaigns: because of a leadership transfer, or after a pre-vote.</summary>
-    public void RecordCampaign(bool isTransfer, bool hasPreVoted) => IsTransfer = isTransfer == hasPreVoted ? null : isTransfer;
+    public void RecordCampaign(bool isTransfer, bool hasPreVoted) => IsTransfer = (isTransfer, hasPreVoted) switch
+    {
+        (true, false) => true,
+        (false, true) => false,
+        _ => null,
+    };
 
     /// <summary>Handles the stop of the server.</summary>
     public void Stop()

@@ -111,7 +111,8 @@ internal sealed class StepDownChecker(Func<int, MonoTime> clock, Func<int, Durat
             return $"no majority has responded to it for {timeout}";
         }
 
-        return now - leader.BehindSince > timeout ? $"its disk has not moved for {timeout}, and another voter is ahead" : null;
+        bool isDiskStuck = leader.BehindSince is { } behindSince && now - behindSince > timeout;
+        return isDiskStuck ? $"its disk has not moved for {timeout}, and another voter is ahead" : null;
     }
 
     private sealed record Leader(ServerId Self, Term Term, Configuration Configuration, MonoTime Since)

@@ -41,10 +41,12 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
     private LogIndex? _restoredFrom;
     private bool _isOlder;
 
+    private CultureInfo OtherCulture =>
+        field ??= _own.NumberFormat.NumberDecimalSeparator is "." ? Turkish : CultureInfo.InvariantCulture;
+
     // Turkish has a decimal comma, its own order of dates, and its own letter i. A program may run without culture data.
-    private CultureInfo OtherCulture => field ??= _own.NumberFormat.NumberDecimalSeparator is not "."
-        ? CultureInfo.InvariantCulture
-        : CultureInfo.GetCultures(CultureTypes.NeutralCultures).FirstOrDefault(static one => one.Name is "tr")
+    private static CultureInfo Turkish =>
+        CultureInfo.GetCultures(CultureTypes.NeutralCultures).FirstOrDefault(static one => one.Name is "tr")
             ?? new("") { NumberFormat = { NumberDecimalSeparator = ",", NumberGroupSeparator = "." } };
 
     private string Cause => kind switch
@@ -238,9 +240,10 @@ internal sealed class RestoredReplica(ReplicaFactory replicas, ReplicaKind kind,
         }
     }
 
-    private ViolationException Mismatch(string message) => new(
-        ResultDeterminism.Name,
-        (_restoredFrom is { } index ? $"a state machine that is restored from a snapshot of index {index}" : "a replica")
-        + $" {message}. Possible causes: "
-        + (_restoredFrom is null && kind != ReplicaKind.OtherCulture ? "" : $"{Cause}; or ") + ResultDeterminism.ExternalCauses);
+    private ViolationException Mismatch(string message)
+    {
+        string who = _restoredFrom is { } at ? $"a state machine that is restored from a snapshot of index {at}" : "a replica";
+        string ownCause = _restoredFrom is not null || kind == ReplicaKind.OtherCulture ? $"{Cause}; or " : "";
+        return new(ResultDeterminism.Name, $"{who} {message}. Possible causes: {ownCause}{ResultDeterminism.ExternalCauses}");
+    }
 }

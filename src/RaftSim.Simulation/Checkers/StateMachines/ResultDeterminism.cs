@@ -93,7 +93,7 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
             return;
         }
 
-        if (_checkpointReplica?.LastEntry.Index > server.Applied)
+        if (_checkpointReplica is not null && _checkpointReplica.LastEntry.Index > server.Applied)
         {
             replicas.Close(_checkpointReplica);
             _checkpointReplica = null;

@@ -112,7 +112,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
 
         bool IsDone()
         {
-            if (request is null or { IsOver: true, Reply: not CommandReply } && !_world.Status(server).Leader.IsNone)
+            bool hasFailed = request is { IsOver: true, Reply: not CommandReply };
+            if ((request is null || hasFailed) && !_world.Status(server).Leader.IsNone)
             {
                 request = _world.Propose(server, Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}"));
             }

@@ -172,8 +172,8 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
             bool isDone = copy.Append(plan.Batch, _random.Chance(1, 2) ? operations : int.MaxValue);
             Require(copy.Reading.Damage is null, copy, $"the recovery has left corruption: {copy.Reading.Damage}");
             Require(!isDone || copy.Entries.Count > original.Count, copy, "a recovery that was reported as done is missing");
-            Require(copy.Entries.Count - original.Count is 0 or 1
-                && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
+            int added = copy.Entries.Count - original.Count;
+            Require(added is 0 or 1 && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
                 copy, $"the recovery has not kept the log of {original.Count} entries as it was");
         }
 
