@@ -106,8 +106,9 @@ internal static class Pacing
         {
             ["stop", "all"] when whatIf.Scenario.Cluster.Added == 0 =>
                 Enumerable.Range(0, whatIf.InitialSize).Select(whatIf.Scenario.Cluster.NameOf),
-            ["stop", "any", string count, .. var kind] when kind is [] or ["voters"] => Enumerable.Repeat(
-                string.Join(' ', ["any", "1", .. kind]), int.Parse(count, CultureInfo.InvariantCulture)),
+            ["stop", "any", string count] => Enumerable.Repeat("any 1", int.Parse(count, CultureInfo.InvariantCulture)),
+            ["stop", "any", string count, "voters"] =>
+                Enumerable.Repeat("any 1 voters", int.Parse(count, CultureInfo.InvariantCulture)),
             ["stop" or "kill", .. var names] when !names.Contains("any", StringComparer.Ordinal) => names,
             _ => null,
         };

@@ -77,18 +77,25 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
         // An even number of voters tolerates no more failures than one less.
         int[] counts = EligibleVoters % 2 == 0 ? [1, 3] : [2, 4];
-        yield return Kind("more servers", TargetsAllServers() ? [] : counts, more => new(
-            $"run {more} more {(more == 1 ? "server" : "servers")}, {whatIf.InitialSize + more} in all"
-                + (addsZones ? $", in {Math.Min(ScaleOut.ZonesMin, whatIf.Zones.Length + more)} zones" : ""),
-            $"{more} more {(more == 1 ? "machine" : "machines")}, to which every write is sent",
-            arguments => hasClusterSource || before > 0 || addsZones
-                ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
-                : arguments.With(WhatIfOptions.Servers, $"{whatIf.InitialSize + more}")));
+        yield return Kind("more servers", TargetsAllServers() ? [] : counts, AddServers);
         if (_cluster.Zones == 2)
         {
             yield return new("a third zone", [new(
                 "spread the servers over 3 zones", "a third site",
                 static arguments => arguments.With(WhatIfOptions.Zones, "3"))]);
+        }
+
+        Remedy AddServers(int more)
+        {
+            int total = whatIf.InitialSize + more;
+            string plural = more == 1 ? "" : "s";
+            string zones = addsZones ? $", in {Math.Min(ScaleOut.ZonesMin, whatIf.Zones.Length + more)} zones" : "";
+            return new(
+                $"run {more} more server{plural}, {total} in all{zones}",
+                $"{more} more machine{plural}, to which every write is sent",
+                arguments => hasClusterSource || before > 0 || addsZones
+                    ? arguments.With(WhatIfOptions.MoreServers, $"{before + more}")
+                    : arguments.With(WhatIfOptions.Servers, $"{total}"));
         }
     }
 
@@ -194,8 +201,8 @@ internal sealed class Remedies(WhatIfScenario whatIf)
         (nameof(_config.LastContactThreshold) or nameof(_config.MaxTrailingLogs), _) => "a slow server counts as healthy",
         ("leave_on_terminate", "true") => "from then on each restart takes a server's vote for a while",
         ("leave_on_terminate", _) => "a stopped server counts as a voter for about a minute",
-        _ when (value as int?) < _cluster.Timing.RaftMultiplier || (value as Duration?) < _cluster.Timing.ElectionTimeout =>
-            "a shorter delay then causes an election",
+        (_, int multiplier) when multiplier < _cluster.Timing.RaftMultiplier => "a shorter delay then causes an election",
+        (_, Duration timeout) when timeout < _cluster.Timing.ElectionTimeout => "a shorter delay then causes an election",
         _ => "writes then stop for longer when the leader fails",
     };
 

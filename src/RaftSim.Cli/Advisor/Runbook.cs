@@ -66,15 +66,16 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     // Reboots of all lengths, up to one during which autopilot removes the server.
     private RunbookWait Reboot()
     {
-        RunStory[] reports = tolerance == 0 ? [] : runner.Run(
-            seed => Build(
-                RestartAt(seed) + (_timeToPromote * 2), new(Start, $"stop {Name(seed)}"),
-                    new(RestartAt(seed), $"restart {Name(seed)}")),
-            Seeds, Label);
+        RunStory[] reports = tolerance == 0 ? [] : runner.Run(ScenarioOf, Seeds, Label);
         Duration? needed = Longest(reports, report => IsRemoved(report) ? null : SettlingTime(report, RestartAt(report.Seed)));
         string fallback = tolerance == 0 ? NoTolerance : "Check that each server votes again.";
         const string Title = "From starting a rebooted server to stopping the next";
         return new("reboot", Title, _conditions.Started("that server"), needed, fallback);
+
+        SimScenario ScenarioOf(ulong seed) => Build(
+            RestartAt(seed) + (_timeToPromote * 2),
+            new(Start, $"stop {Name(seed)}"),
+            new(RestartAt(seed), $"restart {Name(seed)}"));
 
         Duration RestartAt(ulong seed) =>
             Start + Duration.Seconds(5) + (_timeToRemove * (long)(seed % RebootLengths) / RebootLengths);
@@ -84,12 +85,13 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     {
         // Replaced machines are switched off, and a later server of Nomad waits for each of them in retry_join.
         JoinList? list = _servers.Product == Product.RaftSim ? null : new(_servers, cluster.InitialSize);
-        int unreachable = (list?.ReplaceableCount + list?.UnresponsiveCount) ?? 0;
+        int replaced = list?.ReplaceableCount ?? 0;
+        int unreachable = replaced + (list?.UnresponsiveCount ?? 0);
         Duration joinDuration = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * unreachable);
         Duration stop = Start + _timeToPromote + joinDuration - TimingJitter.StartDelayMax;
         RunStory[] reports = runner.Run(
             seed => Build(stop + (_timeToRemove * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}"))
-                with { StartDelay = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * (list?.ReplaceableCount ?? 0)) },
+                with { StartDelay = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * replaced) },
             Seeds, Label);
 
         // A zone standby stays a non-voter, but must be stable before it can be promoted.
@@ -140,11 +142,23 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     // How long after a step the servers' roles and fault states keep changing. Until then, a next step would hit a degraded
     // cluster.
-    private static Duration SettlingTime(RunStory report, Duration from, Duration? until = null) => report.StateChanges
-        .GroupBy(static change => change.Server)
-        .SelectMany(static serverChanges => serverChanges.Prepend(default).Zip(serverChanges))
-        .Where(static pair => pair.First.State with { IsUnhealthy = false } != pair.Second.State with { IsUnhealthy = false })
-        .Select(static pair => pair.Second.At).Where(at => until is null || at < until).Append(from).Max() - from;
+    private static Duration SettlingTime(RunStory report, Duration from, Duration? until = null)
+    {
+        Dictionary<int, TimelineStatus> states = [];
+        List<Duration> changeTimes = [from];
+        foreach ((Duration at, int server, TimelineStatus state) in report.StateChanges)
+        {
+            TimelineStatus previous = states.GetValueOrDefault(server);
+            states[server] = state;
+            bool hasChanged = state.Role != previous.Role || state.Fault != previous.Fault;
+            if (hasChanged && (until is null || at < until))
+            {
+                changeTimes.Add(at);
+            }
+        }
+
+        return changeTimes.Max() - from;
+    }
 
     private int Server(ulong seed) => _liveVoters[(int)(seed % (ulong)_liveVoters.Length)];
 

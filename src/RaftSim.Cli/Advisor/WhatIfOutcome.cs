@@ -88,8 +88,9 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
     public WhatIfOutcome WithAdvice(WhatIfInput input, WhatIfRunner runner)
     {
-        bool isAsExpected = Result.UnmetExpectationCount == 0 && WhatIf.Lines.Any(line => line.At == WhatIf.Scenario.Duration
-            && line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
+        bool isAsExpected = Result.UnmetExpectationCount == 0 && WhatIf.Lines
+            .Where(line => line.At == WhatIf.Scenario.Duration)
+            .Any(static line => line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
         return Passes || isAsExpected || IsPartial || WhatIf.Arguments.Has(WhatIfOptions.NoAdvice)
             ? this
             : this with { Advice = new RemedySearch(input, this, runner).Run() };
@@ -99,14 +100,25 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     private WhatIfOutcome CheckUndetectedFailures(WhatIfRunner runner)
     {
         ScenarioCluster cluster = WhatIf.Scenario.Cluster;
-        (string? name, Grade? worst) = WhatIf.LiveVoters.Where(server => server != cluster.Leader)
-            .Select(server => (Name: cluster.NameOf(server), Reports: RunWithout(server)))
-            .Where(static one => one.Reports.Length > 0).Select(static one => (one.Name, Grade: new Grade(one.Reports)))
-            .OrderByDescending(static one => one.Grade.Level).FirstOrDefault();
-        string change = worst?.Level > Result.Grade.Level
+        List<(string Name, Grade Grade)> grades = [];
+        foreach (int follower in WhatIf.LiveVoters.Where(server => server != cluster.Leader))
+        {
+            if (RunWithout(follower) is { Length: > 0 } reports)
+            {
+                grades.Add((cluster.NameOf(follower), new Grade(reports)));
+            }
+        }
+
+        if (grades.Count == 0 || runner.IsInterrupted)
+        {
+            return this;
+        }
+
+        (string name, Grade worst) = grades.MaxBy(static one => one.Grade.Level);
+        string change = worst.Level > Result.Grade.Level
             ? $"If {name} were already dead, the verdict would change: {worst.Headline}"
             : "If one were already dead, the verdict would not change.";
-        return worst is null || runner.IsInterrupted ? this : this with
+        return this with
         {
             Caveat = $"The cluster does not show whether all its servers are up. {change}",
             IsUncertain = Survives && worst.Level >= GradeLevel.MayBeLost,

@@ -157,6 +157,6 @@ internal static class ClusterReader
         }
 
         static string? LeaderOf(ClusterHealth? health) =>
-            health is null ? null : health.Servers.FirstOrDefault(static one => one.Peer.IsLeader)?.Peer.Id ?? "";
+            health?.Servers.Where(static one => one.Peer.IsLeader).Select(static one => one.Peer.Id).FirstOrDefault("");
     }
 }

@@ -90,10 +90,14 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
                     return null;
                 }
             }
+            else if (MayRetry(response, timeout))
+            {
+                lastRead = null;
+                await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
+            }
             else
             {
-                lastRead = MayRetry(response, timeout) ? null : throw VarClient.FailureOf(response);
-                await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
+                throw VarClient.FailureOf(response);
             }
         }
     }

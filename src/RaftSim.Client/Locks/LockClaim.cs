@@ -205,7 +205,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         await using var grace = cancellation.Register(() => timeout.CancelAfter(RetryPolicy.GraceMin)).ConfigureAwait(false);
         string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";
         ApiResponse response = await PutWithinTtlAsync(query, body, retries, timeout.Token).ConfigureAwait(false);
-        _mayHold = mayHaveHeld || response is { Status: 200 } or { IsOutcomeUnknown: true };
+        _mayHold = mayHaveHeld || response.Status is 200 || response.IsOutcomeUnknown;
         return response;
     }
 

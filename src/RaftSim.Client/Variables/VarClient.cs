@@ -114,18 +114,22 @@ internal sealed class VarClient(ServerPool servers)
         RetryPolicy logged = retries() with
         {
             ShouldRetry = hasSucceeded ? static response => response.IsTransient || response.Status >= 500 : null,
-            OnBackoff = response => Report(outage: true, $"Waiting for the cluster: {response.ErrorMessage}"),
+            OnBackoff = ReportOutage,
         };
         ApiResponse next = await SendAsync(HttpMethod.Get, path, "", null, logged, cancellation).ConfigureAwait(false);
-        Report(outage: inOutage && next.IsTransient, "Watching again");
+        if (inOutage && !next.IsTransient)
+        {
+            servers.Options.Log?.Invoke("Watching again");
+        }
+
         return next;
 
-        void Report(bool outage, string line)
+        void ReportOutage(ApiResponse failure)
         {
-            if (outage != inOutage)
+            if (!inOutage)
             {
-                inOutage = outage;
-                servers.Options.Log?.Invoke(line);
+                inOutage = true;
+                servers.Options.Log?.Invoke($"Waiting for the cluster: {failure.ErrorMessage}");
             }
         }
     }

@@ -26,7 +26,7 @@ internal static class ClusterAssumptions
             report.Leader is null,
             "Without a leader, the servers and settings are those that the queried server last knew.");
         yield return If(
-            report.Leader is not null && report.Responses.Health?.Servers is null or [],
+            report.Leader is not null && report.Responses.Health is not { Servers.Count: > 0 },
             "The leader gave no health report, so the servers that look alive are assumed to be healthy.");
         yield return DescribeServers(
             up.Where(static server => server.IsUnhealthy),

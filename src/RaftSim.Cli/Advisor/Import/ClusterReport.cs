@@ -23,9 +23,9 @@ internal sealed class ClusterReport
         Leader = Servers.FirstOrDefault(static server => server is { IsLeader: true, IsVoter: true });
         string agentId = responses.Self["member"]["Tags"]["id"].Text;
         QueriedServer = Servers.FirstOrDefault(server => server.Id.Equals(agentId, StringComparison.Ordinal));
-        CommonVersion = Servers.Select(static server => server.Version).Where(static version => version.Length > 0)
-            .CountBy(static version => version, StringComparer.Ordinal).DefaultIfEmpty(new("", 0))
-            .MaxBy(static count => count.Value).Key;
+        CommonVersion = Servers.Where(static server => server.Version.Length > 0)
+            .GroupBy(static server => server.Version, StringComparer.Ordinal)
+            .MaxBy(static group => group.Count())?.Key ?? "";
 
         // Only the leader runs autopilot, so its edition decides.
         bool isEnterprise = Leader?.IsEnterprise ?? Servers.All(static server => server.IsEnterprise || server.Version is "");
@@ -102,7 +102,7 @@ internal sealed class ClusterReport
 
     // Nomad members have a separate gossip port; RaftSim members have only the Raft port.
     private static bool IsNomadServer(ReportedServer server) => server.IsEnterprise || server.Tag("revision").Length > 0
-        || server.Member?.Port.Equals(server.Tag("port"), StringComparison.Ordinal) == false;
+        || (server.Member is { } member && !member.Port.Equals(server.Tag("port"), StringComparison.Ordinal));
 
     private IEnumerable<string> ReadTiming()
     {

@@ -30,7 +30,7 @@ internal sealed record ReportedServer
         Status = Member?.Status ?? "";
         bool isReportedGone = Status is not ("alive" or "leaving") || health?.Status is "failed" or "left";
         IsFailedOrLeft = !IsLeader && isReportedGone;
-        IsLeaving = !IsFailedOrLeft && Status is "leaving" or "left";
+        IsLeaving = !IsFailedOrLeft && Status is ("leaving" or "left");
         bool isActiveFollower = !IsLeader && !IsFailedOrLeft && !IsLeaving;
         bool failedProbe = responses.Liveness.Unresponsive.Contains(Id, StringComparer.Ordinal);
         bool hasNoContact = health?.LastContact > _contactTimeout || (IsVoter && health?.LastTerm == 0);

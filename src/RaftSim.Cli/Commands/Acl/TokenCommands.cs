@@ -182,7 +182,7 @@ internal static class TokenCommands
 
     private static async Task SelfAsync(AclCall call)
     {
-        if (call.Parsed.GetValue<string?>(ApiOptions.TokenOption) is null or "" && call.Terminal.EnvVar("NOMAD_TOKEN") is null)
+        if (call.Parsed.GetValue<string?>(ApiOptions.TokenOption) is (null or "") && call.Terminal.EnvVar("NOMAD_TOKEN") is null)
         {
             throw UsageException.Verbatim("No token present in the environment or set via the CLI flag");
         }

@@ -158,7 +158,7 @@ internal sealed class ClusterRun : IAsyncDisposable
         {
             return await start();
         }
-        catch (Exception e) when (!_useAnyPort && e is ServerFailedException or UsageException)
+        catch (Exception e) when (!_useAnyPort && e is (ServerFailedException or UsageException))
         {
             _useAnyPort = true;
             return await start();

@@ -78,14 +78,15 @@ internal static partial class AutopilotPlans
     private static string InferPlan(StatusServer server, ClusterStatus status)
     {
         AutopilotConfiguration? settings = status.Responses.Settings;
+        bool hasZones = status.Responses.Health is { } health && health.Json["RedundancyZones"].Exists;
         return server switch
         {
             _ when settings is null => "",
             { IsDown: true } when !settings.CleanupDeadServers => $"kept {Placeholder}: dead server cleanup is off",
-            { IsDown: true, IsVoter: true } when (ulong?)status.Voters <= settings.MinQuorum =>
+            { IsDown: true, IsVoter: true } when status.Voters is { } voters && (ulong)voters <= settings.MinQuorum =>
                 Invariant($"kept {Placeholder}: fewer voters than MinQuorum {settings.MinQuorum} would remain"),
             { IsDown: true } => $"will remove {Placeholder}, if enough voters remain",
-            { Role: "non-voter" } when status.Responses.Health?.Json["RedundancyZones"].Exists != true =>
+            { Role: "non-voter" } when !hasZones =>
                 $"may be promoted after {Duration.FromTimeSpan(settings.ServerStabilizationTime)} of health",
             _ => "",
         };

@@ -57,9 +57,9 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         };
 
         // A server that has never reported has no term.
-        PeerHealth? stats = health?.LastTerm > 0 ? health : null;
-        Int128? leaderIndex = _health.FirstOrDefault(static one => one.Peer.IsLeader)?.LastIndex;
-        Int128? lag = leaderIndex - stats?.LastIndex;
+        PeerHealth? stats = health is { LastTerm: > 0 } ? health : null;
+        PeerHealth? leader = _health.FirstOrDefault(static one => one.Peer.IsLeader);
+        Int128? lag = leader is null || stats is null ? null : (Int128)leader.LastIndex - stats.LastIndex;
         StatusServer server = new(label, role, "")
         {
             Version = member?.Tag("build") is { Length: > 0 } build ? build : health?.Version ?? "",
@@ -76,15 +76,16 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
     {
         // The leader's view takes precedence, because the queried server may be the one with the bad connection.
         string? status = health?.Status ?? localStatus;
+        bool isContactOverdue = health?.LastContact > responses.Settings?.LastContactThreshold;
+        bool isLagging = server.Lag is { } lag && responses.Settings is { } settings && (ulong)lag > settings.MaxTrailingLogs;
         return (status, health?.IsHealthy) switch
         {
             ("failed" or "leaving" or "left", _) when responses.Leader.Length == 0 => "unreachable",
             ("failed", _) => "failed",
             ("leaving" or "left" or "none", _) => "left",
             (_, true) => "healthy",
-            (_, false) when server.LastContact is null || health!.LastContact > responses.Settings?.LastContactThreshold =>
-                "no-contact",
-            (_, false) => (ulong?)server.Lag > responses.Settings?.MaxTrailingLogs ? "lagging" : "unhealthy",
+            (_, false) when server.LastContact is null || isContactOverdue => "no-contact",
+            (_, false) => isLagging ? "lagging" : "unhealthy",
             _ when _health.Count > 0 => "unchecked",
             _ => status is "alive" ? "alive" : "unknown",
         };

@@ -48,11 +48,18 @@ internal static class StorageRecovery
         IReadOnlyList<ListedPeer> remaining = PeerList.Parse(string.Join(',', items), rule => Invalid(peers, rule));
         Prng prng = new(BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         ServerAddress[] addresses = [.. remaining.Select(peer => peer.Address)];
-        OfflineRecovery? dotNext = log.DotNext is { } offline
-            ? OfflineRecovery.Prepare(offline, addresses, prng, out string refusal) ?? throw Invalid(peers, refusal)
-            : null;
-        MembershipRecovery plan = dotNext?.Plan
-            ?? (MembershipRecovery.Plan(reading, addresses, prng, out string problem) ?? throw Invalid(peers, problem));
+        OfflineRecovery? dotNext = null;
+        MembershipRecovery plan;
+        if (log.DotNext is { } offline)
+        {
+            dotNext = OfflineRecovery.Prepare(offline, addresses, prng, out string refusal) ?? throw Invalid(peers, refusal);
+            plan = dotNext.Plan;
+        }
+        else
+        {
+            plan = MembershipRecovery.Plan(reading, addresses, prng, out string problem) ?? throw Invalid(peers, problem);
+        }
+
         PrintPlan(plan, contents.Last.Index, remaining, log.FullPath, terminal.Out);
         if (dotNext?.IsMajority ?? plan.IsMajority)
         {

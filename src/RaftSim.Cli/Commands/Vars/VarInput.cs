@@ -34,12 +34,15 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
         string? path = IsReference(arguments.Peek()) ? null : VarData.NormalizePath(arguments.Dequeue());
         VarData specified =
             arguments.TryPeek(out string? next) && IsReference(next) ? ReadSpecification(arguments.Dequeue()) : new();
+        if (path is null && string.IsNullOrEmpty(specified.Path))
+        {
+            throw new UsageException("the specification has no path: add one, or give PATH before it");
+        }
+
         VarData variable = specified with
         {
             Namespace = namespaceName ?? specified.Namespace,
-            Path = path ?? VarData.NormalizePath(specified.Path is { Length: > 0 } specPath
-                ? specPath
-                : throw new UsageException("the specification has no path: add one, or give PATH before it")),
+            Path = path ?? VarData.NormalizePath(specified.Path),
         };
 
         // A specification's index applies only to the path and namespace in that specification.
@@ -55,7 +58,12 @@ internal sealed class VarInput(Terminal terminal, string? format, string? namesp
         HashSet<string> specified = new(StringComparer.Ordinal);
         foreach ((string key, string value) in arguments.SelectMany(ItemsOf))
         {
-            items[key] = specified.Add(key) ? value : throw new UsageException($"item \"{key}\": must be given only once");
+            if (!specified.Add(key))
+            {
+                throw new UsageException($"item \"{key}\": must be given only once");
+            }
+
+            items[key] = value;
             if (string.IsNullOrEmpty(value))
             {
                 items.Remove(key);

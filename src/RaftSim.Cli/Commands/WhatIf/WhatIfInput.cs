@@ -178,9 +178,10 @@ internal sealed record WhatIfInput(string Source, string Text)
         ? string.Create(CultureInfo.InvariantCulture, $"any {count}")
         : string.Join(' ', selector.Split(',', ' ').Select(NameInScenario));
 
-    private string NameInScenario(string token) =>
-        !ServerResolver.IsReserved(token)
-            && new ServerSelector(token, Servers.Select(static one => one.Label)).Server is { } match
-            ? Servers.First(server => server.Label == match).Name
-            : token;
+    private string NameInScenario(string token)
+    {
+        IEnumerable<ServerLabel> labels = Servers.Select(static one => one.Label);
+        ServerLabel? match = ServerResolver.IsReserved(token) ? null : new ServerSelector(token, labels).Server;
+        return match is null ? token : Servers.First(server => server.Label == match).Name;
+    }
 }

@@ -36,10 +36,11 @@ internal static class IgnoredSettings
     public static async Task WarnOfStoredOverridesAsync(
         SettingValues values, IOperator server, ClientHints hints, TimeProvider time, CancellationToken stopping)
     {
+        static bool IsZero(object value) => value is 0UL or Duration { Nanos: 0 };
         Setting[] configured =
         [
-            .. KnownSettings.Common.Where(one => one.Property?.DeclaringType == typeof(AutopilotConfig)
-                && values.TextOrNull(one) is not null && values.Value(one) is not (0UL or Duration { Nanos: 0 })),
+            .. KnownSettings.Common.Where(static one => one.Property?.DeclaringType == typeof(AutopilotConfig))
+                .Where(one => values.TextOrNull(one) is not null && !IsZero(values.Value(one))),
         ];
         Setting[] zones = [KnownSettings.RedundancyZone, KnownSettings.RedundancyZones];
         Setting[] versions = [KnownSettings.UpgradeVersion, KnownSettings.UpgradeVersions];
@@ -52,10 +53,10 @@ internal static class IgnoredSettings
                     one => !values.Value(one).Equals(one.Property!.GetValue(stored.Config))))
                 {
                     string change = FormattableString.Invariant($"{setting.Option}={values.Value(setting)}").ToLowerInvariant();
-                    values.WarnIgnored(setting, FormattableString.Invariant(
-                        $"the cluster has stored {setting.Property!.GetValue(stored.Config)}; ")
-                        + $"to change that, {(hints.NeedsToken ? "set NOMAD_TOKEN and " : "")}run: "
-                        + hints.CommandLineFor($"operator autopilot set-config {change}"));
+                    string current = FormattableString.Invariant($"{setting.Property!.GetValue(stored.Config)}");
+                    string action = hints.NeedsToken ? "set NOMAD_TOKEN and run" : "run";
+                    string command = hints.CommandLineFor($"operator autopilot set-config {change}");
+                    values.WarnIgnored(setting, $"the cluster has stored {current}; to change that, {action}: {command}");
                 }
 
                 if (!stored.Config.EnableRedundancyZones)

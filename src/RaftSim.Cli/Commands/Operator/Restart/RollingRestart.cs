@@ -172,7 +172,8 @@ internal sealed class RollingRestart(
     {
         ClusterObservation cluster = await CheckHealthyAsync();
         RequireMajority(cluster);
-        if ((AllowsOutage && cluster.Voters < VotersMin) || InOrder(cluster) is not [var next, ..])
+        bool acceptsOutage = AllowsOutage && cluster.Voters < VotersMin;
+        if (acceptsOutage || InOrder(cluster) is not [var next, ..])
         {
             return cluster;
         }
@@ -203,7 +204,8 @@ internal sealed class RollingRestart(
     private async Task<ClusterObservation> CheckHealthyAsync()
     {
         // Prefers another server: the one just restarted may not know the cluster yet, and could not report what is wrong.
-        RestartServer queried = servers.MinBy(server => string.Equals(server.Name, Current, StringComparison.Ordinal))!;
+        RestartServer queried =
+            servers.FirstOrDefault(server => !string.Equals(server.Name, Current, StringComparison.Ordinal)) ?? servers[0];
         ClusterObservation cluster = await queried.Api.ObserveAsync(cancellation);
         foreach (RestartServer server in servers)
         {

@@ -62,7 +62,9 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     public async Task<StopVerdict?> CheckStopAsync(string id, CancellationToken cancellation)
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
-        return SafeToStopEndpoint.Read(response) ?? (response.Status is 200 or 404 ? null : throw ToException(response));
+        StopVerdict? verdict = SafeToStopEndpoint.Read(response);
+        bool hasFailed = verdict is null && response.Status is not (200 or 404);
+        return hasFailed ? throw ToException(response) : verdict;
     }
 
     /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>
@@ -92,7 +94,7 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
 
         // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
         ApiResponse fallback = await plaintext.ExchangeAsync(method, path, null, timeout, cancellation);
-        return fallback.Status is > 0 and not 400 ? fallback : response;
+        return fallback.Status is <= 0 or 400 ? response : fallback;
     }
 
     // Omits the hint to try another server: a rolling restart needs a response from each one.

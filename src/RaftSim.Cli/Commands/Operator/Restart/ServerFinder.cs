@@ -109,8 +109,8 @@ internal sealed class ServerFinder(ParseResult parsed, Terminal terminal) : IDis
             throw new UsageException($"{Option}: needs --ca-cert, and an address with https in place of {client.Address}");
         }
 
-        bool allowsPlaintext =
-            IsSecure(client.Address) && (isTlsUpgrade || (hasNoScheme && !client.Servers.Current.HasCredentials));
+        bool mayGuessScheme = hasNoScheme && !client.Servers.Current.HasCredentials;
+        bool allowsPlaintext = IsSecure(client.Address) && (isTlsUpgrade || mayGuessScheme);
         OperatorClient? plaintext = allowsPlaintext ? Open(Option, "http" + client.Address["https".Length..], isAnonymous) : null;
         return new(client.Servers.Current, plaintext?.Servers.Current);
     }
