@@ -143,8 +143,8 @@ public sealed class FaultCoverage
             _queryRefusal = run._queryRefusal ?? _queryRefusal,
             _expectsRefusals = _expectsRefusals || run._expectsRefusals,
             _hasIdleJob = (Schedules == 0 || _hasIdleJob) && run._hasIdleJob,
-            _jobCommands = (_jobCommands ?? 0) + run._jobCommands,
-            CheckedCalls = (CheckedCalls ?? 0) + run.CheckedCalls,
+            _jobCommands = run._jobCommands is int jobCommands ? _jobCommands.GetValueOrDefault() + jobCommands : null,
+            CheckedCalls = run.CheckedCalls is int checkedCalls ? CheckedCalls.GetValueOrDefault() + checkedCalls : null,
             _calls = _calls + run._calls,
         };
         sum._kinds.UnionWith(_kinds.Concat(run._kinds));
@@ -177,7 +177,10 @@ public sealed class FaultCoverage
         }
         else if (operation.Source == OperationSource.LeaderJob)
         {
-            _jobRefusal ??= run.Jobs.Count > 0 ? refusal : null;
+            if (run.Jobs.Count > 0)
+            {
+                _jobRefusal ??= refusal;
+            }
         }
         else if (refusal is not null)
         {

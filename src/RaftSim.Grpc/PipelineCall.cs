@@ -62,7 +62,8 @@ internal sealed class PipelineCall
     {
         _denial = null;
         using CodedInputStream input = new(batch);
-        for (int start = 0; input.ReadTag() != 0; start = (int)input.Position)
+        int start = 0;
+        while (input.ReadTag() != 0)
         {
             // Each field is parsed as a separate batch: it has one request, or none if the field is unknown.
             input.SkipLastField();
@@ -71,6 +72,8 @@ internal sealed class PipelineCall
             {
                 await StartAsync(request, bytes + OverheadBytes, granted).ConfigureAwait(false);
             }
+
+            start += bytes;
         }
 
         return _denial;

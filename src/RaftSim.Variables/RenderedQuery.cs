@@ -32,7 +32,7 @@ internal static class RenderedQuery
         [(byte)(QueryFlags.Page | (list.Rules is null ? QueryFlags.WithLocks : QueryFlags.WithRules)),
             .. VariableJson.Serializer.ToBytes(list)];
 
-    /// <summary>Whether a query is one of these.</summary>
+    /// <summary>Whether a query is one of these. Their flags add up to less than 8, and no JSON starts with that.</summary>
     public static bool Is(ReadOnlyMemory<byte> query) => query.Span is [< 8, ..];
 
     /// <summary>Whether it may have to scan many paths.</summary>

@@ -67,7 +67,8 @@ internal static class VariableRules
     private static string? ValidatePath(string path) => path.Split('/') switch
     {
         _ when path.Length is 0 or > PathLengthMax || !path.All(IsAllowedInPath) => $"invalid path {Quoted(path)}",
-        [not "nomad", ..] or [_, "jobs" or "sentinel", ..] or [_, "job-templates", _] => null,
+        [not "nomad", ..] => null,
+        ["nomad", "jobs" or "sentinel", ..] or ["nomad", "job-templates", _] => null,
         [_] => "\"nomad\" is a reserved top-level directory path, but you may write variables to \"nomad/jobs\", "
             + "\"nomad/job-templates\", \"nomad/sentinel\", or below",
         [_, "job-templates", ..] => "\"nomad/job-templates\" is a reserved directory path, but you may write variables at the "

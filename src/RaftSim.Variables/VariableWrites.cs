@@ -72,8 +72,9 @@ internal static class VariableWrites
 
         IReadOnlyDictionary<string, string>? items = body.Map("Items", VariableRules.ItemBytesMax);
         RequestFields? lockJson = body.Fields("Lock");
-        (string id, Duration ttl, Duration delay) =
-            lockJson is null ? ("", default, default) : (lockJson.Text("ID"), lockJson.Span("TTL"), lockJson.Span("LockDelay"));
+        string id = lockJson?.Text("ID") ?? "";
+        Duration ttl = lockJson?.Span("TTL") ?? Duration.Zero;
+        Duration delay = lockJson?.Span("LockDelay") ?? Duration.Zero;
         LockParameters defaults = VariableRules.DefaultLock(id.Length > 0 ? id : NewLockId());
         return operation switch
         {

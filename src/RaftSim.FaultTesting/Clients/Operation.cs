@@ -78,8 +78,16 @@ internal sealed class Operation(ScheduleRun run, HistoryEntry called, OperationS
     }
 
     /// <summary>Returns the fault for its next request; <see langword="null"/> if there is none.</summary>
-    public RequestFault? TakeFault(ServerRequest request) =>
-        request is ProposeRequest && Interlocked.Increment(ref _commands) == fault?.Skip + 1 ? fault : null;
+    public RequestFault? TakeFault(ServerRequest request)
+    {
+        if (request is not ProposeRequest)
+        {
+            return null;
+        }
+
+        int earlierCommands = Interlocked.Increment(ref _commands) - 1;
+        return earlierCommands == fault?.Skip ? fault : null;
+    }
 
     /// <summary>Records a request that was sent for it. The result records the reply.</summary>
     public Action<ServerReply> RecordRequest(ServerRequest request)

@@ -47,11 +47,13 @@ internal sealed class LinearizabilityCheck<TState>(ISequentialModel<TState, Clie
     private static HistoryEntry[] Before(HistoryEntry[] history, long order) =>
     [
         .. history.Where(entry => entry.Called.Order <= order)
-            .Where(entry => entry.Returned?.Order <= order || !entry.Operation.IsQuery)
-            .Select(entry => entry.Returned?.Order <= order
+            .Where(entry => HasReturnedBy(entry, order) || !entry.Operation.IsQuery)
+            .Select(entry => HasReturnedBy(entry, order)
                 ? entry
                 : entry with { Returned = null, Operation = new(entry.Operation.IsQuery, entry.Operation.Payload) }),
     ];
+
+    private static bool HasReturnedBy(HistoryEntry entry, long order) => entry.Returned is { } at && at.Order <= order;
 
     private string DescribeViolation(string subject, HistoryEntry[] history, IPayloadFormatter formatter) =>
         $"{subject} is not linearizable: the model gives these results in no order that the times allow."

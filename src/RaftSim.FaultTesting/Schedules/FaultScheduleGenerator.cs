@@ -74,12 +74,10 @@ public sealed class FaultScheduleGenerator
             from servers in Servers
             from seed in Gen.Choose(1, 999_999)
             from count in Gen.Choose((StepsMax + 1) / 2, StepsMax)
-            from steps in Gen.Frequency(WeightedSteps(servers, scope).Concat(scope.IsRealTime ? HungDisks(servers) : []))
-                .ArrayOf(count)
-            from start in SchedulePrefixes.For(servers, scope, Clients(servers, scope))
-            from last in scope.Settles ? AnyServer(servers).Select(FaultStep.Crash) : HealMajority(servers)
-            let fits = start.Length <= count && Array.TrueForAll(start, step => IsAllowed(step.Kind))
-            select new FaultSchedule(servers, (ulong)seed, EndWith(last, fits ? [.. start, .. steps[start.Length..]] : steps));
+            from steps in AnyStep(servers, scope).ArrayOf(count)
+            from prefix in SchedulePrefixes.For(servers, scope, Clients(servers, scope))
+            from last in LastStep(servers, scope)
+            select new FaultSchedule(servers, (ulong)seed, EndWith(last, StartWith(prefix, steps)));
     }
 
     private static int DefaultWeightOf(FaultStepKind kind) => kind switch
@@ -108,6 +106,15 @@ public sealed class FaultScheduleGenerator
         _ => [],
     };
 
+    private static Gen<FaultStep> LastStep(int servers, ScheduleScope scope) =>
+        scope.Settles ? AnyServer(servers).Select(FaultStep.Crash) : HealMajority(servers);
+
+    private FaultStep[] StartWith(FaultStep[] prefix, FaultStep[] steps)
+    {
+        bool fits = prefix.Length <= steps.Length && Array.TrueForAll(prefix, step => IsAllowed(step.Kind));
+        return fits ? [.. prefix, .. steps[prefix.Length..]] : steps;
+    }
+
     private FaultStep[] EndWith(FaultStep last, FaultStep[] steps) =>
         IsAllowed(last.Kind) && StepsMax > 1 ? [.. steps.Take(StepsMax - 1), last] : steps;
 
@@ -120,12 +127,15 @@ public sealed class FaultScheduleGenerator
 
     private string? Validate(ScheduleScope scope)
     {
-        if (Weights.FirstOrDefault(static weight => weight.Value < 0) is { Value: < 0 } negative)
+        foreach ((FaultStepKind kind, int weight) in Weights)
         {
-            return $"{nameof(Weights)}[{negative.Key}] {negative.Value}: must not be negative";
+            if (weight < 0)
+            {
+                return $"{nameof(Weights)}[{kind}] {weight}: must not be negative";
+            }
         }
 
-        if (!WeightedSteps(1, scope).Any())
+        if (WeightedSteps(1, scope).Count == 0)
         {
             return $"{nameof(Weights)}: must allow a step; commands and queries also need their generators";
         }
@@ -133,31 +143,47 @@ public sealed class FaultScheduleGenerator
         return StepsMax < 1 ? $"{nameof(StepsMax)} {StepsMax}: must be positive" : null;
     }
 
-    private IEnumerable<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, ScheduleScope scope) =>
-        Weights.Where(weight => scope.CanApply(weight.Key) && IsAllowed(weight.Key))
-            .OrderBy(static weight => weight.Key)
-            .Select(weight => (Weight: weight.Value, Steps: StepsOf(weight.Key, servers, scope)!))
-            .Concat(CustomSteps)
-            .Where(static pair => pair is { Weight: > 0, Steps: not null });
-
-    // The longest sync outlasts the steps of a schedule, so the disk hangs until it is healed.
-    private (int Weight, Gen<FaultStep> Steps)[] HungDisks(int servers)
+    private List<(int Weight, Gen<FaultStep> Steps)> WeightedSteps(int servers, ScheduleScope scope)
     {
-        Gen<FaultStep> steps = AnyServer(servers).Select(static one => FaultStep.SlowSync(one, FaultStep.SyncMillisecondsMax));
-        return IsAllowed(FaultStepKind.SlowSync) ? [(Weights[FaultStepKind.SlowSync], steps)] : [];
+        List<(int Weight, Gen<FaultStep> Steps)> weighted = [];
+        foreach (FaultStepKind kind in Weights.Keys.Where(scope.CanApply).Where(IsAllowed).Order())
+        {
+            if (StepsOf(kind, servers, scope) is { } steps)
+            {
+                weighted.Add((Weights[kind], steps));
+            }
+        }
+
+        weighted.AddRange(CustomSteps.Where(static custom => custom.Weight > 0));
+        return weighted;
+    }
+
+    private Gen<FaultStep> AnyStep(int servers, ScheduleScope scope)
+    {
+        List<(int Weight, Gen<FaultStep> Steps)> weighted = WeightedSteps(servers, scope);
+        if (scope.IsRealTime && IsAllowed(FaultStepKind.SlowSync))
+        {
+            // The longest sync outlasts the steps of a schedule, so the disk hangs until it is healed.
+            Gen<FaultStep> hung = AnyServer(servers).Select(static one => FaultStep.SlowSync(one, FaultStep.SyncMillisecondsMax));
+            weighted.Add((Weights[FaultStepKind.SlowSync], hung));
+        }
+
+        return Gen.Frequency(weighted);
     }
 
     private Gen<FaultStep>? Clients(int servers, ScheduleScope scope)
     {
         FaultStepKind[] kinds = [FaultStepKind.Command, FaultStepKind.Query];
-        (int Weight, Gen<FaultStep> Steps)[] operations =
-        [
-            .. kinds.Where(kind => !HasShares || IsAllowed(kind))
-                .Select(kind =>
-                    (Weight: HasShares ? Weights[kind] : DefaultWeightOf(kind), Steps: StepsOf(kind, servers, scope)!))
-                .Where(static share => share.Steps is not null),
-        ];
-        return operations.Length == 0 ? null :
+        List<(int Weight, Gen<FaultStep> Steps)> operations = [];
+        foreach (FaultStepKind kind in kinds.Where(one => !HasShares || IsAllowed(one)))
+        {
+            if (StepsOf(kind, servers, scope) is { } requests)
+            {
+                operations.Add((HasShares ? Weights[kind] : DefaultWeightOf(kind), requests));
+            }
+        }
+
+        return operations.Count == 0 ? null :
             from clients in Gen.Choose(2, ClientsMax)
             from count in Gen.Choose(OperationsMax / 4, OperationsMax)
             from steps in Gen.Frequency(operations).ArrayOf(count).ArrayOf(clients)

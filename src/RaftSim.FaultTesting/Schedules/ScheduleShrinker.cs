@@ -97,18 +97,22 @@ internal static class ScheduleShrinker
     // Halves, then quarters, and so on.
     private static IEnumerable<Range> RangesOf(int count)
     {
-        for (int size = (count + 1) / 2; size > 0; size = size == 1 ? 0 : (size + 1) / 2)
+        int size = (count + 1) / 2;
+        while (size > 0)
         {
             for (int start = 0; start < count; start += size)
             {
                 yield return start..Math.Min(start + size, count);
             }
+
+            size = size == 1 ? 0 : (size + 1) / 2;
         }
     }
 
     // One command may undo another, so that neither can be removed alone.
     private static IEnumerable<FaultStep[]> WithoutPairs(FaultStep[] steps) =>
-        from first in Enumerable.Range(0, steps.Length <= PairedStepsMax ? steps.Length : 0)
+        from first in Enumerable.Range(0, steps.Length)
+        where steps.Length <= PairedStepsMax
         from second in Enumerable.Range(0, first)
         select steps.Where((_, at) => at != first && at != second).ToArray();
 
@@ -137,9 +141,12 @@ internal static class ScheduleShrinker
     {
         (FaultStep Step, int Client, int Time)[] timed =
         [
-            .. clients.SelectMany(static (steps, client) =>
-                    steps.Select((step, at) => (Step: step, Client: client, Time: LengthOf(steps[..at]))))
-                .Where(static one => one.Step.Request is not null).OrderBy(static one => one.Time),
+            .. from client in Enumerable.Range(0, clients.Length)
+               from step in clients[client].Index()
+               let time = LengthOf(clients[client][..step.Index])
+               where step.Item.Request is not null
+               orderby time
+               select (step.Item, client, time),
         ];
         return
             from second in Enumerable.Range(0, timed.Length)

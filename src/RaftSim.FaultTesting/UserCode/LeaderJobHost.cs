@@ -48,7 +48,7 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
                 // A job dies with its process, so it need not return.
                 _runs.Remove(server);
             }
-            else if (fencingToken is not null && job is null or { Task.IsCompleted: true })
+            else if (fencingToken is not null && (job is null || job.Task.IsCompleted))
             {
                 _runs[server] = Start(server, fencingToken.Value);
             }

@@ -21,7 +21,7 @@ internal sealed class SimulatedCodeRunner : UserCodeRunner
     private volatile bool _isInCode;
     private bool _hasCancelled;
 
-    // Those whose continuations have not run. The code need not await a delay, so there may be fewer continuations.
+    // Cancelled delays whose continuations have not run. It is an upper bound, because the code need not await a delay.
     private int _cancelledDelays;
 
     public SimulatedCodeRunner(ScheduleRun run)

@@ -83,10 +83,11 @@ internal sealed class AccessPipeline(ApiPipeline api, BodyReader bodies, TimePro
     public async Task<ApiResult> WithBodyAsync<T>(
         ApiRequest request, Func<ReadOnlyMemory<byte>, T> read, Func<T, Task<ApiResult>> respond, string errorPrefix = "")
     {
-        (T? value, ApiResult? failure) = await bodies.ReadAsync<(T?, ApiResult?)>(request.Context, body =>
-            body.FindJson(out ReadOnlyMemory<byte> json, errorPrefix) is { } invalid ? (default, invalid) : (read(json), null))
-            .ConfigureAwait(false);
+        (T? value, ApiResult? failure) = await bodies.ReadAsync(request.Context, Decode).ConfigureAwait(false);
         return failure ?? await respond(value!).ConfigureAwait(false);
+
+        (T? Value, ApiResult? Failure) Decode(Body body) =>
+            body.FindJson(out ReadOnlyMemory<byte> json, errorPrefix) is { } invalid ? (default, invalid) : (read(json), null);
     }
 
     /// <summary>Passes the ACL state to a handler: the leader's, unless a stale read is allowed.</summary>

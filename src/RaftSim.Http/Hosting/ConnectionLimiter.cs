@@ -124,8 +124,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
     };
 
     /// <inheritdoc/>
-    public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(
-        serve => context => context.Features.Get<Slot>() is { } slot ? ServeAsync(context, slot, serve) : serve(context)));
+    public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(LimitRequests));
 
     [LoggerMessage(230, LogLevel.Warning, "The API is at its limit: {Reason}. Raise ConnectionsMax if this load is expected")]
     private static partial void LogRefusal(ILogger logger, string reason);
@@ -168,7 +167,7 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
                 return null;
             }
 
-            if (oldest.Deferrals == DeferralsMax || oldest.Input?.IsWaitingForClient() != false)
+            if (oldest.Deferrals == DeferralsMax || oldest.Input is null || oldest.Input.IsWaitingForClient())
             {
                 return oldest;
             }
@@ -230,6 +229,9 @@ internal sealed partial class ConnectionLimiter(int slotsMax, int streamsMax, IL
             _slotFreed?.TrySetResult();
         }
     }
+
+    private RequestDelegate LimitRequests(RequestDelegate serve) =>
+        context => context.Features.Get<Slot>() is { } slot ? ServeAsync(context, slot, serve) : serve(context);
 
     private async Task ServeAsync(HttpContext context, Slot slot, RequestDelegate serve)
     {

@@ -62,7 +62,8 @@ internal sealed class ClusterHistory
     /// <summary>Records the cluster's state if it has changed.</summary>
     public void Add(HistoryState state)
     {
-        if (_states.Count == 0 || _states[^1] with { Since = 0 } != state with { Since = 0 })
+        bool isUnchanged = _states is [.., var last] && last == (state with { Since = last.Since });
+        if (!isUnchanged)
         {
             _states.Add(state);
             Version++;

@@ -62,14 +62,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
     }
 
     /// <summary>Returns why the upgrade has failed, and which setting to change.</summary>
-    public string DescribeFailure() => _certificateError ?? $"{Url} " + (Status, HasVersion) switch
-    {
-        (null, _) => DescribeMissingResponse(),
-        (HttpStatusCode.Forbidden, true) => "does not accept this server's credentials; its log says why",
-        (HttpStatusCode.BadRequest, true) => $"has received no WebSocket upgrade: {NeedsUpgrade}",
-        (HttpStatusCode.ServiceUnavailable, true) => "is starting or stopping",
-        ({ } status, _) => $"responds with status {(int)status}: {DescribeForeignResponse((int)status)}",
-    };
+    public string DescribeFailure() => _certificateError ?? $"{Url} {DescribeResponse()}";
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
@@ -91,6 +84,15 @@ internal sealed class UpgradeRequest : DelegatingHandler
 
         return response;
     }
+
+    private string DescribeResponse() => (Status, HasVersion) switch
+    {
+        (null, _) => DescribeMissingResponse(),
+        (HttpStatusCode.Forbidden, true) => "does not accept this server's credentials; its log says why",
+        (HttpStatusCode.BadRequest, true) => $"has received no WebSocket upgrade: {NeedsUpgrade}",
+        (HttpStatusCode.ServiceUnavailable, true) => "is starting or stopping",
+        ({ } status, _) => $"responds with status {(int)status}: {DescribeForeignResponse((int)status)}",
+    };
 
     private string DescribeMissingResponse() => (Url.Scheme, _failure!.InnerException) switch
     {

@@ -118,7 +118,8 @@ public abstract class TransportConformance : IAsyncLifetime
     [MemberData(nameof(Lanes))]
     public Task Messages_of_up_to_16_MiB_arrive(Lane lane) => CheckAsync(async (a, b) =>
     {
-        IEnumerable<int> edges = Enumerable.Range(12, 9).SelectMany(static bits => Enumerable.Range((1 << bits) - 1, 3));
+        IEnumerable<int> powers = Enumerable.Range(12, 9).Select(static bits => 1 << bits);
+        IEnumerable<int> edges = powers.SelectMany(static power => new[] { power - 1, power, power + 1 });
         await Driver.DeliverAsync(Delivery, a, b, lane);
         foreach (int bytes in edges.Concat([Limits.MessageBytesMax, Limits.MessageBytesMax]))
         {
@@ -271,13 +272,19 @@ public abstract class TransportConformance : IAsyncLifetime
             await (stuck ? BlockReceiverAsync(a, b, lane, Ping(1)) : Driver.CloseAsync(b));
             List<SentMessage> flood = await FloodAsync(a, b, lane);
             await Driver.RetransmitAsync(IndependentServers, a, other, lane);
-            foreach (Lane free in Enum.GetValues<Lane>().Where(free => stuck && free != lane))
+            if (stuck)
             {
-                await Driver.DeliverAsync(IndependentLanes, a, b, free);
+                foreach (Lane free in Enum.GetValues<Lane>().Where(free => free != lane))
+                {
+                    await Driver.DeliverAsync(IndependentLanes, a, b, free);
+                }
             }
 
             b.Unblock();
-            await (stuck ? Task.CompletedTask : Driver.OpenAsync(b));
+            if (!stuck)
+            {
+                await Driver.OpenAsync(b);
+            }
 
             // Twice, because the message that reconnects may overtake the backlog.
             await Driver.RetransmitAsync(Recovery, a, b, lane);
@@ -303,7 +310,8 @@ public abstract class TransportConformance : IAsyncLifetime
         foreach (TransportEndpoint restarting in new[] { b, b, b, a })
         {
             await Driver.CloseAsync(restarting);
-            for (int i = 0; i < 5 && restarting == b; i++)
+            int sentWhileDown = restarting == b ? 5 : 0;
+            for (int i = 0; i < sentWhileDown; i++)
             {
                 _ = Driver.Send(a, b.Address, lane);
             }

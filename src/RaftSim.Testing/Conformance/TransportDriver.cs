@@ -114,5 +114,8 @@ internal sealed class TransportDriver(
 
     public Task WaitAsync(ContractRule rule, string name, Func<bool> condition, Action? retry = null) =>
         watchdog.StepAsync(rule, name, async () =>
-            watchdog.Require(await runUntil(() => watchdog.HasFailed || condition(), retry), rule, $"{name} timed out"));
+        {
+            bool hasEnded = await runUntil(() => watchdog.HasFailed || condition(), retry);
+            watchdog.Require(hasEnded, rule, $"{name} timed out");
+        });
 }

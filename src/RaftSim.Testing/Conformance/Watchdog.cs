@@ -20,7 +20,7 @@ internal sealed class Watchdog
     public async Task RunAsync(Func<Task> test)
     {
         Task running = Task.Run(test);
-        while (!HasFailed && await Task.WhenAny(running, Task.Delay(_tick, TimeProvider.System)).ConfigureAwait(false) != running)
+        while (!HasFailed && await OutlastsTickAsync(running).ConfigureAwait(false))
         {
             if (_step is not { } step)
             {
@@ -79,6 +79,9 @@ internal sealed class Watchdog
             _step = outer;
         }
     }
+
+    private static async Task<bool> OutlastsTickAsync(Task task) =>
+        await Task.WhenAny(task, Task.Delay(_tick, TimeProvider.System)).ConfigureAwait(false) != task;
 
     private void ThrowIfFailed()
     {

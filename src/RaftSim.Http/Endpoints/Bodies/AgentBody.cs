@@ -62,7 +62,7 @@ internal static class AgentBody
     public static ApiResult Health(bool checksClient, string? problem, bool pretty)
     {
         // Nomad writes failures with another encoder, which does not indent them and orders the keys differently.
-        bool isOk = !checksClient && problem is null or "";
+        bool isOk = !checksClient && string.IsNullOrEmpty(problem);
         byte[] body = NomadJson.Encode(pretty && isOk, json =>
         {
             json.BeginObject();
