@@ -333,7 +333,7 @@ internal sealed class SeedRun(SimWorld world)
     {
         if (world.Checkers.Results is not null && world.Commands.HasCustomCommands)
         {
-            bool IsBehind(SimServer server) => server.Apply?.LastApplied < world.Checkers.Results!.Last;
+            bool IsBehind(SimServer server) => server.Apply is { } stage && stage.LastApplied < world.Checkers.Results!.Last;
             world.RunUntil(() => !Array.Exists(world.Servers, IsBehind), _catchUpMax);
             world.RunChecked(world.Commands.CompareReplicas);
         }

@@ -59,7 +59,11 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         if (observation.BecameLeader && observation.Now.Term > _term)
         {
             // An election after which nothing was committed does not end a failover.
-            _leaderLostAt = _term == Term.Zero ? null : _leaderLostAt ?? LastQuorumContact(observation);
+            if (_term != Term.Zero)
+            {
+                _leaderLostAt ??= LastQuorumContact(observation);
+            }
+
             _term = observation.Now.Term;
         }
 

@@ -111,7 +111,7 @@ public sealed class SimCampaign
         TraceSum = unchecked(TraceSum + other.TraceSum);
         Sum(_sometimes, other._sometimes);
         Sum(_coverage, other._coverage);
-        if (Failure is null || other.Failure?.Seed < Failure.Seed)
+        if (Failure is null || (other.Failure is not null && other.Failure.Seed < Failure.Seed))
         {
             Failure = other.Failure;
         }

@@ -32,13 +32,12 @@ internal static class ServiceReport
         $"shrunk from {shrunk.Before} faults and requests to {shrunk.Decisions.Count} in {shrunk.Runs} runs",
         "traits of the world that it needs: "
             + string.Join(", ", ScenarioParser.NamesOf(SwarmTraits.All & ~shrunk.Scenario.Calm).DefaultIfEmpty("none")),
-        .. Section(
-            "faults",
-            [
-                .. shrunk.Decisions.Where(static entry => entry.Decision.Kind != DecisionKind.Request)
-                    .Select(static entry => $"at {entry.At.Rounded()} {FaultCounts.NameOf(entry.Decision.Fault)}: {entry.Words}"),
-            ]),
+        .. Section("faults", [.. DescribeFaults(shrunk)]),
     ];
+
+    private static IEnumerable<string> DescribeFaults(ShrunkRun shrunk) => shrunk.Decisions
+        .Where(static entry => entry.Decision.Kind != DecisionKind.Request)
+        .Select(static entry => $"at {entry.At.Rounded()} {FaultCounts.NameOf(entry.Decision.Fault)}: {entry.Words}");
 
     private static IEnumerable<string> Describe(IReadOnlyList<SimCommand> commands)
     {
@@ -54,11 +53,14 @@ internal static class ServiceReport
         }
     }
 
-    private static string[] Section(string title, string[] lines) => lines.Length == 0
-        ? [$"{title}: none"]
-        :
-        [
-            lines.Length > LinesMax ? $"{title}, the last {LinesMax} of {lines.Length}:" : $"{title}:",
-            .. lines.TakeLast(LinesMax).Select(static line => $"  {line}"),
-        ];
+    private static string[] Section(string title, string[] lines)
+    {
+        if (lines.Length == 0)
+        {
+            return [$"{title}: none"];
+        }
+
+        string heading = lines.Length > LinesMax ? $"{title}, the last {LinesMax} of {lines.Length}:" : $"{title}:";
+        return [heading, .. lines.TakeLast(LinesMax).Select(static line => $"  {line}")];
+    }
 }

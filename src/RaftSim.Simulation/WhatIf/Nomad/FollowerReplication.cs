@@ -63,7 +63,8 @@ internal sealed class FollowerReplication
     public void Send()
     {
         _idleAt = Now + _process.Scheduler.RandomTimeout(_timeouts.Commit);
-        _isSendPending = _inFlight >= (_failures > 0 ? 1 : InFlightMax);
+        int inFlightLimit = _failures > 0 ? 1 : InFlightMax;
+        _isSendPending = _inFlight >= inFlightLimit;
         if (_isSendPending || IsStopped)
         {
             return;
@@ -71,11 +72,13 @@ internal sealed class FollowerReplication
 
         _inFlight++;
         LogTip tip = _disk.Tip;
-        _network.Call(_process, Follower, agent =>
+        _network.Call(_process, Follower, ServeAppend, OnAppendFailure);
+
+        Action ServeAppend(NomadAgent agent)
         {
             Term followerTerm = agent.Elections.Append(_process.Number, _term, tip);
             return () => OnAppendResponse(followerTerm, tip.Index);
-        }, OnAppendFailure);
+        }
     }
 
     private static Duration Backoff(int failures) => _firstBackoff * (1 << Math.Clamp(failures - 2, 0, DoublingsMax));

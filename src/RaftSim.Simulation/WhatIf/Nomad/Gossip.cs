@@ -86,7 +86,13 @@ internal sealed class Gossip
         {
             if (remaining is [int next, .. var rest])
             {
-                PushPull(next, hasResponded => TryPreviousPeers(hasResponded ? [] : rest));
+                PushPull(next, hasResponded =>
+                {
+                    if (!hasResponded)
+                    {
+                        TryPreviousPeers(rest);
+                    }
+                });
             }
         }
     }
@@ -116,8 +122,7 @@ internal sealed class Gossip
     {
         new Prober(_process, Members, _network).Begin(Scheduler.Now + initialDelay(Prober.Interval), isWarmStart);
         Every(_gossipInterval, SendBroadcasts);
-        Every(_pushPullInterval,
-            () => Array.ForEach(Scheduler.Pick(Members.Others(GossipStatus.Alive), 1), one => PushPull(one)));
+        Every(_pushPullInterval, PushPullWithRandomMember);
         _process.After(isWarmStart ? initialDelay(_reconnectInterval) : _reconnectInterval, Reconnect);
 
         void Every(Duration interval, Action action) => _process.Tick(Scheduler.Now + initialDelay(interval), interval, () =>
@@ -177,16 +182,29 @@ internal sealed class Gossip
         void Reschedule() => _process.After(_reconnectInterval, Reconnect);
     }
 
-    private void PushPull(int other, Action<bool>? ended = null) => _network.Dial(_process, other, agent =>
+    private void PushPullWithRandomMember()
     {
-        GossipUpdate[] remoteState = agent.Gossip.Members.PushPullState;
-        agent.Gossip.Merge(Members.PushPullState);
-        return () =>
+        if (Scheduler.Pick(Members.Others(GossipStatus.Alive), 1) is [int other])
         {
-            Merge(remoteState);
-            ended?.Invoke(true);
-        };
-    }, () => ended?.Invoke(false));
+            PushPull(other);
+        }
+    }
+
+    private void PushPull(int other, Action<bool>? ended = null)
+    {
+        _network.Dial(_process, other, Serve, failed: () => ended?.Invoke(false));
+
+        Action Serve(NomadAgent agent)
+        {
+            GossipUpdate[] remoteState = agent.Gossip.Members.PushPullState;
+            agent.Gossip.Merge(Members.PushPullState);
+            return () =>
+            {
+                Merge(remoteState);
+                ended?.Invoke(true);
+            };
+        }
+    }
 
     // A failure reported by another server only makes the member suspect. That includes autopilot's forced leave of a failed
     // server.
@@ -196,7 +214,7 @@ internal sealed class Gossip
         {
             bool isForcedLeave = update is { Status: GossipStatus.Left, IsLeaving: false };
             bool isSuspected = update.Status is GossipStatus.Suspect or GossipStatus.Failed
-                || (isForcedLeave && Members.Of(update.Subject)?.Status < GossipStatus.Failed);
+                || (isForcedLeave && Members.Of(update.Subject) is { Status: GossipStatus.Alive or GossipStatus.Suspect });
             Members.Handle(isSuspected ? update with { Status = GossipStatus.Suspect, From = _process.Number } : update);
         }
     }

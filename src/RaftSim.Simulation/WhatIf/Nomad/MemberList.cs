@@ -102,8 +102,8 @@ internal sealed class MemberList
         {
             Apply(existing, update);
         }
-        else if (update.Status == GossipStatus.Suspect && update.Incarnation >= existing?.Latest.Incarnation
-            && existing.Suspicion?.Confirm(update.From) == true)
+        else if (update.Status == GossipStatus.Suspect && existing is { Suspicion: { } suspicion }
+            && update.Incarnation >= existing.Latest.Incarnation && suspicion.Confirm(update.From))
         {
             _broadcast(update);
             StartSuspicionTimer(existing);

@@ -78,25 +78,29 @@ internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leade
         bool isDone = false;
         foreach (GossipUpdate server in queried)
         {
-            context.Network.Call(process, server.Subject, agent =>
-            {
-                // The first request after a server's restart fails on the old connection.
-                if (process.Connections.Remove(server.Subject, out AgentProcess? old) && old != agent.Process)
-                {
-                    return static () => { };
-                }
-
-                process.Connections.Add(server.Subject, agent.Process);
-                ServerStats stats = agent.Elections.Stats;
-                return () =>
-                {
-                    fetched.Add(new(server.Tags.Id, stats));
-                    Finish(fetched.Count == queried.Length);
-                };
-            }, () => process.Connections.Remove(server.Subject));
+            context.Network.Call(
+                process, server.Subject, agent => ServeStats(server, agent),
+                failed: () => process.Connections.Remove(server.Subject));
         }
 
         process.After(_statsTimeout, () => Finish(true));
+
+        Action ServeStats(GossipUpdate server, NomadAgent agent)
+        {
+            // The first request after a server's restart fails on the old connection.
+            if (process.Connections.Remove(server.Subject, out AgentProcess? old) && old != agent.Process)
+            {
+                return static () => { };
+            }
+
+            process.Connections.Add(server.Subject, agent.Process);
+            ServerStats stats = agent.Elections.Stats;
+            return () =>
+            {
+                fetched.Add(new(server.Tags.Id, stats));
+                Finish(fetched.Count == queried.Length);
+            };
+        }
 
         void Finish(bool isComplete)
         {

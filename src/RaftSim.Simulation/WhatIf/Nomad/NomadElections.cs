@@ -100,7 +100,7 @@ internal sealed class NomadElections(
             return;
         }
 
-        bool hasContact = Now - _lastContact < timeouts.Election;
+        bool hasContact = _lastContact is { } at && Now - at < timeouts.Election;
         if (!hasContact)
         {
             _leader = null;
@@ -129,28 +129,30 @@ internal sealed class NomadElections(
             disk.Vote = (term, process.Number);
         }
 
-        process.After(process.Scheduler.RandomTimeout(timeouts.Election), () => InRound(() => Campaign(isTransfer: false)));
+        process.After(process.Scheduler.RandomTimeout(timeouts.Election), IfSameRound(() => Campaign(isTransfer: false)));
         foreach (ConfiguredServer voter in request.Tip.RaftConfig.Servers)
         {
             if (voter.Suffrage == Suffrage.Voter && voter.Id != disk.Id)
             {
-                network.Call(process, NomadAddresses.NumberAt(voter.Address), agent =>
-                {
-                    (Term peerTerm, bool isGranted) = agent.Elections.HandleVoteRequest(request, term);
-                    return () => InRound(() => CountVote(peerTerm, isGranted));
-                });
+                network.Call(process, NomadAddresses.NumberAt(voter.Address), ServeVote);
             }
         }
 
         CountVote(term, request.Tip.RaftConfig.IsVoter(disk.Id));
 
-        void InRound(Action action)
+        Action ServeVote(NomadAgent agent)
+        {
+            (Term peerTerm, bool isGranted) = agent.Elections.HandleVoteRequest(request, term);
+            return IfSameRound(() => CountVote(peerTerm, isGranted));
+        }
+
+        Action IfSameRound(Action action) => () =>
         {
             if (round == _round)
             {
                 action();
             }
-        }
+        };
 
         void CountVote(Term peerTerm, bool isGranted)
         {

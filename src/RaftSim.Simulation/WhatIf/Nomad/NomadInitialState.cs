@@ -42,7 +42,11 @@ internal sealed class NomadInitialState
         Tip = new(new Term(1), new LogIndex(1), config, new LogIndex(1), cluster.Config);
         IEnumerable<int> candidates =
             Enumerable.Range(0, initial.Length).Where(server => IsVoter(server) && !described[server].IsDown);
-        Leader = cluster.Leader ?? scheduler.Pick(candidates, 1).Cast<int?>().FirstOrDefault();
+        Leader = cluster.Leader;
+        if (Leader is null && scheduler.Pick(candidates, 1) is [int picked])
+        {
+            Leader = picked;
+        }
 
         // If the scenario lists the non-voters explicitly, the promotion policy is not applied.
         bool usesPolicy = Array.TrueForAll(described, static one => one.NonVoterHealthyFor is null);

@@ -84,8 +84,11 @@ internal sealed class Prober(AgentProcess process, MemberList members, NomadNetw
         Ping(self, target.Status == GossipStatus.Suspect ? suspicion : null, () => Finish(-1));
         process.After(_directTimeout, () =>
         {
-            relays =
-                isDone ? [] : process.Scheduler.Pick(members.Others(GossipStatus.Alive).Except([target.Subject]), IndirectProbes);
+            if (!isDone)
+            {
+                relays = process.Scheduler.Pick(members.Others(GossipStatus.Alive).Except([target.Subject]), IndirectProbes);
+            }
+
             missedNacks = relays.Length;
             Array.ForEach(relays, PingThrough);
             Ping(self, null, () => Finish(-1));

@@ -154,8 +154,10 @@ internal sealed partial class ScenarioParser
                 return new("the seed decides which server that is: name a server, such as s0", name);
             }
 
+            // Only reserved words need a backend to be resolved.
+            int number = find(null!);
             ScenarioCluster cluster = Scenario.Cluster;
-            cluster = words[0] is "leads" ? cluster with { Leader = find(null!) } : cluster.With(find(null!), Change);
+            cluster = words[0] is "leads" ? cluster with { Leader = number } : cluster.With(number, Change);
             Scenario = Scenario with { Cluster = cluster };
         }
 

@@ -171,8 +171,9 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
             return UsageError("servers");
         }
 
-        string? taken = names.Where((name, index) => ServerResolver.IsReserved(name)
-            || names.Take(index).Contains(name, StringComparer.OrdinalIgnoreCase)).FirstOrDefault();
+        bool IsTaken(string name, int index) =>
+            ServerResolver.IsReserved(name) || names.Take(index).Contains(name, StringComparer.OrdinalIgnoreCase);
+        string? taken = names.Where(IsTaken).FirstOrDefault();
         ScenarioCluster named = Scenario.Cluster with { Servers = [.. names.Select(name => new ScenarioServer { Name = name })] };
         if (template is null)
         {

@@ -66,7 +66,8 @@ internal sealed partial class ScenarioVerb
         backend.ReportAction("the operator removes {who}", [.. dead]);
         backend.Script.AddPoll(() =>
         {
-            bool isPreviousGone = target is not int last || backend.RaftConfig?.Contains(backend.IdOf(last)) == false;
+            bool isPreviousGone = target is null
+                || (backend.RaftConfig is { } config && !config.Contains(backend.IdOf(target.Value)));
             if (backend.Leader is int leader && backend.IsConfigCommitted && isPreviousGone)
             {
                 target = dead.Dequeue();

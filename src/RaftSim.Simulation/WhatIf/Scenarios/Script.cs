@@ -237,10 +237,16 @@ internal sealed class Script(SimBackend backend)
         {
             hasBegun |= backend.Leader is not null;
             bool holds = hasBegun && forbidden.UnmetReason(backend) is null;
-            since = holds ? (since ?? backend.Now) : null;
-            if (since is { } begin && backend.Now - begin >= forbidden.MaxDuration)
+            if (!holds)
             {
-                throw ScenarioVerb.Failure($"{forbidden.Line}: but it was true at {(begin - StartedAt).Rounded()}"
+                since = null;
+                return true;
+            }
+
+            since ??= backend.Now;
+            if (backend.Now - since.Value >= forbidden.MaxDuration)
+            {
+                throw ScenarioVerb.Failure($"{forbidden.Line}: but it was true at {(since.Value - StartedAt).Rounded()}"
                     + (forbidden.MaxDuration > Duration.Zero ? $", for at least {forbidden.MaxDuration}" : ""));
             }
 

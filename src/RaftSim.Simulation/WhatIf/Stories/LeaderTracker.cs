@@ -60,7 +60,8 @@ internal sealed class LeaderTracker(SimBackend backend, ReportEventLog log, Memb
 
     private void ReportNewLeader(int server)
     {
-        Duration at = _loss?.At ?? (_leader is null ? Duration.Zero : backend.SinceStart);
+        // Without a recorded loss, this is the first leader of the run.
+        Duration at = _loss?.At ?? Duration.Zero;
         Duration gap = backend.SinceStart - at;
         string template = $"{Who} becomes the leader{(server == _leader ? " again" : "")}";
         string after = gap > Duration.Zero ? $", after {RunStory.Round(gap)} without " : "";

@@ -38,7 +38,7 @@ internal sealed class OutageTracker(SimBackend backend, ReportEventLog log, Memb
     public Duration? ResumedAfterEnd { get; private set; }
 
     // A write that is in flight at one poll is seen to complete only at the next.
-    private bool IsOutage => _hadNoLeader || backend.SinceStart - _since > Script.PollInterval * 2;
+    private bool IsOutage => _hadNoLeader || (_since is { } since && backend.SinceStart - since > Script.PollInterval * 2);
 
     /// <summary>Records a client's write attempt.</summary>
     public void OnWriteSent()

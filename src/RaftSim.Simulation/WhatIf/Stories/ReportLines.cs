@@ -95,8 +95,8 @@ internal static class ReportLines
             sentences[same].Servers.Add(one.Server);
         }
 
-        return string.Join(' ', sentences.Select(sentence =>
-            ReportText.Sentence(sentence.Template, [.. sentence.Servers.Where(static server => server >= 0).Select(nameOf)])));
+        string[] NamesOf(SortedSet<int> servers) => [.. servers.Where(static server => server >= 0).Select(nameOf)];
+        return string.Join(' ', sentences.Select(sentence => ReportText.Sentence(sentence.Template, NamesOf(sentence.Servers))));
     }
 
     // A flapping link would otherwise fill pages.

@@ -81,7 +81,9 @@ internal sealed class ReportRecorder
         }
 
         BeginSuppress();
-        foreach (int server in servers.IsEmpty ? [-1] : servers)
+        const int NoServer = -1;
+        ReadOnlySpan<int> subjects = servers.IsEmpty ? [NoServer] : servers;
+        foreach (int server in subjects)
         {
             _restarting[server] = _backend.SinceStart + _restartMax;
             _log.Add(ReportEventKind.Action, template, server);
@@ -244,9 +246,17 @@ internal sealed class ReportRecorder
 
     private static Duration TimeOf(HealthSample[] samples, Duration end, Func<HealthSample, bool> counts)
     {
-        return new(samples.Index().Where(one => counts(one.Item)).Sum(one => (EndOf(one.Index) - one.Item.At).Nanos));
+        Duration total = Duration.Zero;
+        for (int i = 0; i < samples.Length; i++)
+        {
+            if (counts(samples[i]))
+            {
+                Duration until = i + 1 < samples.Length ? samples[i + 1].At : end;
+                total += until - samples[i].At;
+            }
+        }
 
-        Duration EndOf(int index) => index + 1 < samples.Length ? samples[index + 1].At : end;
+        return total;
     }
 
     private static Duration? HealthyFrom(HealthSample[] samples)

@@ -113,9 +113,12 @@ internal sealed class ReportSummary(IReadOnlyList<RunStory> runs)
     }
 
     // Names servers only if they are the same in all of these runs.
-    private static string CommonWording(RunStory[] subset, params Func<RunStory, string>[] wordings) => wordings
-        .Select(wording => subset.Select(wording).Distinct(StringComparer.Ordinal).ToArray())
-        .First(static texts => texts.Length == 1)[0];
+    private static string CommonWording(RunStory[] subset, params Func<RunStory, string>[] wordings)
+    {
+        bool IsCommon(Func<RunStory, string> wording) => subset.Select(wording).Distinct(StringComparer.Ordinal).Count() == 1;
+        Func<RunStory, string> common = wordings.First(IsCommon);
+        return common(subset[0]);
+    }
 
     private static string DescribeFaults(
         RunStory[] subset, Func<RunStory, IReadOnlyList<(string Name, ServerFault Fault)>> faults) =>

@@ -30,8 +30,10 @@ internal static class RunComparison
         (ReportEvent Event, string Label)[] first = VisibleEvents(one);
         (ReportEvent Event, string Label)[] second = VisibleEvents(other);
         return first.Length == second.Length && AreClose(one.Standstill, other.Standstill, _outageTolerance)
-            && first.Zip(second).All(static pair => string.Equals(pair.First.Label, pair.Second.Label, StringComparison.Ordinal)
-                && AreClose(pair.First.Event.At, pair.Second.Event.At, _timeTolerance));
+            && first.Zip(second).All(static pair => Match(pair.First, pair.Second));
+
+        static bool Match((ReportEvent Event, string Label) a, (ReportEvent Event, string Label) b) =>
+            string.Equals(a.Label, b.Label, StringComparison.Ordinal) && AreClose(a.Event.At, b.Event.At, _timeTolerance);
 
         static (ReportEvent, string)[] VisibleEvents(RunStory run) =>
             [.. Labelled(run).Where(static one => one.Event.Template.Length > 0)];

@@ -22,9 +22,9 @@ internal sealed class UserCommands(SimWorld world)
     public bool AreUserSupplied => HasCustomCommands || world.Options.SampleQueries is not null;
 
     // WithWorkload may set only the request rate, and leave the payloads to the options.
-    private Workload? CustomWorkload => RunWorkload ?? (world.Options.Workload is { Command: not null } custom ? custom : null);
+    private Workload? CustomWorkload => IfCustom(world.Runner.Workload) ?? IfCustom(world.Options.Workload);
 
-    private Workload? RunWorkload => world.Runner.Workload.Command is null ? null : world.Runner.Workload;
+    private static Workload? IfCustom(Workload? workload) => workload is { Command: not null } ? workload : null;
 
     /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>, if there are any.</summary>
     public ISimCaller? CreateClient() => CustomWorkload?.Caller?.Invoke();
@@ -116,16 +116,14 @@ internal sealed class UserCommands(SimWorld world)
         _ => Tracer.Summarize(request),
     };
 
-    private ServerRequest WithCustomPayload(ServerRequest request, bool mayBeMalformed) => CustomWorkload is null
-        ? request
-        : request switch
-        {
-            ProposeRequest propose =>
-                propose with { Payload = MakeCommand(TraceHash.Of(propose.Payload.Span, 0), mayBeMalformed) },
-            QueryRequest query when MakeQuery(TraceHash.Of(query.Query.Span, 0)) is { } custom => query with { Query = custom },
-            QueryRequest query => new GetRaftConfigurationRequest(query.Stale),
-            _ => request,
-        };
+    private ServerRequest WithCustomPayload(ServerRequest request, bool mayBeMalformed) => request switch
+    {
+        _ when CustomWorkload is null => request,
+        ProposeRequest propose => propose with { Payload = MakeCommand(TraceHash.Of(propose.Payload.Span, 0), mayBeMalformed) },
+        QueryRequest query when MakeQuery(TraceHash.Of(query.Query.Span, 0)) is { } custom => query with { Query = custom },
+        QueryRequest query => new GetRaftConfigurationRequest(query.Stale),
+        _ => request,
+    };
 
     // The same random numbers must give the same bytes, because sessions retry commands, and runs must be reproducible.
     private byte[] Make(Func<Prng, byte[]> make, string kind, ulong number)

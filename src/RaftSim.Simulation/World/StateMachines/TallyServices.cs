@@ -40,9 +40,15 @@ internal sealed class TallyServices(TallyFeatures features)
     /// <summary>The length of <see cref="Save"/>.</summary>
     public int SavedBytes => Has(TallyFeatures.Wakes) ? sizeof(long) : 0;
 
+    private long AlarmTicks => Alarm?.Ticks ?? -1;
+
     /// <summary>Returns the services of a built-in state machine; <see langword="null"/> for any other.</summary>
-    public static TallyServices? Of(IStateMachine? machine) =>
-        (machine as TallyMachine ?? (machine as DiskTallyMachine)?.Tally)?.Services;
+    public static TallyServices? Of(IStateMachine? machine) => machine switch
+    {
+        TallyMachine inMemory => inMemory.Services,
+        DiskTallyMachine onDisk => onDisk.Tally.Services,
+        _ => null,
+    };
 
     public bool Has(TallyFeatures feature) => (features & feature) != TallyFeatures.None;
 
@@ -66,7 +72,7 @@ internal sealed class TallyServices(TallyFeatures features)
             throw new InvalidOperationException("the command is fatal");
         }
 
-        if (Alarm <= entry.ClusterTime)
+        if (Alarm is { } alarm && alarm <= entry.ClusterTime)
         {
             throw WakeViolation("is given a command without being woken", entry);
         }
@@ -102,10 +108,10 @@ internal sealed class TallyServices(TallyFeatures features)
     }
 
     public ulong? Checksum(ulong hash) =>
-        Has(TallyFeatures.Checksum) ? Prng.Hash(hash, unchecked((ulong)(Alarm?.Ticks ?? -1))) ^ InjectedDivergence : null;
+        Has(TallyFeatures.Checksum) ? Prng.Hash(hash, unchecked((ulong)AlarmTicks)) ^ InjectedDivergence : null;
 
     /// <summary>Returns the bytes that precede the tally in a snapshot.</summary>
-    public byte[] Save() => Has(TallyFeatures.Wakes) ? BitConverter.GetBytes(Alarm?.Ticks ?? -1) : [];
+    public byte[] Save() => Has(TallyFeatures.Wakes) ? BitConverter.GetBytes(AlarmTicks) : [];
 
     public void Load(ReadOnlySpan<byte> saved)
     {

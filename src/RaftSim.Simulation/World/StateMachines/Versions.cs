@@ -53,7 +53,7 @@ internal sealed class Versions(SimWorld world)
     public IStateMachine StartMachine(SimServer server)
     {
         server.Code.Start();
-        IStateMachine machine = server.Code.RunsNew ? NewestMachine() : _first ?? world.Options.StateMachine();
+        IStateMachine machine = server.Code.RunsNew ? NewestMachine() : (_first ?? world.Options.StateMachine());
         _first = null;
         return machine;
     }

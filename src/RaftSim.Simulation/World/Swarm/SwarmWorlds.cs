@@ -64,11 +64,10 @@ internal static class SwarmWorlds
         bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.IsApplicable(options, adjusted, plan);
         SimOptions withServices = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
         int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
+        Workload adjustedWorkload = adjusted.Workload?.WithDefaultsFrom(workload) ?? workload;
         SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : withServices)
         {
-            Origin = new(
-                plan, adjusted.Workload?.WithDefaultsFrom(workload) ?? workload, disabled, zones,
-                    !ReferenceEquals(adjusted, options)),
+            Origin = new(plan, adjustedWorkload, disabled, zones, IsAdjusted: !ReferenceEquals(adjusted, options)),
         };
         return world.WithFaults(plan).WithWorkload(world.Origin.Workload);
 

@@ -24,7 +24,11 @@ internal sealed class Tracer(SimWorld world)
             world.Network.Recorder = value?.Messages;
 
             // Only recorded decisions show which fault has which effect.
-            world.Decisions ??= value is null ? null : new DecisionLog();
+            if (value is not null)
+            {
+                world.Decisions ??= new DecisionLog();
+            }
+
             UpdateNetworkHook();
         }
     }
