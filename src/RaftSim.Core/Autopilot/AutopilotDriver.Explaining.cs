@@ -80,7 +80,8 @@ public sealed partial class AutopilotDriver
         AutopilotState? state = RefreshState(inputs);
         ReconcilePlan plan = OnlyReportedDead(AutopilotEngine.PruneDeadServers(inputs, state, _promoter));
         IReadOnlyList<DelayedRemoval> delays = PruneDelayRule.InEffect(inputs);
-        plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => delays.All(delay => delay.Server != refusal.Server))] };
+        SortedSet<ServerId> delayed = [.. delays.Select(static delay => delay.Server)];
+        plan = plan with { Refusals = [.. plan.Refusals.Where(refusal => !delayed.Contains(refusal.Server))] };
         AutopilotInputs afterRound = DryRun(plan, inputs, state, result, NextRound);
         ExplainDelayedRemovals(delays, afterRound, result);
         if (state is null || !inputs.ReconciliationEnabled || inputs.Config is not { } config)
@@ -107,7 +108,9 @@ public sealed partial class AutopilotDriver
     {
         SortedSet<ServerId> voters = AutopilotEngine.VotersOf(inputs.RaftServers);
         string dueIn = "the round after next";
-        foreach (DelayedRemoval next in delays.OrderBy(delay => (!voters.Contains(delay.Server), delay.Remaining)))
+        IEnumerable<DelayedRemoval> votersFirst =
+            delays.OrderByDescending(delay => voters.Contains(delay.Server)).ThenBy(static delay => delay.Remaining);
+        foreach (DelayedRemoval next in votersFirst)
         {
             // The removal of one voter may end the delay of the next.
             if (inputs.FindDelayedRemoval(next.Server) is not null)

@@ -26,9 +26,11 @@ public static partial class AutopilotEngine
         {
             Servers =
             [
-                .. sorted.Zip(inputs.KnownServers, (observed, known) =>
-                    new AutopilotServerState { Server = known,
-                        Health = new(true, inputs.Now + (Duration.Zero - observed.HealthyFor)) }),
+                .. sorted.Zip(inputs.KnownServers, (observed, known) => new AutopilotServerState
+                {
+                    Server = known,
+                    Health = new(Healthy: true, StableSince: inputs.Now + (Duration.Zero - observed.HealthyFor)),
+                }),
             ],
         };
         RoundPreview round = new(inputs, previous);
@@ -79,9 +81,12 @@ public static partial class AutopilotEngine
     private static string? Validate(IReadOnlyList<ObservedServer> servers)
     {
         SortedSet<string> names = new(StringComparer.Ordinal);
-        if (servers.FirstOrDefault(server => string.IsNullOrEmpty(server.Name) || !names.Add(server.Name)) is { } misnamed)
+        foreach (ObservedServer observed in servers)
         {
-            return $"Name \"{misnamed.Name}\": must not be empty or repeated";
+            if (string.IsNullOrEmpty(observed.Name) || !names.Add(observed.Name))
+            {
+                return $"Name \"{observed.Name}\": must not be empty or repeated";
+            }
         }
 
         return servers.Where(static server => server.IsLeader).ToArray() switch

@@ -150,7 +150,7 @@ public static partial class AutopilotEngine
             before.TryFind(raft.Id, out AutopilotServerState? old);
             AutopilotServer server = known.TryFind(raft.Id, out AutopilotServer? member)
                 ? member
-                : (old?.Server ?? new AutopilotServer { Id = raft.Id }) with { NodeStatus = NodeStatus.Left };
+                : LastKnown(raft.Id, old) with { NodeStatus = NodeStatus.Left };
 
             // A server that did not respond keeps its previous stats, so an unreachable server soon appears to lag.
             ServerStats stats = fetched.TryFind(raft.Id, out KeyValuePair<ServerId, ServerStats> pair)
@@ -174,6 +174,9 @@ public static partial class AutopilotEngine
 
         return servers;
     }
+
+    private static AutopilotServer LastKnown(ServerId id, AutopilotServerState? old) =>
+        old?.Server ?? new AutopilotServer { Id = id };
 
     /// <summary>Returns the server with the given type; the same instance if it has that type already.</summary>
     internal static AutopilotServerState WithType(AutopilotServerState server, NodeType type) =>

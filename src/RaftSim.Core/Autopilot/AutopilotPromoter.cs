@@ -165,9 +165,10 @@ public sealed class AutopilotPromoter : IPromoter
         foreach (SuffrageChange change in candidates)
         {
             PolicyServer server = change.Server;
+            int toleranceBefore = AutopilotEngine.FailureTolerance(voters, healthy);
             int toleranceAfter = AutopilotEngine.FailureTolerance(voters - 1, healthy - 1);
             if (server.IsHealthy && upgrade.Plan.NextCandidate is { } next
-                && toleranceAfter < Math.Min(AutopilotEngine.FailureTolerance(voters, healthy), upgrade.Plan.Tolerance))
+                && toleranceAfter < Math.Min(toleranceBefore, upgrade.Plan.Tolerance))
             {
                 refusals.Add(new(server.Id, EventAction.Demote, ReasonCode.AnotherFirst,
                     $"did not demote {server.Name}: {next.Name} must become stable and be promoted first"));
@@ -210,12 +211,15 @@ public sealed class AutopilotPromoter : IPromoter
         from server in state.Servers
         let known = server.Server
         where config is { EnableCustomUpgrades: true, DisableUpgradeMigration: false }
-            && known.Version.Length > 0 && ServerTraits.CustomVersionOf(known) is null
-        let tag = known.Meta.TryGetValue(ServerTraits.VersionTag, out string? text)
-            ? $"its {ServerTraits.VersionTag} \"{text}\" is not X, X.Y or X.Y.Z" : $"it has no {ServerTraits.VersionTag}"
+        where known.Version.Length > 0 && ServerTraits.CustomVersionOf(known) is null
         select new AutopilotRefusal(
             known.Id, EventAction.ReadUpgradeVersion, ReasonCode.BadTag,
-            $"using the build version {known.Version} of {AutopilotEngine.NameOf(known)}: {tag}");
+            $"using the build version {known.Version} of {AutopilotEngine.NameOf(known)}: {DescribeBadTag(known)}");
+
+    private static string DescribeBadTag(AutopilotServer server) =>
+        server.Meta.TryGetValue(ServerTraits.VersionTag, out string? text)
+            ? $"its {ServerTraits.VersionTag} \"{text}\" is not X, X.Y or X.Y.Z"
+            : $"it has no {ServerTraits.VersionTag}";
 
     private static AutopilotReason ReasonOf(in SuffrageChange change) =>
         new(change.Server.Id, change.Reason.Text) { Code = change.Reason.Code };

@@ -65,7 +65,7 @@ internal sealed class UpgradePlan
                 $"did not demote {server.Name}: servers that run {_view.Target} have replaced {_newer.Count(IsReady)} of "
                     + $"{UpgradeVoters.NeededToDemote(_view)} voters"))),
         UpgradeStatus.AwaitNewVoters => _newer
-            .Where(server => server.IsPromotable && !Plan.Promotions.Exists(change => change.Server.Id == server.Id))
+            .Where(server => server.IsPromotable && !IsBeingPromoted(server))
             .Select(server => new AutopilotRefusal(server.Id, EventAction.Promote, ReasonCode.UpgradeWaits,
                 $"did not promote {server.Name}: it runs {server.Version}, and {_blockedReason}")),
         UpgradeStatus.Demoting when !NewerHaveQuorum => OldVoters.Select(server => new AutopilotRefusal(
@@ -160,6 +160,8 @@ internal sealed class UpgradePlan
     private static SortedSet<string> HealthyZonesOf(IEnumerable<PolicyServer> servers) =>
         new(servers.Where(static server => server.IsHealthy).Select(static server => server.Zone), StringComparer.Ordinal);
 
+    private bool IsBeingPromoted(PolicyServer server) => Plan.Promotions.Exists(change => change.Server.Id == server.Id);
+
     private static bool IsReady(PolicyServer server) => server.IsVoter ? server.IsHealthy : server.IsPromotable;
 
     private UpgradeStatus StatusOf()
@@ -183,8 +185,8 @@ internal sealed class UpgradePlan
         bool isAtMinQuorum =
             (ulong)Math.Max(0, _view.Servers.Count(static server => server.IsVoter) - 1) < _view.Config.MinQuorum;
         bool hasZones = _view.Config.EnableRedundancyZones;
-        if (_view.Leader is { IsNewest: false, IsReplica: false }
-            && OldVoters.All(server => isAtMinQuorum && (!server.IsHealthy || !hasZones)))
+        bool MustStay(PolicyServer server) => isAtMinQuorum && (!server.IsHealthy || !hasZones);
+        if (_view.Leader is { IsNewest: false, IsReplica: false } && OldVoters.All(MustStay))
         {
             return UpgradeStatus.LeaderTransfer;
         }

@@ -179,8 +179,7 @@ internal sealed class UpgradeVoters(
         get
         {
             // A new leader cannot decide that an upgrade is over before it knows every server's version.
-            if (state is not { Upgrade.Start: var seen }
-                || (seen.Voters == 0 && state.Servers.Any(static server => server.Server.Version.Length == 0)))
+            if (state is not { Upgrade.Start: var seen } || (seen.Voters == 0 && HasUnknownVersion(state)))
             {
                 return recorded;
             }
@@ -212,6 +211,9 @@ internal sealed class UpgradeVoters(
         start.Voters > 1 && string.IsNullOrEmpty(start.Version) && IsVoter(server) && IsReplica(server)
             ? start with { Voters = start.Voters - 1 }
             : start;
+
+    private static bool HasUnknownVersion(AutopilotState current) =>
+        current.Servers.Any(static server => server.Server.Version.Length == 0);
 
     private bool IsVoter(ServerId id) => servers.Any(server => server.Id == id && server.Suffrage == RaftSuffrage.Voter);
 

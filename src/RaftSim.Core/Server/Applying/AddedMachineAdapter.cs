@@ -33,11 +33,14 @@ internal sealed class AddedMachineAdapter
             { CodeVersion: < 1 } => $"must have a {nameof(machine.CodeVersion)} of at least 1",
             _ => null,
         };
-        _initialState = problem is null && SaveInitialState(machine) is { } state
-            ? state
-            : throw new ArgumentException(
-                $"{machine.GetType().Name} has {nameof(machine.IsAddedLater)}, so it {problem ?? "must support snapshots"}",
-                nameof(machine));
+        if (problem is not null || SaveInitialState(machine) is not { } state)
+        {
+            problem ??= "must support snapshots";
+            throw new ArgumentException(
+                $"{machine.GetType().Name} has {nameof(machine.IsAddedLater)}, so it {problem}", nameof(machine));
+        }
+
+        _initialState = state;
     }
 
     /// <summary>Whether the state machine has received a command or a state.</summary>

@@ -9,7 +9,8 @@ internal static class CommandReplies
     public static ServerReply Of(ServerRequest request, in ApplyResult result, ulong offset) => (result.Outcome, request) switch
     {
         (ApplyOutcome.Applied, OpenSessionRequest) => new SessionReply(result.Index),
-        (ApplyOutcome.Applied, KeepSessionRequest) or (not ApplyOutcome.Repeated, CloseSessionRequest) => new DoneReply(),
+        (ApplyOutcome.Applied, KeepSessionRequest) => new DoneReply(),
+        (not ApplyOutcome.Repeated, CloseSessionRequest) => new DoneReply(),
         (ApplyOutcome.Applied, _) => new CommandReply(result.Index + offset, result.Result),
         (ApplyOutcome.Repeated, _) => new CommandReply(result.RepeatOf, result.Result),
         (ApplyOutcome.RestoreRefused, _) => new ErrorReply(

@@ -146,7 +146,7 @@ public sealed class ReplicatedState
         {
             Restoring = new LogRestore(index, term);
         }
-        else if (Restoring?.TryAccept(command.Step, index, term, ref payload) != true)
+        else if (Restoring is null || !Restoring.TryAccept(command.Step, index, term, ref payload))
         {
             return CommandEffect.RestoreRefused;
         }

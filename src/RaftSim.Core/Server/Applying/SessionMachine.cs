@@ -83,10 +83,13 @@ public sealed class SessionMachine(IStateMachine machine)
     internal void ReportTypeProblems(Action<string> report)
     {
         _events.OnTypeProblem = report;
-        (Inner as SimpleStateMachine)?.OnTypeProblem = report;
-        foreach (string problem in (Inner as SimpleStateMachine)?.FindTypeProblems() ?? [])
+        if (Inner is SimpleStateMachine simple)
         {
-            report(problem);
+            simple.OnTypeProblem = report;
+            foreach (string problem in simple.FindTypeProblems())
+            {
+                report(problem);
+            }
         }
     }
 
@@ -108,7 +111,7 @@ public sealed class SessionMachine(IStateMachine machine)
             Index = entry.Index + entry.RestoreIndexOffset, RestoreIndexOffset = 0, IsTick = false, Collector = _events,
         };
         _events.Open();
-        if (Skip.DueAt(entry, WakeAt) <= entry.ClusterTime)
+        if (Skip.DueAt(entry, WakeAt) is { } dueAt && dueAt <= entry.ClusterTime)
         {
             WakingAt = WakeAt;
             Inner.Wake(userEntry with { Payload = default, Session = null });
@@ -193,8 +196,10 @@ public sealed class SessionMachine(IStateMachine machine)
 
     private SessionSink BeginRestore(SessionTable? sessions) => new(
         sessions,
-        Inner is IDiskStateMachine disk ? disk.BeginRestore() : _adapter?.BeginRestore() ?? Inner.BeginRestore(),
+        Inner is IDiskStateMachine disk ? disk.BeginRestore() : BeginRestoreInMemory(),
         InvalidateWakeAt);
+
+    private ISnapshotSink BeginRestoreInMemory() => _adapter?.BeginRestore() ?? Inner.BeginRestore();
 
     // Client sessions stay as they are. They refer to entries of the current log, so a retried command is still not applied
     // twice.

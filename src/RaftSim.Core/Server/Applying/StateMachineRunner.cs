@@ -295,9 +295,12 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     }
 
     // A saved state that is truncated within its sessions violates an invariant during verification. That is not a signal either.
-    private bool RejectsRestore(Exception exception, RestoreStep? step) =>
-        step is { Verb: < RestoreVerb.Commit } && exception is not StateLostException
-        && (IsFailure(exception) || (exception is InvariantException && step.Verb == RestoreVerb.Verify));
+    private bool RejectsRestore(Exception exception, RestoreStep? step)
+    {
+        bool isStateIntact = step is { Verb: < RestoreVerb.Commit } && exception is not StateLostException;
+        bool failedVerification = step is { Verb: RestoreVerb.Verify } && exception is InvariantException;
+        return isStateIntact && (IsFailure(exception) || failedVerification);
+    }
 
     private bool IsFailure(Exception exception) => isSignal is null || !isSignal(exception);
 

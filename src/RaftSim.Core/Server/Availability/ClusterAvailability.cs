@@ -44,6 +44,7 @@ internal sealed class ClusterAvailability(
     /// </summary>
     public bool CanElectEachOther(ServerId one, ServerId other)
     {
+        // A missing measurement is null, which makes the comparison false.
         Duration? syncLatencyMax = (electionTimeout / 5 * 4) - RoundTripBetween(one, other);
         return servers[one].SyncLatency <= syncLatencyMax && servers[other].SyncLatency <= syncLatencyMax;
     }
@@ -77,8 +78,12 @@ internal sealed class ClusterAvailability(
     // A round trip uses both directions, so either end may measure it. A link that neither end measures is assumed to work.
     private Duration? RoundTripBetween(ServerId one, ServerId other)
     {
-        bool isMeasured = one != other && voters.Contains(one) && voters.Contains(other)
-            && !(servers[one].IsOlderRelease && servers[other].IsOlderRelease);
-        return isMeasured ? servers[one].RoundTripTo(other) ?? servers[other].RoundTripTo(one) : Duration.Zero;
+        bool areTwoVoters = one != other && voters.Contains(one) && voters.Contains(other);
+        if (!areTwoVoters || (servers[one].IsOlderRelease && servers[other].IsOlderRelease))
+        {
+            return Duration.Zero;
+        }
+
+        return servers[one].RoundTripTo(other) ?? servers[other].RoundTripTo(one);
     }
 }

@@ -33,14 +33,15 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     /// <summary>Whether it runs a release up to 0.5.0, which measures neither its disk nor its links.</summary>
     public bool IsOlderRelease => response is { Reply.Availability: null };
 
-    public bool HearsFromLeader => response?.Reply.Stats.LastContact >= Duration.Zero
-        && response.Reply.Stats.LastContact <= electionTimeout;
+    public bool HearsFromLeader =>
+        response?.Reply.Stats.LastContact is { } contact && contact >= Duration.Zero && contact <= electionTimeout;
 
     /// <inheritdoc cref="Autopilot.ServerStats.IsDiskStalled"/>
     public bool IsDiskStalled => response is { Reply.Stats.IsDiskStalled: true };
 
     /// <summary>Whether its log could win an election, although it could not apply new commands as the leader.</summary>
-    public bool MayLeadWithoutApplying => response?.Reply.Stats.LastIndex >= commit && !HasApplied && !IsDiskStalled;
+    public bool MayLeadWithoutApplying =>
+        response is not null && response.Reply.Stats.LastIndex >= commit && !HasApplied && !IsDiskStalled;
 
     /// <summary>The latency of its disk; <see langword="null"/> if no sync has completed.</summary>
     public Duration? SyncLatency => IsOlderRelease ? Duration.Zero : LatencyIfRecent(response?.Reply.Availability?.Sync);
@@ -74,5 +75,5 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
 
     // The report was made after its query was sent, so this never accepts an operation that began before the check.
     private Duration? LatencyIfRecent(LatencySample? sample) =>
-        sample?.Age <= response?.SentAt - startedAt ? sample.Latency : null;
+        sample is not null && response is not null && sample.Age <= response.SentAt - startedAt ? sample.Latency : null;
 }

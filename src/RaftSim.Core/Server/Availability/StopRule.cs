@@ -66,8 +66,8 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
 
         // A voter with a hung state machine counts only if the lost ones hang, too. Otherwise none could be restarted.
         bool losesStateMachine = lost.Any(id => servers[id].CanApply || !isFinal);
-        ServerId[] usable =
-            [.. state.Voters.Where(id => Remains(id) && servers[id].CanCommit && (servers[id].CanApply || !losesStateMachine))];
+        bool IsUsable(ServerAvailability server) => server.CanCommit && (server.CanApply || !losesStateMachine);
+        ServerId[] usable = [.. state.Voters.Where(id => Remains(id) && IsUsable(servers[id]))];
         List<ServerId> connected = leaderStays
             ? [.. usable.Where(id => id == state.Leader || servers.CanElectEachOther(state.Leader, id))]
             : servers.FindElectorate(usable);
@@ -156,8 +156,8 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             // Servers become stable at different times, so the promotions that would help may come last.
             foreach (AutopilotAction action in preview.PlanChanges().Actions.OrderBy(IsHelpfulPromotion))
             {
-                if (verdict.AllowsStop && preview.TryApply(action, out _)
-                    && CheckQuorum(preview.State) is { IsSafe: false } after)
+                bool isApplied = verdict.AllowsStop && preview.TryApply(action, out _);
+                if (isApplied && CheckQuorum(preview.State) is { IsSafe: false } after)
                 {
                     string change = $"{AutopilotDriver.VerbForms(action.Kind).Do} {NameOf(action.Server)}";
                     verdict = after with { Reason = $"autopilot is about to {change}; then {after.Reason}" };

@@ -199,7 +199,8 @@ internal sealed class Admission(
 
     // Whether the configured server responded while the other process with its data directory was also running.
     private bool RespondedConcurrently(in ConfiguredServer server, ServerAddress address, in Envelope envelope) =>
-        members.Table.Find(server.Id, server.Disk, address)?.AnsweredAt > members.SenderOf(envelope)?.StableSince;
+        members.Table.Find(server.Id, server.Disk, address)?.AnsweredAt is { } respondedAt
+        && members.SenderOf(envelope) is { } sender && respondedAt > sender.StableSince;
 
     // Reports the rejection locally, and to the server if it requested a response.
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)

@@ -95,7 +95,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
 
     private bool Advance(JobSession session, MonoTime now)
     {
-        bool isConfirmed = session.Entry <= applier.Applied && now < _confirmedUntil;
+        bool isConfirmed = session.Entry is not null && session.Entry <= applier.Applied && now < _confirmedUntil;
         if (!session.Holder.IsActive)
         {
             session.IsEnded = true;
@@ -105,7 +105,7 @@ internal sealed class LeadershipSessions(ThisServer self, IdGenerator identities
             session.IsEnded = true;
             session.Holder.End();
         }
-        else if (session.ExpiresAt < _confirmedUntil)
+        else if (session.ExpiresAt is not null && session.ExpiresAt < _confirmedUntil)
         {
             session.ExpiresAt = _confirmedUntil;
             session.Holder.Extend(_confirmedUntil);

@@ -30,7 +30,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
         {
             _commitRequestedAt = now;
         }
-        else if (now - _sentAt < _interval)
+        else if (_sentAt is { } sentAt && now - sentAt < _interval)
         {
             return;
         }
@@ -55,7 +55,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
         _responses[server.Id] = status;
 
         // A follower that crashes in the restore and replays it, again and again, makes no progress.
-        if (status?.Applied > _progress.GetValueOrDefault(server.Id).Applied)
+        if (status is not null && status.Applied > _progress.GetValueOrDefault(server.Id).Applied)
         {
             _progress[server.Id] = (status.Applied, now);
         }

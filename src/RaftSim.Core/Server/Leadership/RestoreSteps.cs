@@ -79,13 +79,14 @@ internal sealed class RestoreSteps(
         }
 
         bool commits = request.Step.Verb == RestoreVerb.Commit && restores.IsOpen(request.Step.Restore);
-        ulong gap = commits && IsFromOtherCluster(restores.Current!.Manifest) ? IndexGap : 0;
+        SnapshotManifest? manifest = commits ? restores.Current!.Manifest : null;
+        ulong gap = commits && IsFromOtherCluster(manifest) ? IndexGap : 0;
         LogIndex saved = request.Step.SavedIndex + gap;
         RestoreCommand step = new(request.Step with { SavedIndex = saved }, request.Payload)
         {
             Id = pending.Command,
             Time = self.WallTimeAt(now),
-            RequiredVersion = commits ? restores.Current!.Manifest?.UsedVersion ?? 0 : 0,
+            RequiredVersion = manifest?.UsedVersion ?? 0,
         };
         proposer.Propose(pending, step, now);
     }

@@ -16,9 +16,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
     // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
     // the state machine, and no server without one is admitted once a version was used.
-    private int AssumedLevelOf(in ConfiguredServer server) => Math.Max(
-        self.HasAppliedEarlierTerms && members.Find(server) is null ? state.CommonVersion.CommandLevel : 0,
-        state.UsedVersion > 0 ? ClusterCommand.ClockLevel : 0);
+    private int AssumedLevelOf(in ConfiguredServer server)
+    {
+        int recorded = self.HasAppliedEarlierTerms && members.Find(server) is null ? state.CommonVersion.CommandLevel : 0;
+        int impliedByVersion = state.UsedVersion > 0 ? ClusterCommand.ClockLevel : 0;
+        return Math.Max(recorded, impliedByVersion);
+    }
 
     /// <summary>
     /// Returns why this server and another one can never be in the same cluster; null if they can. Both servers come to the
@@ -139,10 +142,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// Whether a request must wait until the leader's release is known. An older leader would ignore a command's required version
     /// or a restore's size, and append the command.
     /// </summary>
-    public bool IsWaitingForLeader(ServerRequest request) =>
-        (request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
-            || AddedMachineAdapter.IsNeededBy(self.Machine, request))
-        && members.FindLeader(self.Raft.Leader)?.Announcement is null;
+    public bool IsWaitingForLeader(ServerRequest request)
+    {
+        bool needsNewerLeader = request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
+            || AddedMachineAdapter.IsNeededBy(self.Machine, request);
+        return needsNewerLeader && members.FindLeader(self.Raft.Leader)?.Announcement is null;
+    }
 
     private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
     {

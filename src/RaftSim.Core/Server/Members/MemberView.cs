@@ -60,22 +60,22 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     /// <summary>Omits each server that has left, if a later one has its address or its name.</summary>
     public static AgentMember[] WithoutReplaced(Observation[] all) =>
-    [
-        .. all.Where(one => one.Member.Status != NodeStatus.Left || !Array.Exists(all, other => Replaces(other, one)))
-            .Select(static one => one.Member),
-    ];
+        [.. all.Where(one => one.Member.Status != NodeStatus.Left || !IsReplaced(one, all)).Select(static one => one.Member)];
+
+    private static bool IsReplaced(Observation left, Observation[] all) => Array.Exists(all, other => Replaces(other, left));
 
     // The newer description wins, unless it is not based on an announcement. A follower may never hear from a server again, and
     // its last message may have been delayed. So the leader's description of a live server eventually wins.
     private Observation Merge(Observation? reported, Member heard, MonoTime now)
     {
-        bool isNewer = heard.AnnouncedAt >= reported?.At && (reported is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
+        bool isAnnouncedLater = reported is not null && heard.AnnouncedAt >= reported.At;
+        bool isNewer = isAnnouncedLater && (reported is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
         bool isBetter = isNewer || reported is { Member.Version.Length: 0 };
         bool preferLocal = reported is null || (heard.Announcement is not null && isBetter);
         return new(
             preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member,
             reported is { IsAlive: true } || IsRecent(heard.HeardAt, now),
-            reported?.At > heard.HeardAt ? reported.At : heard.HeardAt);
+            reported is null ? heard.HeardAt : MonoTime.Max(reported.At, heard.HeardAt));
     }
 
     private static bool Replaces(Observation later, Observation left)
@@ -94,7 +94,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     }
 
     private AgentMember Describe(ServerId id, ServerAddress address, Announcement? announcement) =>
-        new(id, announcement?.MemberName ?? (names.At(address) is { Length: > 0 } name ? name : Unknown), address, default)
+        new(id, announcement?.MemberName ?? NameAt(address), address, default)
         {
             Region = announcement?.Region ?? options.Region,
             Version = announcement?.Version ?? "",
@@ -109,6 +109,8 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         RaftProtocol = AutopilotView.RaftProtocol,
         Meta = options.Meta,
     };
+
+    private string NameAt(ServerAddress address) => names.At(address) is { Length: > 0 } name ? name : Unknown;
 
     private bool IsRecent(MonoTime time, MonoTime now) => members.Listening.Elapsed(time, now) <= options.FailureTimeout;
 

@@ -38,12 +38,9 @@ internal sealed class ServerSelector
     public string Error => (_matches, _servers) switch
     {
         (_, []) => $"{GoText.Quote(_text)}: no server is known",
-        ([], _) => $"{GoText.Quote(_text)}: no such server; the servers are " + string.Join(
-            ", ", _servers.Select(DisplayName).OrderBy(static one => one.Length)
-                .ThenBy(static one => one, StringComparer.Ordinal)),
+        ([], _) => $"{GoText.Quote(_text)}: no such server; the servers are " + string.Join(", ", SortedNames()),
         _ => $"{GoText.Quote(_text)}: may mean several servers; use an id or an address: "
-            + string.Join(
-                ", ", _matches.Select(static one => $"{LongName(one)} ({(one.Name is "" ? "name unknown" : one.Name)})")),
+            + string.Join(", ", _matches.Select(Describe)),
     };
 
     /// <summary>Whether a server's name matches no other server.</summary>
@@ -51,6 +48,12 @@ internal sealed class ServerSelector
         new ServerSelector(server.Name, servers).Server == server;
 
     private static string LongName(ServerLabel server) => $"{server.Id} at {server.Address}";
+
+    private static string Describe(ServerLabel server) =>
+        $"{LongName(server)} ({(server.Name is "" ? "name unknown" : server.Name)})";
+
+    private IEnumerable<string> SortedNames() =>
+        _servers.Select(DisplayName).OrderBy(static name => name.Length).ThenBy(static name => name, StringComparer.Ordinal);
 
     private string DisplayName(ServerLabel server) => HasUniqueName(server, _servers) ? server.Name : LongName(server);
 }

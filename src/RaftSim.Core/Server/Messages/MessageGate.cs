@@ -130,9 +130,9 @@ internal sealed class MessageGate(
         }
 
         // If a server's disk was wiped after it was added, its responses must not be attributed to its predecessor.
-        return server.Disk == envelope.FromDisk
-            ? members.Addresses.IsAt(server, envelope.FromAddress) || (isVote && message.AddedAt > server.AddedAt)
-            : isVote;
+        bool isSameDisk = server.Disk == envelope.FromDisk;
+        bool isReAddedCandidate = isVote && message.AddedAt > server.AddedAt;
+        return isSameDisk ? members.Addresses.IsAt(server, envelope.FromAddress) || isReAddedCandidate : isVote;
     }
 
     private static bool IsResponse(in ServerMessage message) => message.Kind switch

@@ -111,7 +111,8 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
             yield return CatchUpStep.ReadLocal;
         }
 
-        if (agent is { Status: { Leader.IsNone: false } status } && !(IsComplete && status.Leader == status.Self))
+        bool isCompleteOnLeader = IsComplete && agent is { Status: { } status } && status.Leader == status.Self;
+        if (agent is { Status.Leader.IsNone: false } && !isCompleteOnLeader)
         {
             yield return CatchUpStep.ReadLeaderWithTimeout;
         }

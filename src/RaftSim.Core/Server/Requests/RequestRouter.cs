@@ -287,7 +287,8 @@ internal sealed class RequestRouter(
     {
         IConsensus raft = self.Raft;
         ServerRequest request = pending.Request;
-        if ((CommandGate.Check(self, ref request) ?? compatibility.CheckLeaderSupport(request)) is { } rejection)
+        ErrorReply? rejection = CommandGate.Check(self, ref request) ?? compatibility.CheckLeaderSupport(request);
+        if (rejection is not null)
         {
             clients.Complete(pending, rejection);
         }

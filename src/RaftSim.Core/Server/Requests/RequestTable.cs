@@ -187,6 +187,10 @@ internal sealed class RequestTable(
     private ulong? CasOf(SetAutopilotConfigRequest set) =>
         set is { IsCasClientIndex: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.RestoreIndexOffset) : set.Cas;
 
+    private static bool IsInWindow(SessionNumber command) =>
+        command.OldestOpen >= 1 && command.OldestOpen <= command.Number
+        && command.Number - command.OldestOpen < Limits.SessionWindow;
+
     private static ErrorReply? ValidateSession(ServerRequest request) => request switch
     {
         OpenSessionRequest open when open.Lifetime < OpenSessionRequest.LifetimeMin
@@ -194,8 +198,7 @@ internal sealed class RequestTable(
             ServerErrorKind.Refused,
             $"lifetime {open.Lifetime} of a session: must be {OpenSessionRequest.LifetimeMin} to "
                 + $"{OpenSessionRequest.LifetimeMax}"),
-        ProposeRequest { Session: { } command } when command.OldestOpen < 1 || command.OldestOpen > command.Number
-            || command.Number - command.OldestOpen >= Limits.SessionWindow => new ErrorReply(
+        ProposeRequest { Session: { } command } when !IsInWindow(command) => new ErrorReply(
             ServerErrorKind.Refused,
             $"number {command.Number} of session {command.Session} with {command.OldestOpen} as the oldest open one: that "
                 + $"must be 1 to {command.Number}, and less than {Limits.SessionWindow} behind"),

@@ -94,6 +94,9 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
 
     public bool Matches(in AppliedEntry entry) => Index == entry.Index && this == Of(entry, WakeAt);
 
-    public override string ToString() => FormattableString.Invariant(
-        $"{Index.Value}-{Checksum:x8}{(WakeAt is null ? "" : "-")}{unchecked((ulong?)WakeAt?.Ticks)}");
+    public override string ToString()
+    {
+        string wakeSuffix = WakeAt is { } wakeAt ? FormattableString.Invariant($"-{unchecked((ulong)wakeAt.Ticks)}") : "";
+        return FormattableString.Invariant($"{Index.Value}-{Checksum:x8}{wakeSuffix}");
+    }
 }

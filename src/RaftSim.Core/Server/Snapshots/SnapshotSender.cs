@@ -54,10 +54,7 @@ internal sealed class SnapshotSender(
             _waiting[envelope.From] = (request.Last.Index, now + schedule.PeerTimeout);
         }
 
-        if (!HasFullSnapshot
-            || store.Current is not { } current
-            || current.Last != request.Last
-            || (!request.Id.IsNone && request.Id != current.Id))
+        if (!HasFullSnapshot || store.Current is not { } current || !IsRequestFor(request, current))
         {
             StoredSnapshot unavailable = new(request.Id, self.Cluster, request.Last, 0);
             SendChunk(envelope, new SnapshotChunk(unavailable, request.Chunk, default, 0));
@@ -82,6 +79,9 @@ internal sealed class SnapshotSender(
             SendChunk(served.Requester, served.Response with { Bytes = chunk });
         }
     }
+
+    private static bool IsRequestFor(SnapshotRequest request, StoredSnapshot snapshot) =>
+        request.Last == snapshot.Last && (request.Id.IsNone || request.Id == snapshot.Id);
 
     private bool HasReached(ServerId server, LogIndex index) =>
         self.Raft.GetProgress().Any(progress => progress.Server == server && progress.Match >= index);

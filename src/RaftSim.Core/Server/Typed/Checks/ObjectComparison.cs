@@ -186,7 +186,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         RuntimeHelpers.EnsureSufficientExecutionStack();
         bool isSampled = IsSampling(site);
         site.Visits++;
-        if (value is null || site.Shape is not { Info.Kind: not JsonTypeInfoKind.None } shape)
+        if (value is null || site.Shape is not { } shape || shape.Info.Kind == JsonTypeInfoKind.None)
         {
             VisitLeaf(value, site, isInEveryObject);
             return;
@@ -346,7 +346,8 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
 
         IEnumerator next = isDictionary ? ((IDictionary)items).GetEnumerator() : items.GetEnumerator();
         using IDisposable? disposable = next as IDisposable;
-        for (int index = 0; (IsSampling(site) || site.Shape!.MayHideData) && next.MoveNext(); index++)
+        bool NeedsMoreItems() => IsSampling(site) || site.Shape!.MayHideData;
+        for (int index = 0; NeedsMoreItems() && next.MoveNext(); index++)
         {
             object? item = next.Current;
             _path.Add(isDictionary ? item! : index);

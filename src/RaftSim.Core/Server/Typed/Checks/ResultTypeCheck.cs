@@ -72,7 +72,9 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         {
             bool isOptional = property.IsGetNullable || property.AssociatedParameter is { HasDefaultValue: true };
             bool sharesNoMember = known == 0;
-            bool isExpected = isOptional ? sharesNoMember && hasUnknown : sharesNoMember || hasUnknown;
+            bool expectsRequired = sharesNoMember || hasUnknown;
+            bool expectsOptional = sharesNoMember && hasUnknown;
+            bool isExpected = isOptional ? expectsOptional : expectsRequired;
             if (isExpected && !names.Contains(property.Name, comparer) && !MayBeOmitted(property))
             {
                 throw Mismatch(shape, $"it has the members [{string.Join(", ", names)}], but no {property.Name}");

@@ -157,9 +157,11 @@ internal sealed class SchemaDrift
         bool LoadsWithStoredValue(MemberShape candidate) =>
             JsonMarshal.GetRawUtf8Value(stored.Value).SequenceEqual(shape.DefaultsOf(candidate).IfMissing);
 
-        bool IsSuccessor(MemberShape candidate) => member is null
-            ? (!sharesMembers || CouldHold(candidate, stored.Value, shape)) && !IsFilledByCallback(candidate, json, shape)
-            : IsAlias(member, stored.Value, json, shape, candidate);
+        bool IsSuccessor(MemberShape candidate) =>
+            member is null ? MayBeRenamedTo(candidate) : IsAlias(member, stored.Value, json, shape, candidate);
+
+        bool MayBeRenamedTo(MemberShape candidate) =>
+            (!sharesMembers || CouldHold(candidate, stored.Value, shape)) && !IsFilledByCallback(candidate, json, shape);
     }
 
     private void ExamineAdded(MemberShape[] added, JsonElement json, TypeShape shape)

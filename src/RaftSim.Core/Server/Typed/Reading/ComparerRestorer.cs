@@ -11,11 +11,12 @@ internal sealed class ComparerRestorer(TypeShapes shapes)
     /// <summary>A contract modifier that restores the comparers of a type's initializers.</summary>
     public void AddCallback(JsonTypeInfo info)
     {
-        if (info.Properties.Count > 0 && shapes.Find(info.Type) is { } shape && NestedMembers(shape).Any()
-            && For(shape.Prototype, info.Type) is { } restore)
+        TypeShape? shape = info.Properties.Count > 0 ? shapes.Find(info.Type) : null;
+        if (shape is not null && NestedMembers(shape).Any() && For(shape.Prototype, info.Type) is { } restore)
         {
             // The user's callback runs second, so that it finds the comparers restored.
-            info.OnDeserialized = (value => restore(value)) + info.OnDeserialized;
+            void RestoreComparers(object value) => restore(value);
+            info.OnDeserialized = RestoreComparers + info.OnDeserialized;
         }
     }
 
@@ -69,6 +70,7 @@ internal sealed class ComparerRestorer(TypeShapes shapes)
 
     // A getter without storage or a setter is not called, because it may cache what it computes from an incomplete object.
     private IEnumerable<MemberShape> NestedMembers(TypeShape shape) => shape.Members
-        .Where(member => member.IsLoaded && !member.HasConverter && (member.HasStorage || member.HasSetter)
-            && shapes.Find(member.Type)?.Info.Kind != JsonTypeInfoKind.None);
+        .Where(static member => member.IsLoaded && !member.HasConverter)
+        .Where(static member => member.HasStorage || member.HasSetter)
+        .Where(member => shapes.Find(member.Type)?.Info.Kind != JsonTypeInfoKind.None);
 }

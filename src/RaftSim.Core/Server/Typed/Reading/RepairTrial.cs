@@ -63,7 +63,7 @@ internal static class RepairTrial
         || (member.Role != MemberRole.Settable && !IsScalarOrEmpty(member.GetInitialValue(owner.Prototype)));
 
     private static bool IsScalarOrEmpty(object? value) =>
-        value is null or IComparable or (not ValueType and ICollection { Count: 0 });
+        value is null or IComparable || (value is not ValueType && value is ICollection { Count: 0 });
 
     private static bool IsCloser(Func<ReadOnlyMemory<byte>> write, ReadOnlyMemory<byte> plain, ReadOnlyMemory<byte> stored)
     {

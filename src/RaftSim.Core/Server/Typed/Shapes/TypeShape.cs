@@ -37,9 +37,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         || (!RuntimeFeature.IsDynamicCodeSupported && info.Properties.All(static property => property.Get is not null));
 
     /// <summary>Whether a [JsonIgnore] member holds data.</summary>
-    public bool HasIgnoredData => info.Properties.Any(static property =>
-        property is { Get: null, AttributeProvider: MemberInfo ignored }
-        && new MemberShape(ignored, null, MemberRole.Unwritten) is { HasStorage: true } or { HasSetter: true });
+    public bool HasIgnoredData => info.Properties
+        .Where(static property => property is { Get: null, AttributeProvider: MemberInfo })
+        .Select(static property => new MemberShape((MemberInfo)property.AttributeProvider!, null, MemberRole.Unwritten))
+        .Any(static ignored => ignored.HasStorage || ignored.HasSetter);
 
     /// <summary>Whether it has a member that is reported at startup, at any depth, apart from likely caches.</summary>
     public bool MayHideData =>
@@ -275,10 +276,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             .SelectMany(type => type.GetProperties(Declared | BindingFlags.Public | BindingFlags.NonPublic))
             .Where(property => IsIgnored(property) || property.IsDefined(typeof(JsonExtensionDataAttribute)))
             .Select(property => property.Name);
-        SortedSet<string> owners = new(
-            Members.Where(member => member.Role is not (MemberRole.Computed or MemberRole.GetOnly))
-                .Select(member => member.Name).Concat(ignored),
-            StringComparer.OrdinalIgnoreCase);
+        IEnumerable<string> memberNames = Members
+            .Where(member => member.Role is not (MemberRole.Computed or MemberRole.GetOnly))
+            .Select(member => member.Name);
+        SortedSet<string> owners = new(memberNames.Concat(ignored), StringComparer.OrdinalIgnoreCase);
         return [.. types.SelectMany(type => type.GetFields(Declared | BindingFlags.NonPublic))
             .Where(stored => !IsIgnored(stored) && !TypeFacts.HoldsNoData(stored.FieldType))
             .Select(stored => new MemberShape(stored, null, MemberRole.Unwritten))

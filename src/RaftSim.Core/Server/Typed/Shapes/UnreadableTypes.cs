@@ -49,8 +49,9 @@ internal static class UnreadableTypes
             return "has unsupported keys: use strings or numbers, or add a JsonConverter with ReadAsPropertyName";
         }
 
-        if (shape.Prototype is { } empty && CollectionComparers.IsSorted(empty) && CollectionComparers.CustomOf(empty) is null
-            && !IsComparable(info.KeyType ?? info.ElementType!))
+        bool isSortedByDefault = shape.Prototype is { } empty
+            && CollectionComparers.IsSorted(empty) && CollectionComparers.CustomOf(empty) is null;
+        if (isSortedByDefault && !IsComparable(info.KeyType ?? info.ElementType!))
         {
             return "is read with the default comparer: implement IComparable<T> for its items";
         }
