@@ -11,7 +11,7 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     private const int StackBytes = 512 << 10;
     private const int PrintedMax = 2_000;
 
-    /// <summary>The number of mutated inputs.</summary>
+    /// <summary>The full number of mutated inputs: see <see cref="Repeats"/>.</summary>
     public int Count { get; init; } = 5_000;
 
     /// <summary>Determines the inputs.</summary>
@@ -20,6 +20,8 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     /// <summary>The maximum length of an error message.</summary>
     public int ErrorLengthMax { get; init; } = 1_000;
 
+    private int Inputs => Repeats.Of(quick: Count / 4, full: Count);
+
     /// <summary>Checks a parser of bytes.</summary>
     /// <param name="samples">Inputs that it accepts.</param>
     /// <param name="parse">
@@ -27,11 +29,11 @@ internal sealed record Fuzz(long BytesPerByte, long FixedBytes)
     /// calling thread.
     /// </param>
     public void Bytes(IReadOnlyList<byte[]> samples, Func<byte[], string?> parse) => Run(
-        samples, new Mutator(Seed).Bytes(samples).Take(Count), parse, static input => input.Length, Convert.ToHexString);
+        samples, new Mutator(Seed).Bytes(samples).Take(Inputs), parse, static input => input.Length, Convert.ToHexString);
 
     /// <summary>Checks a parser of text, as <see cref="Bytes"/> does.</summary>
     public void Texts(IReadOnlyList<string> samples, Func<string, string?> parse) => Run(
-        samples, new Mutator(Seed).Texts(samples).Take(Count), parse, static input => input.Length, Escape);
+        samples, new Mutator(Seed).Texts(samples).Take(Inputs), parse, static input => input.Length, Escape);
 
     /// <summary>
     /// Checks a parser of JSON, as <see cref="Texts"/> does and with each value of a sample replaced by others.

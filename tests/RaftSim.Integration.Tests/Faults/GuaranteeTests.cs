@@ -168,6 +168,11 @@ public abstract class GuaranteeTests(FaultTarget target)
 }
 
 [Deterministic]
+[Schedules(quick: 8, full: 8)]
+[TestGroup(TestGroup.Bursty)]
+public sealed class GuaranteeQuickSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);
+
+[Extended]
 [Schedules(quick: 20, full: 1_000)]
 [TestGroup(TestGroup.Bursty)]
 public sealed class GuaranteeSimulatorTests() : GuaranteeTests(FaultTarget.Simulator);

@@ -73,6 +73,7 @@ public sealed class MembershipModelTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Extended]
     [InlineData(nameof(MembershipRules.ConfigurationsProveCommits))]
     [InlineData(nameof(MembershipRules.RelayLists))]
     public void Each_rule_for_elections_is_needed(string rule)

@@ -46,6 +46,7 @@ public sealed class CopyOnWriteTests
     // Whenever the disk becomes full, the log keeps its unwritten batches and writes them once there is space
     // again, with or without crashes. Such a disk may also refuse to give a new segment its name.
     [Theory]
+    [Extended]
     [InlineData(false)]
     [InlineData(true)]
     public void A_log_retains_the_writes_that_a_full_disk_refuses(bool copiesNames)

@@ -35,6 +35,7 @@ public sealed class WriteAheadLogCrashTests
 
     // The second crash can tear the write that removes the torn end.
     [Theory]
+    [Extended]
     [Seeds(quick: 1, full: 2)]
     public void Crash_at_every_operation_of_a_recovery_recovers_what_was_durable(ulong seed) =>
         CrashTwice(seed, takesSnapshots: false, stride: 1, static server => server.Startup());
@@ -47,6 +48,7 @@ public sealed class WriteAheadLogCrashTests
         CrashTwice(seed, takesSnapshots: true, stride: 7, static server => server.ShortLife());
 
     [Fact]
+    [Extended]
     public void Repeated_crashes_recover_what_was_durable()
     {
         SimDisk[] disks =

@@ -94,6 +94,7 @@ public sealed class FaultClientTests
     }.RunAsync(new(3, 1, [_add, FaultStep.Crash(0), FaultStep.Crash(1), FaultStep.Crash(2), FaultStep.Wait(1_500)]));
 
     [Theory]
+    [Extended]
     [InlineData(false)]
     [InlineData(true)]
     public void Twenty_schedules_find_a_blind_retry_and_a_timeout_that_is_taken_for_a_failure(bool hasTimeout)

@@ -133,6 +133,7 @@ public sealed class PruneDelayTests
 
     // Each batch of new servers starts after the old ones have stopped, or before. No step waits for a removal.
     [Theory]
+    [Extended]
     [InlineData(3, 1, false, 0)]
     [InlineData(3, 1, false, 3)]
     [InlineData(3, 1, true, 0)]

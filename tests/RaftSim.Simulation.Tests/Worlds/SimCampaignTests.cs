@@ -51,6 +51,7 @@ public sealed class SimCampaignTests
     // After the faults, most worlds of a swarm stay quiet for long enough to check whether a majority makes
     // progress. The faults themselves last only five seconds, which is too short for that.
     [Fact]
+    [Extended]
     public void Liveness_under_faults_is_checked_in_the_quiet_period_after_them()
     {
         SimCampaign campaign = new();

@@ -60,6 +60,7 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
     }
 
     [Theory]
+    [Extended]
     [Seeds(quick: 1, full: 100)]
     public void A_follower_that_replays_again_and_again_only_delays_the_commit(ulong seed)
     {

@@ -44,6 +44,7 @@ public sealed class FaultCoverageTests
     }
 
     [Fact]
+    [Extended]
     public void Untyped_client_code_gets_the_same_faults_as_typed_code()
     {
         Gen<Credit> credits = Gen.Constant(new Credit(1));
@@ -114,6 +115,7 @@ public sealed class FaultCoverageTests
     }
 
     [Theory]
+    [Extended]
     [InlineData(true)]
     [InlineData(false)]
     public void The_pruning_property_needs_pruning(bool prunes)

@@ -60,6 +60,7 @@ public sealed class TypedFaultTestTests
 
     // The results have indexes and times, the client changes its commands, and their duplicates advance the state's time.
     [Fact]
+    [Extended]
     public void The_default_model_accepts_retries_that_the_state_machine_deduplicates()
     {
         _test.WithCommands(Gen.Constant(new Credit(1))).WithQueries(Gen.Elements("balance", "time"))
