@@ -73,9 +73,12 @@ public sealed class ClusterClient : IDisposable
         string path = $"{AutopilotConfiguration.Path}?cas={settings.ModifyIndex}";
         ApiResponse response = await WriteAsync(HttpMethod.Put, path, settings.ToJson(), cancellationToken).ConfigureAwait(false);
         bool isApplied = response.Read(static json => json).Bool;
-        return !isApplied && response.IsOutcomeUnknown
-            ? throw (response with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException()
-            : isApplied;
+        if (!isApplied && response.IsOutcomeUnknown)
+        {
+            throw (response with { Problem = "an attempt got no response, and the retry hit a conflict" }).ToException();
+        }
+
+        return isApplied;
     }
 
     /// <summary>

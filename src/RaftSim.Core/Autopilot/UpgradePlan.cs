@@ -35,7 +35,7 @@ internal sealed class UpgradePlan
         }
 
         IEnumerable<PolicyServer> eligible = _hasShortfall ? view.Eligible : NewSide();
-        PolicyServer[] pool = [.. _blockedReason.Length > 0 ? OldSide() : eligible];
+        PolicyServer[] pool = _blockedReason.Length > 0 ? [.. OldSide()] : [.. eligible];
         Plan = VoterPlan.Of(pool, view.Config);
         for (int i = 0; i < Plan.Promotions.Count; i++)
         {
@@ -224,8 +224,8 @@ internal sealed class UpgradePlan
         var replicas = new List<ServerId>();
         foreach (PolicyServer server in servers)
         {
-            List<ServerId> eligible = server.IsVoter ? voters : nonVoters;
-            (server.IsReplica ? replicas : eligible).Add(server.Id);
+            List<ServerId> group = server switch { { IsReplica: true } => replicas, { IsVoter: true } => voters, _ => nonVoters };
+            group.Add(server.Id);
         }
 
         return new(voters, nonVoters, replicas);

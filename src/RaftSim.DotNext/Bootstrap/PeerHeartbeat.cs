@@ -95,7 +95,7 @@ internal sealed record PeerHeartbeat
         Entries = (Configuration, Members) switch
         {
             ({ } entry, { } members) =>
-                new[] { entry, new(entry.Index.Next, new((ulong)members.LastTerm), EntryKind.Noop, members.List) },
+                new[] { entry, new LogEntry(entry.Index.Next, new Term((ulong)members.LastTerm), EntryKind.Noop, members.List) },
             ({ } entry, null) => new[] { entry },
             _ => [],
         },

@@ -352,7 +352,8 @@ public abstract class TransportConformance : IAsyncLifetime
         }
 
         ConcurrentDictionary<Lane, string> ids = new();
-        hub.Receiver = (envelope => ids[envelope.Lane] = envelope.To.Value) + hub.Receiver;
+        void RecordId(Envelope envelope) => ids[envelope.Lane] = envelope.To.Value;
+        hub.Receiver = RecordId + hub.Receiver;
 
         // The first message keeps its thread, because one decoder for each thread is safe.
         SentMessage first = await BlockReceiverAsync(a, hub, Lane.Bulk, Ping(1));

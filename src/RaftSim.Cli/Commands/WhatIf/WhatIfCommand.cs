@@ -46,8 +46,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     {
         if (parsed.GetValue(WhatIfOptions.List))
         {
-            string[][] rows = [.. WhatIfExamples.Names.Select(static name =>
-                (string[])[name, new ScenarioSource(name, WhatIfExamples.Read(name)).Title])];
+            static string[] RowOf(string name) => [name, new ScenarioSource(name, WhatIfExamples.Read(name)).Title];
+            string[][] rows = [.. WhatIfExamples.Names.Select(RowOf)];
             Output.Columns.Print(terminal.Out, "", rows);
             return 0;
         }

@@ -174,8 +174,9 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
     private void CheckWrite(int server, WriteRecordsRequest request, WriteRecordsReply reply)
     {
         string write = Describe(request.Writes);
-        if (reply.Index <= _lowerBounds[request] || !_unreported.TryTake(reply.Index, out (string, bool) logged)
-            || logged != (write, reply.Applied))
+        bool isLogged = _unreported.TryTake(reply.Index, out (string Write, bool IsApplied) logged);
+        bool matchesLog = isLogged && logged == (write, reply.Applied);
+        if (!matchesLog || reply.Index <= _lowerBounds[request])
         {
             throw new ViolationException(Name, $"server {server} replied that {write} was {(reply.Applied ? "" : "not ")}"
                 + $"applied at index {reply.Index}, but the log says otherwise");
