@@ -121,7 +121,9 @@ public static class KnownSettings
 
     /// <summary>The log level.</summary>
     public static Setting LogLevel { get; } = new("log-level", General, "LEVEL",
-        "trace, debug, information, warning, error, critical or none; the log goes to standard error", "warning")
+        "trace, debug, information, warning, error, critical or none; the first three log every HTTP request; the log goes to "
+            + "standard error",
+        "warning")
     {
         Choices = ["trace", "debug", "information", "warning", "error", "critical", "none"],
     };
