@@ -6,7 +6,7 @@ namespace RaftSim.Benchmarks;
 /// <summary>
 /// A group of Raft engines that are connected by one queue. There is no codec and no checker, disk writes complete immediately,
 /// and time advances only when the caller advances it. All outputs of an engine are drained after every input, so each proposal
-/// and each response is sent separately. The harness that measured the other engines works the same way.
+/// and each response is sent separately.
 /// </summary>
 internal sealed class CoreGroup
 {

@@ -4,7 +4,7 @@ using RaftSim.DotNext;
 namespace RaftSim.Race;
 
 /// <summary>
-/// Benchmarks RaftSim against etcd: three processes each, on loopback and the same disk, with their default settings.
+/// Benchmarks RaftSim against etcd: one process for each server, on loopback and the same disk, with their default settings.
 /// </summary>
 internal static class Program
 {
@@ -26,10 +26,6 @@ internal static class Program
         RootCommand command = RaceCommand();
         command.Add(LargeCommand.Create());
         command.Add(FailoverCommand.Create());
-        command.Add(GrowthCommand());
-        Command api = new("api", "Compares reads of the operator API with an empty endpoint of the same web server.");
-        api.SetAction((_, _) => ApiReads.RunAsync(new Report(Console.Out)));
-        command.Add(api);
         return await command.Parse(arguments).InvokeAsync();
     }
 
@@ -49,6 +45,10 @@ internal static class Program
         {
             Description = "How often each cluster loses its leader", DefaultValueFactory = _ => 10,
         };
+        Option<int> servers = new("--servers") { Description = "The size of each cluster", DefaultValueFactory = _ => 3 };
+        servers.AcceptOnlyFromAmong("3", "5", "7");
+        Option<string> engine = new("--engine") { Description = "The engine of RaftSim", DefaultValueFactory = _ => "builtin" };
+        engine.AcceptOnlyFromAmong("builtin", "dotnext");
         Option<string> etcd = new("--etcd") { Description = "The program of etcd", DefaultValueFactory = _ => "etcd" };
         Option<FileInfo?> otherBuild = new("--against")
         {
@@ -64,7 +64,7 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            reads, clients, size, seconds, rounds, kills, etcd, otherBuild, secure, disk,
+            reads, clients, size, seconds, rounds, kills, servers, engine, etcd, otherBuild, secure, disk,
         };
         command.Validators.Add(result =>
         {
@@ -80,31 +80,15 @@ internal static class Program
                 parsed.GetValue(rounds),
                 parsed.GetValue(kills),
                 parsed.GetValue(reads),
-                parsed.GetValue(size)),
+                parsed.GetValue(size),
+                parsed.GetValue(servers),
+                UsesDotNext: parsed.GetValue(engine) is "dotnext"),
             parsed.GetValue(etcd)!,
             parsed.GetValue(otherBuild) ?? (parsed.GetValue(secure) ? new(typeof(Program).Assembly.Location) : null),
             parsed.GetValue(secure),
             parsed.GetValue(disk),
             cancellation));
         return command;
-    }
-
-    private static Command GrowthCommand()
-    {
-        Command growth = new("growth", "Measures scaling with cluster size, log length and a follower's downtime.");
-        growth.SetAction(async (_, _) =>
-        {
-            DirectoryInfo directory = Directory.CreateTempSubdirectory("raftsim-growth-");
-            try
-            {
-                await ScalingBenchmark.RunAsync(directory);
-            }
-            finally
-            {
-                directory.Delete(recursive: true);
-            }
-        });
-        return growth;
     }
 
     internal static Option<T> Positive<T>(string name, string description, T defaultValue)
@@ -138,14 +122,19 @@ internal static class Program
             Report report = new(Console.Out);
             report.PrintLatencyFloor(LatencyFloor.Measure(directory.FullName));
             byte[] value = WriteRace.ValueOf(settings.ValueBytes);
+            string data = directory.FullName;
+            string otherName = isSecure ? "without TLS" : "other build";
             await using ICluster baseline = otherBuild is null
-                ? new EtcdCluster(program, directory.FullName, WriteRace.Key, value)
-                : new RaftSimCluster(
-                    isSecure ? "without TLS" : "other build", otherBuild.FullName, directory.FullName, WriteRace.Key, value);
-            RaceCertificate.Create(directory.FullName);
-            await using RaftSimCluster subject = new(
-                "RaftSim", null, directory.FullName, WriteRace.Key, value, isSecure ? directory.FullName : null)
+                ? new EtcdCluster(program, data, WriteRace.Key, value, settings.Servers)
+                : new RaftSimCluster(otherName, otherBuild.FullName, data, WriteRace.Key, value, null, settings.Servers)
+                {
+                    UsesDotNext = settings.UsesDotNext,
+                };
+            RaceCertificate.Create(data);
+            string? certificates = isSecure ? data : null;
+            await using RaftSimCluster subject = new("RaftSim", null, data, WriteRace.Key, value, certificates, settings.Servers)
             {
+                UsesDotNext = settings.UsesDotNext,
                 MeasuresEmptyPort = otherBuild is null,
             };
 

@@ -7,4 +7,7 @@ namespace RaftSim.Race;
 /// <param name="Kills">How often each cluster loses its leader.</param>
 /// <param name="Reads">Whether to measure reads instead of writes and kills.</param>
 /// <param name="ValueBytes">The size of the value that every write sets.</param>
-internal sealed record RaceSettings(int[] Clients, TimeSpan Duration, int Rounds, int Kills, bool Reads, int ValueBytes);
+/// <param name="Servers">The size of each cluster.</param>
+/// <param name="UsesDotNext">Whether RaftSim's servers run on DotNext instead of the built-in engine.</param>
+internal sealed record RaceSettings(
+    int[] Clients, TimeSpan Duration, int Rounds, int Kills, bool Reads, int ValueBytes, int Servers, bool UsesDotNext);

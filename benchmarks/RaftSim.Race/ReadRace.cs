@@ -41,7 +41,7 @@ internal sealed class ReadRace(RaceSettings settings, ICluster baseline, ICluste
                 {
                     foreach (ICluster cluster in clusters)
                     {
-                        int member = (await LeaderOfAsync(cluster) + afterLeader) % 3;
+                        int member = (await LeaderOfAsync(cluster) + afterLeader) % cluster.Size;
                         foreach ((string mode, Func<int, int, TimeSpan, Task<Load>> measure) in cluster.ReadModes)
                         {
                             result.Add(cluster.Name, mode, clients, await measure(member, clients, settings.Duration));

@@ -59,23 +59,6 @@ internal sealed class Report(TextWriter output)
         }
     }
 
-    /// <summary>Prints the rate of each path, also relative to the first. A round has one rate for each path.</summary>
-    public void PrintReads(string server, string[] paths, double[][] rounds)
-    {
-        Write($"| GET on the {server} | requests/s | ratio | interquartile range of the ratios |");
-        Write($"|---|---|---|---|");
-        for (int path = 0; path < paths.Length; path++)
-        {
-            double rate = Median(rounds.Select(round => round[path]));
-            double[] ratios = [.. rounds.Select(round => round[path] / round[0]).Order()];
-            double low = ratios[ratios.Length / 4];
-            double high = ratios[ratios.Length * 3 / 4];
-            Write($"| {paths[path]} | {rate:0} | {Median(ratios):0.00} | {low:0.00} to {high:0.00} |");
-        }
-
-        Write($"");
-    }
-
     /// <summary>Prints a column for each size of a state. All columns have the same metrics.</summary>
     public void PrintSizes(string engine, int[] megabytes, IReadOnlyList<IReadOnlyList<(string Measure, string Result)>> columns)
     {

@@ -10,3 +10,8 @@ end
 function request()
   return requests[math.random(#requests)]
 end
+
+-- The last line of the report: requests per second, and the latencies p50 and p99 in ms.
+function done(summary, latency)
+  print(summary.requests / summary.duration * 1e6, latency:percentile(50) / 1000, latency:percentile(99) / 1000)
+end

@@ -1,7 +1,6 @@
 """Lets RaftSim and Nomad take turns at the same work, and prints medians. See run."""
 import argparse
 import json
-import re
 import resource
 import shutil
 import signal
@@ -11,8 +10,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from statistics import median
+from typing import NamedTuple
 
-from clusters import NomadCluster, RaftSimCluster
+from clusters import Cluster, NomadCluster, RaftSimCluster
 
 BODY = json.dumps({"Items": {"value": "x" * 256}})
 VARIABLE = "/v1/var/app/%05d"
@@ -21,6 +21,13 @@ WORK = [
     ("get", 64, "GET", VARIABLE), ("get with `stale`", 1, "GET", VARIABLE + "?stale"),
     ("a page of 20", 16, "GET", "/v1/vars?prefix=app/&per_page=20"),
     ("autopilot's health", 64, "GET", "/v1/operator/autopilot/health")]
+
+
+class Load(NamedTuple):
+    """The requests per second of one measurement, and two percentiles of their latency in ms."""
+    rate: float
+    p50: float
+    p99: float
 
 
 class PlainNomad(NomadCluster):
@@ -42,35 +49,47 @@ class DefaultNomad(PlainNomad):
         return command
 
 
-class DefaultRaftSim(RaftSimCluster):
-    """With the default timeouts, too. Its program may be a self-contained executable."""
-    options = ()
+class AnyBuild(RaftSimCluster):
+    """Its program may be a self-contained executable."""
 
     def command_of(self, server):
         command = super().command_of(server)
         if Path(self.program).suffix != ".dll":
             command.remove("dotnet")
+        return command
+
+
+class DefaultRaftSim(AnyBuild):
+    """With the default timeouts, which the tests relax."""
+    options = ()
+
+    def command_of(self, server):
+        command = super().command_of(server)
         return [*command[:command.index("--election-timeout")], *self.options]
 
 
-def fill(cluster):
+def put(cluster: Cluster, number: int) -> bool:
+    return cluster.send(cluster.roles["leader"], "PUT", VARIABLE % number, BODY).status == "200"
+
+
+def await_first_write(cluster: Cluster) -> None:
     cluster.settle()
+    cluster.wait_until("the first write", lambda: put(cluster, 1))
 
-    def put(number):
-        return cluster.send(cluster.roles["leader"], "PUT", VARIABLE % number, BODY).status == "200"
 
-    cluster.wait_until("the first write", lambda: put(1))
+def fill(cluster):
+    await_first_write(cluster)
     with ThreadPoolExecutor(16) as callers:
-        assert all(callers.map(put, range(1, 10001))), "a write has failed"
+        assert all(callers.map(lambda number: put(cluster, number), range(1, 10001))), "a write has failed"
 
 
-def rate(cluster, seconds, callers, *request):
+def measure(cluster: Cluster, seconds: int, callers: int, *request: str) -> Load:
     cluster.settle()
     report = subprocess.check_output(
         ["wrk", "-t1", f"-c{callers}", f"-d{seconds}", "-s", Path(__file__).with_name("callers.lua"),
          f"http://127.0.0.1:{cluster.roles['leader'].http}", "--", *request], text=True)
     assert "Non-2xx" not in report or "health" in request[1], report
-    return float(re.search(r"Requests/sec: *(\S+)", report)[1])
+    return Load(*map(float, report.splitlines()[-1].split()))
 
 
 def milliseconds(cluster, program):
@@ -84,6 +103,13 @@ def cpu_of_ended_children():
     return usage.ru_utime + usage.ru_stime
 
 
+def discard(cluster: Cluster) -> None:
+    """Kills the servers and deletes their data, so that the next start forms a new cluster."""
+    cluster.kill(cluster.servers)
+    for server in cluster.servers:
+        shutil.rmtree(cluster.folder / server.name)
+
+
 def time_start(cluster):
     """Returns the seconds until a new cluster is healthy, and the CPU time of each server until then."""
     def is_healthy():
@@ -95,9 +121,7 @@ def time_start(cluster):
     cluster.start()
     cluster.wait_until("a healthy cluster", is_healthy)
     elapsed = time.perf_counter() - start
-    cluster.kill(cluster.servers)
-    for server in cluster.servers:
-        shutil.rmtree(cluster.folder / server.name)
+    discard(cluster)
     return elapsed, (cpu_of_ended_children() - cpu) / len(cluster.servers)
 
 
@@ -109,6 +133,28 @@ def race_starts(clusters, given):
         turns = [[time_start(cluster) for cluster in clusters] for _ in range(given.turns)]
         cells = [f"{median(one[0] for one in runs):.1f} ({median(one[1] for one in runs):.2f})" for runs in zip(*turns)]
         print(f"| {' '.join(flags) or 'defaults'} | {' | '.join(cells)} |", flush=True)
+
+
+def measure_warm_up(cluster: Cluster) -> tuple[float, float]:
+    """Returns a new cluster's puts per second in its first 10 s of load, and after 30 s of load."""
+    cluster.start()
+    await_first_write(cluster)
+    cold, _, warm = (measure(cluster, seconds, 64, "PUT", VARIABLE, BODY) for seconds in (10, 20, 5))
+    discard(cluster)
+    return cold.rate, warm.rate
+
+
+def race_cold(clusters: list[Cluster], given: argparse.Namespace) -> None:
+    turns = [[measure_warm_up(cluster) for cluster in clusters] for _ in range(given.turns)]
+    print_header(["puts/s of 64 clients", "first 10 s", "after 30 s", "ratio"])
+    for cluster, runs in zip(clusters, zip(*turns)):
+        cold_rates, warm_rates = zip(*runs)
+        ratio = median(cold / warm for cold, warm in runs)
+        print(f"| `{cluster.folder.name}` | {median(cold_rates):,.0f} | {median(warm_rates):,.0f} | {ratio:.2f} |")
+
+
+def format_latency(loads: tuple[Load, ...]) -> str:
+    return f"{median(load.p50 for load in loads):.2f} / {median(load.p99 for load in loads):.2f}"
 
 
 def print_header(titles):
@@ -124,16 +170,20 @@ def race(clusters, given):
     # The just-in-time compiler needs this time while all processors are busy.
     for cluster in ours:
         for _, *work in WORK:
-            rate(cluster, 4, *work)
-    print_header(["", "callers", "Nomad, requests/s", *(f"`{cluster.folder.name}`" for cluster in ours)])
+            measure(cluster, 4, *work)
+    print_header(["with p50 / p99 in ms", "clients", "Nomad, requests/s", *(f"`{cluster.folder.name}`" for cluster in ours)])
     for title, *work in WORK:
-        turns = [[rate(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)]
-        ratios = [f"{median(turn[column] / turn[0] for turn in turns):.2f}" for column in range(1, len(clusters))]
-        print(f"| {title} | {work[0]} | {median(turn[0] for turn in turns):,.0f} | {' | '.join(ratios)} |", flush=True)
+        turns = [[measure(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)]
+        reference, *columns = zip(*turns)
+        cells = [f"{median(load.rate for load in reference):,.0f} ({format_latency(reference)})"]
+        for loads in columns:
+            ratio = median(own.rate / other.rate for own, other in zip(loads, reference))
+            cells.append(f"{ratio:.2f} ({format_latency(loads)})")
+        print(f"| {title} | {work[0]} | {' | '.join(cells)} |", flush=True)
 
     print()
     print_header(["`var get` in ms, beside", "RaftSim", "other", "ratio"])
-    for other in [None, *given.against]:
+    for other in [None, *(path for path in given.against if path.suffix == ".dll")]:
         turns = [[milliseconds(ours[0], program) for program in (given.program, other)] for _ in range(3 * given.turns)]
         own, others = zip(*turns)
         print(f"| {other or 'Nomad'} | {median(own):,.0f} | {median(others):,.0f} | {median(a / b for a, b in turns):.2f} |")
@@ -145,17 +195,21 @@ if __name__ == "__main__":
         parser.add_argument(name)
     parser.add_argument("--turns", type=int, default=5)
     parser.add_argument("--against", action="append", default=[], type=lambda path: Path(path).resolve())
-    parser.add_argument("--start", action="store_true")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--start", action="store_true")
+    mode.add_argument("--cold", action="store_true")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     builds = [("", options.program), *((f"-other{number}", path) for number, path in enumerate(options.against, 1))]
-    nomad, raftsim = (DefaultNomad, DefaultRaftSim) if options.start else (PlainNomad, RaftSimCluster)
+    nomad, raftsim = (DefaultNomad, DefaultRaftSim) if options.start else (PlainNomad, AnyBuild)
     contestants = [nomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
         raftsim(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
         for suffix, program in builds for engine in ("builtin", "dotnext")]
     try:
         if options.start:
             race_starts(contestants, options)
+        elif options.cold:
+            race_cold(contestants, options)
         else:
             race(contestants, options)
     finally:
