@@ -88,9 +88,9 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     /// <summary>Returns the outcome with advice, if it needs any. A loss that the scenario expects needs none.</summary>
     public WhatIfOutcome WithAdvice(WhatIfInput input, WhatIfRunner runner)
     {
-        bool isAsExpected = Result.UnmetExpectationCount == 0 && WhatIf.Lines
-            .Where(line => line.At == WhatIf.Scenario.Duration)
-            .Any(static line => line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
+        IEnumerable<TimedLine> lastLines = WhatIf.Lines.Where(line => line.At == WhatIf.Scenario.Duration);
+        bool isAsExpected = Result.UnmetExpectationCount == 0
+            && lastLines.Any(static line => line.Tokens is ["expect", "no-leader", ..] or ["expect", "no", "leader", ..]);
         return Passes || isAsExpected || IsPartial || WhatIf.Arguments.Has(WhatIfOptions.NoAdvice)
             ? this
             : this with { Advice = new RemedySearch(input, this, runner).Run() };
