@@ -64,7 +64,11 @@ internal sealed class MutationSearch(Simulator simulator, IReadOnlyList<Bug> bug
         if (group is [Mutant single])
         {
             single.HasChangedRun |= outcome.Trace != baseline.Trace;
-            single.Detection = outcome.Checker is { } checker ? (trial, checker) : null;
+            if (outcome.Checker is { } checker)
+            {
+                single.Detection = (trial, checker);
+                Console.Error.WriteLine($"{single.Bug.Name} is found by {trial.Test ?? checker}");
+            }
         }
         else if (outcome.Checker is not null)
         {

@@ -67,6 +67,11 @@ internal static class Program
                 Console.Error.Write(seed % 20 == 0 ? Invariant($"{survivors} survive {seed} seeds\n") : "");
             }
 
+            foreach (Mutant survivor in search.Mutants.Where(mutant => mutant.Detection is null))
+            {
+                Console.Error.WriteLine($"{survivor.Bug.Name} has survived the seeds: {survivor.Bug.Description}");
+            }
+
             string[] filters = parsed.GetValue(tests) is [_, ..] matches ? matches : [""];
             simulator.Tests().Where(test => filters.Any(test.Contains)).ToList().ForEach(search.Try);
             DrawReport.Print(source.Root, search.Mutants);
