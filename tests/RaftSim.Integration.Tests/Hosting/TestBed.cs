@@ -46,6 +46,17 @@ internal static class TestBed
     public static void KeepDeadServers(RaftServerOptions options) =>
         options.InitialAutopilot = options.InitialAutopilot with { CleanupDeadServers = false };
 
+    /// <summary>
+    /// Prevents elections after the first, for tests whose writes can have no session, such as those of the HTTP API. After an
+    /// election, their outcome may be unknown.
+    /// </summary>
+    public static void KeepLeader(RaftServerOptions options)
+    {
+        options.ElectionTimeout = Duration.Seconds(60);
+        options.FailureTimeout = Duration.Seconds(60);
+        options.RequestTimeout = Duration.Seconds(80);
+    }
+
     /// <summary>For tests that queue so many requests that the last one could time out on a slow machine.</summary>
     public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
 

@@ -14,7 +14,7 @@ public sealed class AccessClusterTests
     [Vetted]
     public async Task Tokens_are_valid_on_every_server(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepLeader, engine: engine);
         (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
         await using ApiServer first = await ServeAsync(leader);
         await using ApiServer second = await ServeAsync(others[0]);

@@ -256,7 +256,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal(403, (await api.SendAsync("GET", Settings)).Status);
     }
 
-    // Returns the settings, when there is a leader.
+    // Returns the settings, when the cluster is stable.
     private async Task<AutopilotConfigReply> StartAsync(string name, string engine)
     {
         await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);
@@ -268,6 +268,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         _cluster.Engine = engine;
         _servers = await Task.WhenAll(
             _addresses.Take(servers).Select((at, i) => _cluster.StartAsync($"s{i + 1}", at, ListPeers)));
+        await _servers.StabilizeAsync();
         return await TestBed.ReplyAsync<AutopilotConfigReply>(_servers[0], new GetAutopilotConfigRequest(Stale: false));
 
         static void ListPeers(RaftServerOptions options)

@@ -207,7 +207,8 @@ public sealed class CompletedTaskTests
     [Vetted]
     public async Task A_restore_through_a_follower_is_visible_on_it(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: static _ => new SumMachine(), engine: engine);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: static _ => new SumMachine(), configure: TestBed.KeepLeader, engine: engine);
         (_, LocalServer[] others) = await cluster.StabilizeAsync();
         RaftClient client = new(others[0]);
         await using MemoryStream archive = new();

@@ -19,7 +19,7 @@ public sealed class LargeRestoreTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new BlobMachine(_state), configure: KeepLeader, engine: engine);
+            stateMachine: _ => new BlobMachine(_state), configure: TestBed.KeepLeader, engine: engine);
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer asked = cluster.Servers.First(server => server != leader);
         RaftClient client = new(asked);
@@ -78,13 +78,6 @@ public sealed class LargeRestoreTests
         }
     }
 
-    // An election on a busy machine would abort a restore.
-    private static void KeepLeader(RaftServerOptions options)
-    {
-        options.ElectionTimeout = options.FailureTimeout = Duration.Seconds(60);
-        options.RequestTimeout = Duration.Seconds(80);
-    }
-
     private static Task<ServerReply> BeginAsync(LocalServer asked, long bytes) => asked
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
         .DefaultTimeout();
@@ -94,7 +87,7 @@ public sealed class LargeRestoreTests
         LoopbackHub hub = new();
         return TestBed.StartAsync(directory: directory, stateMachine: _ => new SumMachine(), configure: options =>
         {
-            KeepLeader(options);
+            TestBed.KeepLeader(options);
             TestBed.Connect(options, hub, change);
         });
     }

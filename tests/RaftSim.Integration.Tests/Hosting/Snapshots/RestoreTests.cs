@@ -61,7 +61,7 @@ public sealed class RestoreTests
     public async Task An_archive_restores_a_fresh_cluster(string from, string to)
     {
         byte[] archive;
-        await using (LocalCluster old = await StartAsync(from))
+        await using (LocalCluster old = await StartWithStableLeaderAsync(from))
         {
             LocalServer leader = await old.WaitForLeaderAsync().DefaultTimeout();
             await using WebApplication oldApi = await ServeAsync(leader);
@@ -69,7 +69,7 @@ public sealed class RestoreTests
             archive = await SaveAsync(oldApi);
         }
 
-        await using LocalCluster cluster = await StartAsync(to);
+        await using LocalCluster cluster = await StartWithStableLeaderAsync(to);
         LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
         await using WebApplication api = await ServeAsync(server);
         Assert.Equal("200 ", await RestoreAsync(api, archive));
@@ -194,6 +194,9 @@ public sealed class RestoreTests
         stateMachine: _ => new SumMachine(),
         configure: TestBed.KeepDeadServers,
         engine: engine);
+
+    private static Task<LocalCluster> StartWithStableLeaderAsync(string engine) =>
+        TestBed.StartAsync(stateMachine: _ => new SumMachine(), configure: TestBed.KeepLeader, engine: engine);
 
     private static async Task<WebApplication> ServeAsync(LocalServer server)
     {
