@@ -9,7 +9,7 @@ namespace RaftSim.Race;
 /// <param name="P99">The p99 latency, in milliseconds.</param>
 internal sealed record Load(double PerSecond, double Median, double P99)
 {
-    // Connections, buffers and compiled code are ready after this time.
+    // Connections and buffers are ready after this time.
     private static readonly TimeSpan _warmUp = TimeSpan.FromSeconds(1);
 
     public static async Task<Load> MeasureAsync(int clients, TimeSpan duration, Func<Task> call)

@@ -39,7 +39,8 @@ internal static class Program
             AllowMultipleArgumentsPerToken = true,
         };
         Option<int> size = Positive("--value-bytes", "The size of the value that every write sets", WriteRace.ValueBytes);
-        Option<double> seconds = Positive("--seconds", "How long each measurement takes, after a second of warm-up", 3.0);
+        Option<double> warmUp = Positive("--warm-up", "How many seconds each client mode runs before the first turn", 10.0);
+        Option<double> seconds = Positive("--seconds", "How long each measurement takes", 3.0);
         Option<int> rounds = Positive("--turns", "How often each measurement is repeated", 3);
         Option<int> kills = new("--kills")
         {
@@ -64,7 +65,7 @@ internal static class Program
         };
         RootCommand command = new("Races RaftSim against etcd and prints medians and ratios.")
         {
-            reads, clients, size, seconds, rounds, kills, servers, engine, etcd, otherBuild, secure, disk,
+            reads, clients, size, warmUp, seconds, rounds, kills, servers, engine, etcd, otherBuild, secure, disk,
         };
         command.Validators.Add(result =>
         {
@@ -76,6 +77,7 @@ internal static class Program
         command.SetAction((parsed, cancellation) => RunAsync(
             new(
                 parsed.GetValue(clients)!,
+                TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 parsed.GetValue(rounds),
                 parsed.GetValue(kills),

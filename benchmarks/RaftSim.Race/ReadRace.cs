@@ -29,6 +29,7 @@ internal sealed class ReadRace(RaceSettings settings, ICluster baseline, ICluste
         {
             await cluster.StartAsync();
             await Polling.UntilAsync(() => TryWriteAsync(cluster), $"{cluster.Name} accepts no write");
+            await WarmUpAsync(cluster);
         }
 
         (string Name, int AfterLeader, RaceResult Result)[] targets = [("leader", 0, new()), ("follower", 1, new())];
@@ -56,6 +57,18 @@ internal sealed class ReadRace(RaceSettings settings, ICluster baseline, ICluste
             report.PrintRates(
                 $"reads/s on the {name}", settings, result, baseline, subject, cluster =>
                     cluster.ReadModes.Select(mode => mode.Mode));
+        }
+    }
+
+    // The leader and the follower that will be measured each get half of the time.
+    private async Task WarmUpAsync(ICluster cluster)
+    {
+        int leader = await LeaderOfAsync(cluster);
+        int follower = (leader + 1) % cluster.Size;
+        foreach ((_, Func<int, int, TimeSpan, Task<Load>> measure) in cluster.ReadModes)
+        {
+            await measure(leader, settings.Clients.Max(), settings.WarmUp / 2);
+            await measure(follower, settings.Clients.Max(), settings.WarmUp / 2);
         }
     }
 

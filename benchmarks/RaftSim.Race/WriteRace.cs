@@ -27,6 +27,10 @@ internal sealed class WriteRace(RaceSettings settings, ICluster baseline, IClust
         foreach (ICluster cluster in clusters)
         {
             await cluster.StartAsync();
+            foreach ((_, Func<int, int, TimeSpan, Task<Load>> measure) in cluster.WriteModes)
+            {
+                await measure(await cluster.LeaderAsync(), settings.Clients.Max(), settings.WarmUp);
+            }
         }
 
         for (int round = 0; round < settings.Rounds; round++)
