@@ -77,7 +77,11 @@ internal sealed class Remedies(WhatIfScenario whatIf)
 
         // An even number of voters tolerates no more failures than one less.
         int[] counts = EligibleVoters % 2 == 0 ? [1, 3] : [2, 4];
-        yield return Kind("more servers", TargetsAllServers() ? [] : counts, AddServers);
+        if (!TargetsAllServers())
+        {
+            yield return Kind("more servers", counts, AddServers);
+        }
+
         if (_cluster.Zones == 2)
         {
             yield return new("a third zone", [new(
@@ -161,10 +165,14 @@ internal sealed class Remedies(WhatIfScenario whatIf)
     // A scenario that replaces all servers by name, or stops them all simultaneously by name, would not affect added servers.
     private bool TargetsAllServers()
     {
-        IEnumerable<IEnumerable<TimedLine>> outages = whatIf.Lines.Where(static line => line.IsOutage)
-            .GroupBy(line => _cluster.Added > 0 ? Duration.Zero : line.At);
+        if (whatIf.InitialSize <= 1)
+        {
+            return false;
+        }
+
+        IEnumerable<TimedLine> outages = whatIf.Lines.Where(static line => line.IsOutage);
         IEnumerable<string> names = Enumerable.Range(0, whatIf.InitialSize).Select(_cluster.NameOf);
-        return whatIf.InitialSize > 1 && outages.Any(NamesAll);
+        return _cluster.Added > 0 ? NamesAll(outages) : outages.GroupBy(static line => line.At).Any(NamesAll);
 
         bool NamesAll(IEnumerable<TimedLine> lines) =>
             lines.SelectMany(static line => line.Tokens).ToHashSet(StringComparer.OrdinalIgnoreCase).IsSupersetOf(names);

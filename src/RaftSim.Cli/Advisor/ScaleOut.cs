@@ -71,10 +71,19 @@ internal static class ScaleOut
     private static string NextZone(ScenarioCluster cluster, int servers)
     {
         IGrouping<string, string>[] zones = [.. cluster.ZonesOf(servers).GroupBy(static zone => zone, StringComparer.Ordinal)];
-        IEnumerable<string> unusedNames = Enumerable.Range(zones.Length, int.MaxValue / 2).Select(static number => $"z{number}")
-            .Except(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase);
-        string smallest = zones.MinBy(static zone => zone.Count())?.Key ?? "";
-        return zones.Length is > 0 and < ZonesMin ? unusedNames.First() : smallest;
+        if (zones.Length is 0 or >= ZonesMin)
+        {
+            return zones.MinBy(static zone => zone.Count())?.Key ?? "";
+        }
+
+        HashSet<string> usedNames = new(zones.Select(static zone => zone.Key), StringComparer.OrdinalIgnoreCase);
+        int number = zones.Length;
+        while (usedNames.Contains($"z{number}"))
+        {
+            number++;
+        }
+
+        return $"z{number}";
     }
 
     /// <summary>Returns the zone of each of the first servers that has one.</summary>

@@ -7,6 +7,7 @@ namespace RaftSim.Cli.Processes;
 internal static partial class Posix
 {
     private const int PrSetChildSubreaper = 36;
+    private const int PPid = 1;
     private const int WNoHang = 1;
     private const short PollIn = 1;
     private const short PollErrOrHup = 8 | 16;
@@ -21,9 +22,13 @@ internal static partial class Posix
     /// <summary>Whether a signal has stopped a child of this process.</summary>
     public static bool IsStopped(int child)
     {
-        // P_PID, with WNOHANG | WSTOPPED | WNOWAIT. The siginfo_t begins with the signal number, which is 0 if nothing matched.
-        int[] result = new int[32];
-        return WaitId(1, child, result, OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003) == 0 && result[0] != 0;
+        // WNOHANG | WSTOPPED | WNOWAIT
+        int options = OperatingSystem.IsMacOS() ? 0x29 : 0x100_0003;
+
+        // A siginfo_t begins with the signal number, which is 0 if nothing matched.
+        int[] signalInfo = new int[32];
+        bool hasSucceeded = WaitId(PPid, child, signalInfo, options) == 0;
+        return hasSucceeded && signalInfo[0] != 0;
     }
 
     /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
@@ -68,10 +73,14 @@ internal static partial class Posix
     // The file is "ID (NAME) STATE PARENT ...", and the name may have spaces and parentheses.
     private static (int Id, int Parent, bool HasEnded)[] ReadStat(string directory)
     {
+        if (!int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id))
+        {
+            return [];
+        }
+
         try
         {
-            bool isProcess = int.TryParse(Path.GetFileName(directory), CultureInfo.InvariantCulture, out int id);
-            string afterName = isProcess ? File.ReadAllText(directory + "/stat").Split(") ")[^1] : "";
+            string afterName = File.ReadAllText(directory + "/stat").Split(") ")[^1];
             return afterName.Split(' ') is [string state, string parent, ..]
                 ? [(id, int.Parse(parent, CultureInfo.InvariantCulture), state is "Z")]
                 : [];

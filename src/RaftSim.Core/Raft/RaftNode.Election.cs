@@ -53,8 +53,13 @@ public sealed partial class RaftNode
         }
 
         // An election that the leader requested is not disruptive: it is a leadership transfer.
-        return !message.IsTransfer && (_role == RaftRole.Leader || AreVotesBlocked
-            || (!_leader.IsNone && _leaderContact is { } contact && _now - contact < _options.ElectionTimeout));
+        if (message.IsTransfer)
+        {
+            return false;
+        }
+
+        bool hasHeardFromLeader = !_leader.IsNone && _leaderContact is { } contact && _now - contact < _options.ElectionTimeout;
+        return _role == RaftRole.Leader || AreVotesBlocked || hasHeardFromLeader;
     }
 
     private void ResetElectionTimer()

@@ -81,8 +81,10 @@ internal sealed class MemberStore(MemberList initial, long initialVersion, Lock 
         {
             _override = null;
 
-            // The handler only enqueues the list, and fails only if the node is stopping.
-            _ = ConfigurationChanged?.Invoke(new LatestMemberList(this), CancellationToken.None).AsTask().Exception;
+            Task? published = ConfigurationChanged?.Invoke(new LatestMemberList(this), CancellationToken.None).AsTask();
+
+            // The handler only enqueues the list, and fails only if the node is stopping. This marks that failure as observed.
+            _ = published?.Exception;
         }
     }
 

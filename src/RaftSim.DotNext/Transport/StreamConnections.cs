@@ -128,8 +128,16 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
         }
     }
 
-    private void Listen(ConnectionListener? listener) =>
-        transport.TakeStreams(listener is null ? null : stream => _ = AcceptHandshakeAsync(stream, listener));
+    private void Listen(ConnectionListener? listener)
+    {
+        if (listener is null)
+        {
+            transport.TakeStreams(null);
+            return;
+        }
+
+        transport.TakeStreams(stream => _ = AcceptHandshakeAsync(stream, listener));
+    }
 
     private async Task AcceptHandshakeAsync(Stream stream, ConnectionListener listener)
     {
@@ -157,9 +165,15 @@ internal sealed class StreamConnections(IStreamTransport transport, DiskId local
     {
         byte[] target = new byte[DiskBytes];
         await stream.ReadExactlyAsync(target, token).ConfigureAwait(false);
-        if (!target.SequenceEqual(BytesOf(Inverse(localDisk))))
+        if (target.SequenceEqual(BytesOf(localDisk)))
         {
-            return target.SequenceEqual(BytesOf(localDisk));
+            return true;
+        }
+
+        bool isFromMovedServer = target.SequenceEqual(BytesOf(Inverse(localDisk)));
+        if (!isFromMovedServer)
+        {
+            return false;
         }
 
         byte[] client = new byte[DiskBytes + SHA256.HashSizeInBytes];

@@ -34,7 +34,8 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
     protected override void Run(int leader)
     {
-        for (ulong remaining = 1 + random.Below(2); remaining > 0; remaining--)
+        ulong injections = 1 + random.Below(2);
+        for (ulong i = 0; i < injections; i++)
         {
             int server = Members[random.Below((ulong)Members.Length)];
             World.Checkers.Checksums!.MarkDiverged(server);
@@ -56,7 +57,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     private void RequireReports(bool isBusy, string since)
     {
         Duration end = World.Now + _bound;
-        while (Members.Select(ReportError).FirstOrDefault(static error => error is not null) is { } error)
+        while (FirstReportError() is { } error)
         {
             Require(World.Now < end, $"{_bound} after {since}, {error}");
             if (isBusy)
@@ -67,6 +68,8 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
             World.RunFor(Duration.Milliseconds(500));
         }
     }
+
+    private string? FirstReportError() => Members.Select(ReportError).OfType<string>().FirstOrDefault();
 
     private string? ReportError(int server)
     {

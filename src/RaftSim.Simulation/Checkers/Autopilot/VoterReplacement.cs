@@ -35,7 +35,9 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
         ModelMember[] zone = view.ZoneOf(promoted);
         bool isOlder = view.IsOlder(promoted);
         bool hasVoter = Array.Exists(zone, one => one.IsHealthyVoter && (isOlder || !view.IsOlder(one)));
-        if (hasVoter && view.LostZones <= (view.IsMigrating ? 0 : view.ExtraVoters))
+        int substitutes = view.IsMigrating ? 0 : view.ExtraVoters;
+        bool needsSubstitute = view.LostZones > substitutes;
+        if (hasVoter && !needsSubstitute)
         {
             return $"although zone {promoted.Zone} has a healthy voter, and no lost zone needs a substitute";
         }
@@ -46,12 +48,24 @@ internal sealed class VoterReplacement(AutopilotModel model) : IChecker
         }
 
         // While newer servers wait, they vote only where older ones cannot.
-        bool isNeeded = zone.Length == 0 ? view.LiveVoters < view.VoterTarget.Max : !HasHealthyOlder() || IsAnyZoneDown();
-        return isNeeded || view.MayTakeOver ? null : "although the newer servers are too few to take over";
+        if (IsNeeded() || view.MayTakeOver)
+        {
+            return null;
+        }
 
-        bool HasHealthyOlder() => Array.Exists(zone, one => one.IsHealthy && view.IsOlder(one));
+        return "although the newer servers are too few to take over";
 
-        bool IsAnyZoneDown() => Array.Exists(view.Zones, static other => other.All(static one => !one.IsHealthy));
+        bool IsNeeded()
+        {
+            if (zone.Length == 0)
+            {
+                return view.LiveVoters < view.VoterTarget.Max;
+            }
+
+            bool hasHealthyOlder = Array.Exists(zone, one => one.IsHealthy && view.IsOlder(one));
+            bool isAnyZoneDown = Array.Exists(view.Zones, static other => other.All(static one => !one.IsHealthy));
+            return !hasHealthyOlder || isAnyZoneDown;
+        }
     }
 
     private static string? DemotionError(ModelCluster view, ModelMember demoted)

@@ -6,6 +6,10 @@ namespace RaftSim.Simulation.Shrinking;
 /// <summary>A minimized failing run. It can be written as a scenario, a C# test or a trace.</summary>
 public sealed record ShrunkRun
 {
+    // A line break in generated code, with the indentation of a continued statement.
+    private const string NextLine = "\n            ";
+    private const string RawQuotes = "\"\"\"";
+
     private readonly Func<SimOptions, SimOptions>? _adjust;
 
     internal ShrunkRun(
@@ -144,17 +148,17 @@ public sealed record ShrunkRun
     {
         if (Scenario.IsScript || _adjust is not null)
         {
-            string lines = ToScenario().TrimEnd('\n').ReplaceLineEndings($"\n{new string(' ', 12)}");
-            return $"SimScenario.Parse(\"\"\"\n            {lines}\n            \"\"\")\n            {RunCall}";
+            string lines = ToScenario().TrimEnd('\n').ReplaceLineEndings(NextLine);
+            return string.Join(NextLine, $"SimScenario.Parse({RawQuotes}", lines, $"{RawQuotes})", RunCall);
         }
 
         return string.Create(
-            CultureInfo.InvariantCulture, $"{WorldCode()}\n            .Run(new Duration({Scenario.Duration.Nanos}))");
+            CultureInfo.InvariantCulture, $"{WorldCode()}{NextLine}.Run(new Duration({Scenario.Duration.Nanos}))");
     }
 
     private string RunCall => _adjust is null
         ? ".Run()"
-        : "// The run had custom options: pass the same ones that the Shrinker received.\n            "
+        : "// The run had custom options: pass the same ones that the Shrinker received." + NextLine
             + ".Run(adjust: TheOptionsOfTheRun)";
 
     private string WorldCode()
@@ -163,9 +167,8 @@ public sealed record ShrunkRun
         string plan = Scenario.Faults.IsSwarm
             ? "FaultPlan.All"
             : $"FaultPlan.Of({string.Join(", ", Scenario.Faults.Kinds.Select(kind => $"FaultKind.{kind}"))})";
-        string disabledTraits = Scenario.Calm == SwarmTraits.None
-            ? ""
-            : $",\n            {string.Join("\n            | ", Traits)}";
+        string traits = string.Join($"{NextLine}| ", Traits);
+        string disabledTraits = Scenario.Calm == SwarmTraits.None ? "" : $",{NextLine}{traits}";
         string zones = Scenario.Zones is int count ? string.Create(culture, $", zones: {count}") : "";
         string world = Scenario.IsSwarm
             ? string.Create(culture, $"SimWorld.Swarm({Scenario.Seed}, {Scenario.ServerCount}, {plan}{disabledTraits}{zones})")

@@ -68,14 +68,14 @@ internal sealed class ResultTypeCheck(TypeShapes shapes)
         }
 
         bool hasUnknown = names.Count > known;
+        bool sharesNoMember = known == 0;
+        bool mayLackRequired = !sharesNoMember && !hasUnknown;
+        bool mayLackOptional = !sharesNoMember || !hasUnknown;
         foreach (JsonPropertyInfo property in shape.LoadedMembers.Select(member => member.Json!))
         {
             bool isOptional = property.IsGetNullable || property.AssociatedParameter is { HasDefaultValue: true };
-            bool sharesNoMember = known == 0;
-            bool expectsRequired = sharesNoMember || hasUnknown;
-            bool expectsOptional = sharesNoMember && hasUnknown;
-            bool isExpected = isOptional ? expectsOptional : expectsRequired;
-            if (isExpected && !names.Contains(property.Name, comparer) && !MayBeOmitted(property))
+            bool mayLack = isOptional ? mayLackOptional : mayLackRequired;
+            if (!mayLack && !names.Contains(property.Name, comparer) && !MayBeOmitted(property))
             {
                 throw Mismatch(shape, $"it has the members [{string.Join(", ", names)}], but no {property.Name}");
             }

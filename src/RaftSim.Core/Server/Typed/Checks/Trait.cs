@@ -41,8 +41,16 @@ internal readonly record struct Trait(object? Value, string Reason)
     }
 
     /// <summary>Describes a value of a type that is <see cref="TypeShape.IsOpaque"/>.</summary>
-    public static Trait OfOpaque(object value, TypeShape shape) =>
-        new(shape.Members.Length == 0 ? value : (DigestOf(value, shape), value.ToString()), $" {UnreadableTypes.Unsupported}");
+    public static Trait OfOpaque(object value, TypeShape shape)
+    {
+        object summary = value;
+        if (shape.Members.Length > 0)
+        {
+            summary = (DigestOf(value, shape), value.ToString());
+        }
+
+        return new(summary, $" {UnreadableTypes.Unsupported}");
+    }
 
     /// <summary>Describes how a collection orders its items and finds duplicates.</summary>
     public static IEnumerable<Trait> OfCollection(object collection, Type declared)
