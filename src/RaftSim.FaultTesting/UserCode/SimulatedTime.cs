@@ -27,6 +27,7 @@ internal sealed class SimulatedTime(ClusterDriver cluster, SimulatedCodeRunner r
         // Identifies the scheduled event that may still fire; null while the timer is stopped.
         private object? _armed;
         private TimeSpan _period;
+        private bool _isDisposed;
 
         private WakeSource Source => state switch
         {
@@ -36,6 +37,11 @@ internal sealed class SimulatedTime(ClusterDriver cluster, SimulatedCodeRunner r
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
+            if (_isDisposed)
+            {
+                return false;
+            }
+
             Disarm();
             _period = period;
             if (dueTime != Timeout.InfiniteTimeSpan && runner.CheckThread())
@@ -48,6 +54,7 @@ internal sealed class SimulatedTime(ClusterDriver cluster, SimulatedCodeRunner r
 
         public void Dispose()
         {
+            _isDisposed = true;
             Disarm();
 
             // The state of a delay's timer is its task.

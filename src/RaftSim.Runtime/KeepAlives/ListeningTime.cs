@@ -99,12 +99,19 @@ internal sealed class ListeningTime(TimeProvider system, ThreadPoolProbe? pool =
 
     private sealed class Timer(ListeningTime time, TimerCallback callback, object? state) : ITimer
     {
+        private bool _isDisposed;
+
         public void Fire() => callback(state);
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
             lock (time._gate)
             {
+                if (_isDisposed)
+                {
+                    return false;
+                }
+
                 if (dueTime == Timeout.InfiniteTimeSpan)
                 {
                     time._timers.Remove(this);
@@ -118,7 +125,14 @@ internal sealed class ListeningTime(TimeProvider system, ThreadPoolProbe? pool =
             return true;
         }
 
-        public void Dispose() => Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        public void Dispose()
+        {
+            lock (time._gate)
+            {
+                _isDisposed = true;
+                time._timers.Remove(this);
+            }
+        }
 
         public ValueTask DisposeAsync()
         {

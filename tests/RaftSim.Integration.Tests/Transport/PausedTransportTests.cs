@@ -37,6 +37,19 @@ public sealed class PausedTransportTests
     }
 
     [Fact]
+    public void A_disposed_timer_cannot_be_started_again()
+    {
+        ListeningTime time = new(_system);
+        bool hasFired = false;
+        ITimer timer = time.CreateTimer(_ => hasFired = true, null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        timer.Dispose();
+
+        Assert.False(timer.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan));
+        _ = time.RunTimers();
+        Assert.False(hasFired);
+    }
+
+    [Fact]
     public async Task Handshakes_and_incomplete_frames_outlast_a_pause()
     {
         await using TcpHarness world = new(TcpHarness.Defaults with { SystemTime = _system }, _log);

@@ -32,6 +32,25 @@ public sealed class UserCodeTests
         Assert.Equal(30, _test.Coverage.CommandsApplied);
     }
 
+    // A callback that schedules its own next call relies on this to end.
+    [Fact]
+    public async Task A_disposed_timer_cannot_be_started_again()
+    {
+        List<string> calls = [];
+        _test.WithClient(client => client, async (client, booking) =>
+        {
+            TimeSpan never = Timeout.InfiniteTimeSpan;
+            ITimer timer = client.Time.CreateTimer(_ => calls.Add("fired"), null, never, never);
+            await timer.DisposeAsync();
+            calls.Add(timer.Change(TimeSpan.Zero, never) ? "changed" : "refused");
+            return await client.Session.ApplyAsync(booking);
+        });
+
+        await _test.RunAsync(new(3, 1, [FaultStep.Clients([_test.Command(new Credit(1))])]));
+
+        Assert.Equal(["refused"], calls);
+    }
+
     [Fact]
     public async Task A_job_runs_on_each_leader_until_it_is_cancelled()
     {
