@@ -354,6 +354,14 @@ public sealed class AutopilotPromoterTests
         Assert.Equal(["a", "b", "c"], model.State.Upgrade.Zones.Select(zone => zone.Name));
     }
 
+    [Fact]
+    public void Newer_servers_with_zones_replace_older_ones_without()
+    {
+        PolicyModel model = PolicyModel.Of(
+            "s1 leader; s2 voter; s3 voter; n1 nonvoter 2.0.0 zone=a; n2 nonvoter 2.0.0 zone=b; n3 nonvoter 2.0.0 zone=c");
+        Assert.Equal(["n1", "n2", "n3"], model.Settle().Voters);
+    }
+
     // The published examples hold (Vault: 0 + 2 + 1 = 3; Consul: 1 + 1 + 1 + 1 = 4).
     [Theory]
     [InlineData("s1 leader zone=a; s2 nonvoter zone=a; s3 nonvoter zone=a; s4 voter zone=b; s5 nonvoter zone=b", 0, 3)]

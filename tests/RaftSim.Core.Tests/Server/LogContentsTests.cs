@@ -1,7 +1,9 @@
+using RaftSim.Autopilot;
 using RaftSim.Core.Tests.Storage;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Storage;
+using RaftSim.Wire;
 using static RaftSim.Core.Tests.Server.StoredClusters;
 
 namespace RaftSim.Core.Tests.Server;
@@ -25,6 +27,22 @@ public sealed class LogContentsTests
         Assert.Equal((new LogIndex(3), new LogIndex(5)), (contents.State.CreateIndex, contents.State.ModifyIndex));
         Assert.Equal(
             (1, 3, 1, 2), (contents.Noops, contents.Commands, contents.UserCommands, contents.Configurations));
+    }
+
+    // The snapshot differs from its last entry only so that a second application of that entry shows.
+    [Fact]
+    public void The_last_entry_of_a_snapshot_is_not_applied_again()
+    {
+        MemoryDisk disk = Folder(1, Entry(1, 1, Configured(1)), Entry(2, 1, Initialize()), Entry(3, 1, Set(77)));
+        ReadOnlyMemory<byte> configuration = WireCodec.Configurations.Encode(new Configuration([Configured(1)]));
+        AutopilotConfig saved = AutopilotConfig.Default with { MaxTrailingLogs = 88 };
+        SnapshotManifest manifest = new(new(1), configuration, saved, CreateIndex: new(2), ModifyIndex: new(3), default);
+        AddSnapshot(disk, new LogPosition(new(3), new(1)), manifest);
+
+        LogContents contents = LogContents.Of(StoredLogs.Read(disk));
+
+        Assert.Null(contents.Problem);
+        Assert.Equal(saved, contents.State.Autopilot);
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class MembershipRecoveryTests
         MemoryDisk disk = Folder(4, [Entry(1, 1, Configured(1), Configured(2), Configured(3)),
             .. Enumerable.Range(2, 11).Select(i => Noop((ulong)i, 1))]);
         ReadOnlyMemory<byte> stored = WireCodec.Configurations.Encode(three);
-        Install(disk, new(new(10), new(3)), new SnapshotManifest(new(1), stored, null, default, default, default));
+        AddSnapshot(disk, new(new(10), new(3)), new SnapshotManifest(new(1), stored, null, default, default, default));
 
         LogReading reading = StoredLogs.Read(disk);
         LogContents contents = LogContents.Of(reading);
@@ -196,18 +196,5 @@ public sealed class MembershipRecoveryTests
                 log.Complete(completion);
             }
         }
-    }
-
-    private static void Install(MemoryDisk disk, LogPosition last, SnapshotManifest manifest)
-    {
-        StoredSnapshot snapshot = new(new(1, 1), new(7, 8), last, 4_096);
-        byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
-        byte[] chunk = new byte[SnapshotFormat.ChunkHeaderBytes + prefix.Length];
-        prefix.CopyTo(chunk, SnapshotFormat.ChunkHeaderBytes);
-        SnapshotFormat.SealChunk(chunk, snapshot.Id, 0, isLast: true);
-        SnapshotRig rig = SnapshotRig.Opened(disk);
-        rig.Store.Create(snapshot);
-        rig.Store.Write(chunk);
-        Assert.Equal(SnapshotStoreEventKind.Finished, Assert.Single(rig.Run()).Kind);
     }
 }

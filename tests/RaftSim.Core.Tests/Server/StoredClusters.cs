@@ -49,4 +49,18 @@ internal static class StoredClusters
     /// <summary>Creates a directory of server s1 with these entries.</summary>
     public static MemoryDisk Folder(ulong term, params LogEntry[] entries) => StoredLogs.Of(
         new LogBatch(1, new ClusterId(7, 8), new HardState(new(term), new("s2")), null, StoredLogs.Slices(entries)));
+
+    /// <summary>Adds a snapshot without a state machine's state to a directory.</summary>
+    public static void AddSnapshot(MemoryDisk disk, LogPosition last, SnapshotManifest manifest)
+    {
+        StoredSnapshot snapshot = new(new(1, 1), new(7, 8), last, 4_096);
+        byte[] prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest));
+        byte[] chunk = new byte[SnapshotFormat.ChunkHeaderBytes + prefix.Length];
+        prefix.CopyTo(chunk, SnapshotFormat.ChunkHeaderBytes);
+        SnapshotFormat.SealChunk(chunk, snapshot.Id, 0, isLast: true);
+        SnapshotRig rig = SnapshotRig.Opened(disk);
+        rig.Store.Create(snapshot);
+        rig.Store.Write(chunk);
+        Assert.Equal(SnapshotStoreEventKind.Finished, Assert.Single(rig.Run()).Kind);
+    }
 }

@@ -60,6 +60,19 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
     }
 
     [Theory]
+    [Seeds]
+    public void Half_of_the_voters_are_too_few_to_verify_the_state(ulong seed)
+    {
+        Form(seed);
+        int removed = 3 - Follower;
+        RemoveServerRequest removal = new(World.Status(removed).Self.Value, Address: null);
+        World.Kill(removed);
+        Cluster.Ask<DoneReply>(Leader, removal);
+        AlterStatus(static _ => new(default, default));
+        DiscoveryCluster.RequireError(Cluster.ReplyTo(RequestCommit(), Cluster.FailureTimeout + Soon), "a majority of");
+    }
+
+    [Theory]
     [Extended]
     [Seeds(quick: 1, full: 100)]
     public void A_follower_that_replays_again_and_again_only_delays_the_commit(ulong seed)
