@@ -4,7 +4,7 @@ using RaftSim.Testing;
 namespace RaftSim.Integration.Tests.Transport;
 
 [Vetted]
-public sealed class WebSocketConformanceTests : StreamTransportConformance
+public sealed class WebSocketConformanceTests : StreamTransportConformance, IClassFixture<WebSocketWarmUp>
 {
     protected override ITransport Open(ServerAddress address, Action<Envelope> received) =>
         new HostedWebSocketTransport(address, received, Hosting.RunningTime.Clock);
