@@ -491,6 +491,11 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
 
     private void HandleResponse(in RaftMessage message)
     {
+        if (_silent.AwaitsFirstResponse(message.Disk))
+        {
+            Node?.CheckConnection(message.Disk);
+        }
+
         _peers.RecordResponse(message, _now);
         _bootstrap.RecordResponse(message.Disk);
         _silent.RecordResponse(message.Disk, PeerHeartbeat.IsDiskStalled(message), _now);

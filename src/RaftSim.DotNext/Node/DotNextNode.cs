@@ -160,6 +160,16 @@ internal sealed class DotNextNode : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc cref="TermAwareCluster.CheckConnectionAsync"/>
+    public void CheckConnection(DiskId disk)
+    {
+        Route? route = Connections.Routes.Members.FirstOrDefault(route => route.Disk == disk);
+        if (route is not null && Volatile.Read(ref _cluster) is { } cluster)
+        {
+            _ = TryAsync(() => cluster.CheckConnectionAsync(MemberList.EndPointOf(route.Name)));
+        }
+    }
+
     /// <summary>
     /// Whether this server is the leader of a term and has committed an entry in it. Throws if the node has failed, in which
     /// case the server must stop.

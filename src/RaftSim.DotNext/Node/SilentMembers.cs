@@ -35,8 +35,17 @@ internal sealed class SilentMembers(Duration electionTimeout)
         }
     }
 
-    /// <summary>Records a response to a heartbeat.</summary>
-    public void RecordResponse(DiskId from, bool isDiskStalled, MonoTime now) => _responses[from] = (now, isDiskStalled);
+    /// <summary>Whether this server is probing, and a member has not responded since it began.</summary>
+    public bool AwaitsFirstResponse(DiskId from) => _probingSince is not null && !_responses.ContainsKey(from);
+
+    /// <summary>Records a response to a heartbeat, if this server is probing.</summary>
+    public void RecordResponse(DiskId from, bool isDiskStalled, MonoTime now)
+    {
+        if (_probingSince is not null)
+        {
+            _responses[from] = (now, isDiskStalled);
+        }
+    }
 
     /// <summary>Returns the silent ones among the members other than this server; none unless a majority could vote.</summary>
     public DiskId[] Among(IEnumerable<DiskId> otherMembers, MonoTime now)

@@ -1,3 +1,4 @@
+using System.Net;
 using DotNext.IO.Log;
 using DotNext.Net.Cluster;
 using DotNext.Net.Cluster.Consensus.Raft;
@@ -23,6 +24,20 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     /// <c>ForceReplicationAsync</c>, that completes at once, and wakes no thread when the round ends.
     /// </summary>
     public void RequestRound() => _ = SynchronizeAsync(commitIndex: -1, CancellationToken.None).AsTask();
+
+    /// <summary>
+    /// Sends a request without effect to a member that may be connected. DotNext keeps a connection until a request fails, so a
+    /// pre-vote would otherwise be lost on the idle connection to a member that has restarted.
+    /// </summary>
+    public async Task CheckConnectionAsync(EndPoint endPoint)
+    {
+        RaftClusterMember? member = Members.FirstOrDefault(member => member.EndPoint.Equals(endPoint));
+        if (member is { Status: ClusterMemberStatus.Available })
+        {
+            // Only a stop may cancel this, because DotNext then closes the connection, even if another request is using it.
+            await member.GetMetadataAsync(refresh: true, LifecycleToken).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Steps down if this node leads. The public method of DotNext would also depose another leader.</summary>
     public Task<bool> ResignIfLeaderAsync(CancellationToken token) => ResignAsync(token).AsTask();

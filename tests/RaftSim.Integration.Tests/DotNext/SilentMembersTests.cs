@@ -51,6 +51,20 @@ public sealed class SilentMembersTests
     }
 
     [Fact]
+    public void A_response_from_before_the_probing_is_not_the_first_one()
+    {
+        SilentMembers silent = new(ElectionTimeout);
+        Assert.False(silent.AwaitsFirstResponse(DiskOf(2)));
+
+        silent.RecordResponse(DiskOf(2), isDiskStalled: false, now: default);
+        silent.SetProbing(isProbing: true, now: default);
+        Assert.True(silent.AwaitsFirstResponse(DiskOf(2)));
+
+        silent.RecordResponse(DiskOf(2), isDiskStalled: false, now: default);
+        Assert.False(silent.AwaitsFirstResponse(DiskOf(2)));
+    }
+
+    [Fact]
     public async Task A_follower_stops_asking_a_silent_leader_before_its_election_timeout_and_until_it_responds()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
