@@ -16,7 +16,7 @@ from random import Random
 
 from disk import Disk
 
-PROGRAM, ENGINE, CUTS, SEED = sys.argv[1:]
+PROGRAM, ENGINE, CUTS, SEED, PLANTED_BUG = sys.argv[1:]
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 
 # Processes that live for seconds would spend half of their time on optimizing methods.
@@ -219,6 +219,12 @@ def have_converged():
 
 
 def play():
+    scenarios = [cut_all, cut_all_in_turn, cut_leader, cut_catching_up, cut_all_during_change]
+    if PLANTED_BUG:
+        # A follower that loses acknowledged entries never catches up with the same leader. That would end the run before a
+        # client's write is lost.
+        scenarios.remove(cut_catching_up)
+
     start(*servers)
     played = collections.Counter()
     for number in range(1, int(CUTS) + 1):
@@ -226,7 +232,7 @@ def play():
         load.await_writes(random.randint(10, 100))
         leader = wait_for("a leader of three voters", find_leader)
         followers = random.sample([server for server in servers if server is not leader], 2)
-        scenario = random.choice((cut_all, cut_all_in_turn, cut_leader, cut_catching_up, cut_all_during_change))
+        scenario = random.choice(scenarios)
         played[scenario.__name__] += 1
         try:
             scenario(leader, followers)
