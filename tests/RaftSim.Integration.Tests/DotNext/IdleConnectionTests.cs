@@ -21,12 +21,7 @@ public sealed class IdleConnectionTests
             await cluster[3].Host.StartAsync(StartRole.Member);
         }
 
-        cluster.Leader.IsFrozen = true;
-        for (int tenth = 0; tenth < 9; tenth++)
-        {
-            cluster.Advance(EngineHost.ElectionTimeout / 10);
-            cluster.Step();
-        }
+        cluster.FreezeLeaderAndAdvance();
 
         Result<PreVoteResult> response = await PreVoteAsync();
         Assert.Equal(cluster[3].Node.Term, response.Term);

@@ -68,13 +68,7 @@ public sealed class SilentMembersTests
     public async Task A_follower_stops_asking_a_silent_leader_before_its_election_timeout_and_until_it_responds()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
-        cluster.Leader.IsFrozen = true;
-
-        for (int tenth = 0; tenth < 9; tenth++)
-        {
-            cluster.Advance(ElectionTimeout / 10);
-            cluster.Step();
-        }
+        cluster.FreezeLeaderAndAdvance();
 
         await Assert.ThrowsAsync<IOException>(() => ConnectToAsync(1));
         await ConnectToAsync(3);

@@ -111,6 +111,17 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
     public async Task DeposeAsync() =>
         Assert.True(await Leader.Node.ObserveTermAsync(Leader.Node.Term + 1).DefaultTimeout());
 
+    /// <summary>Freezes the leader, and runs the other servers for nine tenths of an election timeout.</summary>
+    public void FreezeLeaderAndAdvance()
+    {
+        Leader.IsFrozen = true;
+        for (int tenth = 0; tenth < 9; tenth++)
+        {
+            Advance(EngineHost.ElectionTimeout / 10);
+            Step();
+        }
+    }
+
     /// <summary>Waits until a server has received several more of DotNext's requests.</summary>
     public Task AwaitRequestsAsync(int server)
     {
