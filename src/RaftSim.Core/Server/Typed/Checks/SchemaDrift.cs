@@ -18,6 +18,8 @@ internal sealed class SchemaDrift
     private readonly Lookup<(TypeShape Owner, string Name), bool> _examined = new();
     private readonly JsonEditor _editor;
     private readonly bool _mayEdit;
+    private readonly List<string> _renamed = [];
+    private string? _firstRename;
 
     /// <summary>Examines a snapshot. Throws <see cref="JsonException"/> if it is not JSON.</summary>
     /// <param name="snapshot">The snapshot.</param>
@@ -40,7 +42,12 @@ internal sealed class SchemaDrift
     }
 
     /// <summary>The first renamed member and the remedy; <see langword="null"/> if there is none.</summary>
-    public string? Rename { get; private set; }
+    public string? Rename => _firstRename is null
+        ? null
+        : $"{_firstRename}. If that member was renamed, give it [JsonPropertyName] with the stored name. The version that has "
+            + "saved the snapshot still loads all of it. To drop the data, declare a [JsonIgnore] property with that name, or "
+            + $"set the environment variable {DroppedMembers.Variable}="
+            + string.Join(',', DroppedMembers.Allowed.Concat(_renamed));
 
     /// <summary>The members that were removed, and the new ones that do not get their initial value.</summary>
     public List<string> Warnings { get; } = [];
@@ -138,12 +145,15 @@ internal sealed class SchemaDrift
 
         // The first such object decides for all of its type.
         bool isFirst = mayBeLost && _examined.Add((shape, stored.Name), true);
-        if (isFirst && Rename is null && Array.Find(added, IsSuccessor) is { } successor)
+        if (isFirst && _renamed.Count < WarningsMax && Array.Find(added, IsSuccessor) is { } successor)
         {
-            Rename = $"the snapshot has data in {NameOfStored()}, which no member loads, and lacks "
-                + $"{shape.Name}.{successor.Name}. If that member was renamed, give it [JsonPropertyName] with the stored name; "
-                + "to drop the data, declare a [JsonIgnore] property with that name. The version that has saved the snapshot "
-                + "still loads all of it";
+            string name = DroppedMembers.NameOf(shape, stored.Name);
+            if (!DroppedMembers.Allowed.Contains(name))
+            {
+                _renamed.Add(name);
+                _firstRename ??=
+                    $"the snapshot has data in {NameOfStored()}, which no member loads, and lacks {shape.Name}.{successor.Name}";
+            }
         }
 
         if (member is null && IsFirstWarning(shape, stored.Name))
