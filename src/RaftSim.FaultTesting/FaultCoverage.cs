@@ -70,6 +70,9 @@ public sealed class FaultCoverage
     /// <summary>The kinds of command that were generated or have a <c>JsonDerivedType</c>, but never applied.</summary>
     public IReadOnlyList<string> NeverApplied => [.. _kinds.Where(kind => !_appliedKinds.Contains(kind))];
 
+    /// <summary>What the test does not cover, although it may seem to. Each is also written to the console, once.</summary>
+    public IReadOnlyList<string> Warnings { get; internal init; } = [];
+
     /// <summary>The calls that the default model has checked; <see langword="null"/> if it does not apply.</summary>
     internal int? CheckedCalls { get; private init; }
 
@@ -123,6 +126,7 @@ public sealed class FaultCoverage
             parts.Add($"never applied: {string.Join(", ", neverApplied.Take(KindsShownMax))}");
         }
 
+        parts.AddRange(Warnings.Select(static warning => $"warning: {warning}"));
         return string.Join("; ", parts);
     }
 
@@ -138,6 +142,7 @@ public sealed class FaultCoverage
             Elections = Elections + run.Elections,
             Restores = Restores + run.Restores,
             Prunings = Prunings + run.Prunings,
+            Warnings = [.. Warnings.Union(run.Warnings, StringComparer.Ordinal)],
             _obstacle = run._obstacle ?? _obstacle,
             _jobRefusal = run._jobRefusal ?? _jobRefusal,
             _queryRefusal = run._queryRefusal ?? _queryRefusal,

@@ -127,6 +127,11 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     {
         lock (_gate)
         {
+            foreach (string warning in run.Warnings.Except(Coverage.Warnings, StringComparer.Ordinal))
+            {
+                Console.WriteLine($"warning: {warning}");
+            }
+
             Coverage = Coverage.Add(run);
         }
     }
@@ -237,6 +242,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
             }
 
             steps = null;
+            List<string> warnings = CheckNewMembers(run);
             if (AfterSettling is not null)
             {
                 AfterSettling(await new Settling(run).RunAsync());
@@ -247,7 +253,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
             Typed.CheckStates(cluster.Setup, cluster.AppliedLog ?? []);
             int? checkedCalls = CheckModels(run);
             await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
-            passed?.Invoke(new(run, checkedCalls));
+            passed?.Invoke(new(run, checkedCalls) { Warnings = warnings });
             return null;
         }
         catch (Exception cause)
@@ -261,6 +267,21 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
         {
             run.End();
         }
+    }
+
+    // Returns the warnings. Refused commands count too, so that the verdict does not depend on which version has led.
+    private List<string> CheckNewMembers(ScheduleRun run)
+    {
+        if (UpgradedStateMachine is null)
+        {
+            return [];
+        }
+
+        NewMembers added = TypeChanges.FindNewMembers(createStateMachine(), UpgradedStateMachine());
+        IEnumerable<ProposeRequest> sent = run.Operations.All.SelectMany(static operation => operation.GetAttempts())
+            .Select(static attempt => attempt.Request).OfType<ProposeRequest>();
+        CheckFailedException.ThrowIf(added.FindUnversioned(sent.Select(static request => request.Payload)));
+        return added.Warnings;
     }
 
     // Returns the number of calls that the default model has checked; null if that does not apply.

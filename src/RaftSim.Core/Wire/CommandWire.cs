@@ -29,6 +29,7 @@ internal static class CommandWire
     private const int CommonLevelPlusOne = 53;
     private const int CommonCodeVersion = 54;
     private const int Skipped = 65;
+    private const int RemovedParts = 66;
 
     public static ReadOnlyMemory<byte> Encode(ClusterCommand command) =>
         TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem)
@@ -62,6 +63,7 @@ internal static class CommandWire
             + ProtoSize.Number(RequiredVersion, (ulong)command.RequiredVersion)
             + ProtoSize.Number(CommonLevelPlusOne, levelPlusOne)
             + ProtoSize.Number(CommonCodeVersion, codeVersion)
+            + (command.RemovedParts.IsEmpty ? 0 : ProtoSize.Bytes(RemovedParts, command.RemovedParts.Length))
             + ProtoSize.Bytes(field, bodyBytes)];
         ProtoWriter writer = new(bytes);
         writer.Byte(WireCodec.Version);
@@ -73,6 +75,11 @@ internal static class CommandWire
         writer.Number(RequiredVersion, (ulong)command.RequiredVersion);
         writer.Number(CommonLevelPlusOne, levelPlusOne);
         writer.Number(CommonCodeVersion, codeVersion);
+        if (!command.RemovedParts.IsEmpty)
+        {
+            writer.OptionalBytes(RemovedParts, command.RemovedParts.Span);
+        }
+
         if (body is null)
         {
             writer.OptionalBytes(field, payload!.Value.Span);
@@ -94,6 +101,7 @@ internal static class CommandWire
         ulong incarnation = 0, sequence = 0, time = 0, clock = 0, version = 0, levelPlusOne = 0, codeVersion = 0;
         int bodyField = 0;
         Range body = default;
+        ReadOnlyMemory<byte> removedParts = default;
         ProtoReader reader = new(bytes.Span);
         while (reader.Next(out int field))
         {
@@ -107,6 +115,7 @@ internal static class CommandWire
                 case RequiredVersion: version = reader.Number(); break;
                 case CommonLevelPlusOne: levelPlusOne = reader.Number(); break;
                 case CommonCodeVersion: codeVersion = reader.Number(); break;
+                case RemovedParts: removedParts = bytes[reader.Bytes()]; break;
                 case VersionedUser or VersionedSession or Skipped:
                 case User or InitializeAutopilot or SetAutopilot or Session or Restore or WriteRecords or Tick:
                     bodyField = field;
@@ -123,7 +132,9 @@ internal static class CommandWire
             command = initialize with { CommonVersion = SupportedVersion.Of(levelPlusOne - 1, codeVersion) };
         }
 
-        return version == 0 ? command : command with { RequiredVersion = (int)Math.Min(version, int.MaxValue) };
+        return version == 0 && removedParts.IsEmpty
+            ? command
+            : command with { RequiredVersion = (int)Math.Min(version, int.MaxValue), RemovedParts = removedParts };
     }
 
     /// <summary>Whether an encoded command is a <see cref="SkipCommand"/>. It is much faster than decoding.</summary>

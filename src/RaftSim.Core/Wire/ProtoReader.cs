@@ -160,7 +160,8 @@ internal ref struct ProtoReader
         }
     }
 
-    private int Advance(int count)
+    /// <summary>Skips bytes, and returns the position of the first.</summary>
+    public int Advance(int count)
     {
         int start = _position;
         if (count > _bytes.Length - start)
@@ -172,7 +173,7 @@ internal ref struct ProtoReader
         return start;
     }
 
-    private ulong Varint()
+    public ulong Varint()
     {
         if (_position < _bytes.Length && _bytes[_position] < 0x80)
         {

@@ -93,7 +93,7 @@ internal ref struct ProtoWriter
 
     private void Tag(int field, WireType type) => Varint((ulong)((field << 3) | (int)type));
 
-    private void Varint(ulong value)
+    public void Varint(ulong value)
     {
         while (value >= 0x80)
         {

@@ -16,9 +16,17 @@ internal static class RequestMap
     [
         Request<ProposeRequest>(
             RequestCase.Propose,
-            (propose, wire) => wire.Propose =
-                new() { Payload = Wrap(propose.Payload), RequiredVersion = propose.RequiredVersion },
-            wire => new(CheckSize(wire.Propose.Payload)) { RequiredVersion = wire.Propose.RequiredVersion },
+            (propose, wire) => wire.Propose = new()
+            {
+                Payload = Wrap(propose.Payload),
+                RequiredVersion = propose.RequiredVersion,
+                RemovedParts = Wrap(propose.RemovedParts),
+            },
+            wire => new(CheckSize(wire.Propose.Payload))
+            {
+                RequiredVersion = wire.Propose.RequiredVersion,
+                RemovedParts = wire.Propose.RemovedParts.Memory,
+            },
             propose => propose.Session is null),
         Request<ProposeRequest>(
             RequestCase.ProposeInSession,
@@ -27,11 +35,13 @@ internal static class RequestMap
                 Payload = Wrap(propose.Payload),
                 Target = SessionMap.To(propose.Session!.Value),
                 RequiredVersion = propose.RequiredVersion,
+                RemovedParts = Wrap(propose.RemovedParts),
             },
             wire => new(CheckSize(wire.ProposeInSession.Payload))
             {
                 Session = SessionMap.From(wire.ProposeInSession.Target ?? new()),
                 RequiredVersion = wire.ProposeInSession.RequiredVersion,
+                RemovedParts = wire.ProposeInSession.RemovedParts.Memory,
             }),
         Request<QueryRequest>(
             RequestCase.Query,

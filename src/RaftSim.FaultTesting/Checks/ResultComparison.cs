@@ -48,7 +48,7 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
     {
         if (_results.Find(applied.Entry.Index) is { } first)
         {
-            RequireSameCommand(first, applied.Entry.Payload, $"s{applied.Server}");
+            RequireSameCommand(first, applied.Entry.SentCommand, $"s{applied.Server}");
         }
 
         _results.HandleApplied(applied);
@@ -63,12 +63,11 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
 
     private void RequireSameCommand(AppliedResult first, ReadOnlyMemory<byte> command, string source)
     {
-        ReadOnlyMemory<byte> logged = first.Entry.Payload;
-        if (!command.Span.SequenceEqual(logged.Span)
-            && !replicas.Normalize(command).Span.SequenceEqual(replicas.Normalize(logged).Span))
+        ReadOnlyMemory<byte> logged = first.Entry.SentCommand;
+        if (!command.Span.SequenceEqual(logged.Span))
         {
             _violation ??= $"a write was lost: index {first.Entry.Index} has the command "
-                + $"{ByteFormatter.Of(first.Entry.Payload.Span)} for s{first.Server}, "
+                + $"{ByteFormatter.Of(logged.Span)} for s{first.Server}, "
                 + $"and {ByteFormatter.Of(command.Span)} for {source}";
         }
     }

@@ -32,5 +32,6 @@ internal sealed class UnacknowledgedCommands(IReadOnlyList<AppliedResult>? log, 
     }
 
     private IEnumerable<LogIndex> IndexesOf(ReadOnlyMemory<byte> command) => _commands
-        .Where(applied => applied.Entry.Payload.Span.SequenceEqual(command.Span)).Select(static applied => applied.Entry.Index);
+        .Where(applied => applied.Entry.SentCommand.Span.SequenceEqual(command.Span))
+        .Select(static applied => applied.Entry.Index);
 }

@@ -64,8 +64,10 @@ public static class TypedFaultTestExtensions
             RaftSerializer serializer = test.GetCodec().Serializer;
             test.Test.Typed.FinalChecks.Add((machine, log) => check(test.StateOf(machine),
             [
-                .. log.Where(static applied => applied.IsCommand).Select(applied =>
-                    (serializer.Read<TCommand>(applied.Entry.Payload), serializer.Read<TAnswer>(applied.Result), applied.Entry)),
+                .. log.Where(static applied => applied.IsCommand).Select(applied => (
+                    serializer.Read<TCommand>(applied.Entry.CommandFor(machine)),
+                    serializer.Read<TAnswer>(applied.Result),
+                    applied.Entry)),
             ]));
             return test.Test;
         }

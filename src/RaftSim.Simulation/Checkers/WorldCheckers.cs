@@ -117,7 +117,7 @@ internal sealed class WorldCheckers(SimWorld world)
         return
         [
             new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
-            new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine, Replicas = Results?.Replicas },
+            new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
             Watches, Checksums, StatesOnDisk, new FinalChecksumCheck(world), .. StartJobs(),
         ];
     }

@@ -60,6 +60,39 @@ public static partial class Parcels
         public int GetCount() => Count;
     }
 
+    // Its client sends the default in another spelling.
+    public sealed record Discounted(string Name, int Count, Size Size, decimal Discount = 0, bool IsGift = false)
+        : IParcel<Discounted>
+    {
+        public static Discounted Create(int count) => new("a", count, Size.Large, 0.00m);
+
+        public int GetCount() => Count;
+
+        public bool IsNew() => Discount != 0;
+    }
+
+    // The clients of the next three send one copy, so a total shows whether a default has replaced that value.
+    public sealed record OneCopy(int Count, int Copies = 1) : IParcel<OneCopy>
+    {
+        public static OneCopy Create(int count) => new(count, 1);
+
+        public int GetCount() => Count * Copies;
+    }
+
+    public sealed record TwoCopies(int Count, int Copies = 2) : IParcel<TwoCopies>
+    {
+        public static TwoCopies Create(int count) => new(count, 1);
+
+        public int GetCount() => Count * Copies;
+    }
+
+    public sealed record RequiredCopies(int Count, int Copies) : IParcel<RequiredCopies>
+    {
+        public static RequiredCopies Create(int count) => new(count, 1);
+
+        public int GetCount() => Count * Copies;
+    }
+
     public sealed record RequiredMember(string Name, int Count, Size Size, int Fee) : IParcel<RequiredMember>
     {
         public static RequiredMember Create(int count) => new("a", count, Size.Large, 0);
@@ -172,6 +205,8 @@ public static partial class Parcels
     [JsonSerializable(typeof(List<OtherType>)), JsonSerializable(typeof(List<WiderType>))]
     [JsonSerializable(typeof(List<AddedValue>)), JsonSerializable(typeof(List<ReorderedValues>))]
     [JsonSerializable(typeof(List<OneKind>)), JsonSerializable(typeof(List<AddedKind>))]
-    [JsonSerializable(typeof(List<RenamedKind>))]
+    [JsonSerializable(typeof(List<RenamedKind>)), JsonSerializable(typeof(List<Discounted>))]
+    [JsonSerializable(typeof(List<OneCopy>)), JsonSerializable(typeof(List<TwoCopies>))]
+    [JsonSerializable(typeof(List<RequiredCopies>))]
     public sealed partial class ParcelJson : JsonSerializerContext;
 }

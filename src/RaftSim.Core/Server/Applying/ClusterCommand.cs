@@ -19,10 +19,11 @@ public abstract record ClusterCommand
     /// </summary>
     internal const int SessionGapsLevel = 2;
 
-    /// <summary>
-    /// The level of this release, and the lowest at which commands carry the cluster time for the state machine.
-    /// </summary>
+    /// <summary>The lowest level at which commands carry the cluster time for the state machine.</summary>
     internal const int ClockLevel = 3;
+
+    /// <summary>The level of this release, and the lowest that reads <see cref="RemovedParts"/>. No command needs it.</summary>
+    internal const int RemovedPartsLevel = 4;
 
     private protected ClusterCommand() { }
 
@@ -37,6 +38,9 @@ public abstract record ClusterCommand
 
     /// <summary>The <see cref="IStateMachine.CodeVersion"/> that a server needs to apply the command.</summary>
     internal int RequiredVersion { get; init; }
+
+    /// <summary>See <see cref="ShortenedCommand"/>. Empty if the payload is the whole command.</summary>
+    internal ReadOnlyMemory<byte> RemovedParts { get; init; }
 }
 
 /// <summary>Advances the cluster time for a state machine with a pending wake-up, when no other command does.</summary>

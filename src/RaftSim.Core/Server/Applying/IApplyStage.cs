@@ -10,7 +10,9 @@ namespace RaftSim.Server;
 /// The leader's wall clock when the command was proposed. It can jump both ways; measure leases by <see cref="ClusterTime"/>.
 /// </param>
 /// <param name="Command">Identifies the request that the command comes from.</param>
-/// <param name="Payload">The command; empty if the entry only opens, renews or closes a session.</param>
+/// <param name="Payload">
+/// The command; empty if the entry only opens, renews or closes a session. That of a typed state machine lacks its unset members.
+/// </param>
 /// <param name="Session">What the command does with a client session; <see langword="null"/> outside of sessions.</param>
 public readonly record struct AppliedEntry(
     LogIndex Index,
@@ -39,11 +41,24 @@ public readonly record struct AppliedEntry(
     /// <summary>Whether its command has required a <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal bool RequiresVersion { get; init; }
 
+    /// <summary>Both parts of a typed command; <see langword="null"/> in a copy of the entry with another payload.</summary>
+    internal ShortenedCommand? Shortened
+    {
+        get => field is not null && field.Payload.Span.SequenceEqual(Payload.Span) ? field : null;
+        init;
+    }
+
+    /// <summary>The command as its client has sent it.</summary>
+    internal ReadOnlyMemory<byte> SentCommand => Shortened?.Join(out _) ?? Payload;
+
     /// <summary>The calls of the state machine that the cluster skips; <see langword="null"/> for none.</summary>
     internal Skip[]? Skips { get; init; }
 
     /// <summary>Collects the events that the state machine publishes; <see langword="null"/> outside of a server.</summary>
     internal EventCollector? Collector { get; init; }
+
+    /// <inheritdoc cref="ShortenedCommand.RestoreFor"/>
+    internal ReadOnlyMemory<byte> CommandFor(IStateMachine machine) => Shortened?.RestoreFor(machine) ?? Payload;
 
     /// <summary>
     /// Publishes an event to the watches on this server, from <c>Apply</c> or <c>Wake</c> of a state machine. Like a result, it

@@ -203,6 +203,7 @@ public sealed class ReplicatedState
             ClusterTime = Cluster.Clock.ToTimeSpan(),
             RestoreIndexOffset = Cluster.RestoreIndexOffset,
             RequiresVersion = command.RequiredVersion != 0,
+            Shortened = ShortenedCommand.Of(payload, command.RemovedParts),
         };
 
     private static CommandEffect EffectOf(bool isWritten) =>

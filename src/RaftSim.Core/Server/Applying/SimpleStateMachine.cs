@@ -114,8 +114,10 @@ public abstract class SimpleStateMachine : IStateMachine
         return state.WrittenMemory;
     }
 
-    /// <summary>Returns a command as it enters the log. That has the same effect as the one that the client has sent.</summary>
-    internal virtual ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command) => command;
+    /// <summary>Separates the unset members of a valid command; <see langword="null"/> if it is logged as it is.</summary>
+    /// <param name="command">The command.</param>
+    /// <param name="respellsDefaults">Whether to call <see cref="UnsetMembers.RespellDefaults"/> first.</param>
+    internal virtual ShortenedCommand? Shorten(ReadOnlyMemory<byte> command, bool respellsDefaults) => null;
 
     private protected virtual ISnapshotSource CaptureSnapshot() => ByteSnapshot.Of(SaveToBytes());
 

@@ -211,16 +211,16 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     // Every command in the log has passed ValidateCommand, so one that fails it now was accepted by another version. That version
     // has applied it, and skipping it would lose an acknowledged write.
     private string AdviceFor(in AppliedEntry entry) =>
-        machine.WakingAt is null && SessionMachine.IsForMachine(entry, default) && IsRejected(entry.Payload)
+        machine.WakingAt is null && SessionMachine.IsForMachine(entry, default) && IsRejected(entry)
             ? "; another version of the program has accepted this command, so upgrade this server. If it has the newest version, "
                 + "go back to the previous one until the new one accepts the old commands"
             : SkipHint(entry);
 
-    private bool IsRejected(ReadOnlyMemory<byte> command)
+    private bool IsRejected(in AppliedEntry entry)
     {
         try
         {
-            machine.Inner.ValidateCommand(command);
+            machine.Inner.ValidateCommand(entry.CommandFor(machine.Inner));
             return false;
         }
         catch (Exception e) when (IsFailure(e))

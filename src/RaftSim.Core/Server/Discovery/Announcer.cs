@@ -55,7 +55,7 @@ internal sealed class Announcer(
         AddedAt = localEntry.AddedAt,
         ConfiguredAddress = members.Addresses.PreviousAddress(localEntry),
         Intent = joinState.Intent,
-        CommandLevel = ClusterCommand.ClockLevel,
+        CommandLevel = ClusterCommand.RemovedPartsLevel,
         CodeVersion = self.CodeVersion,
         Skips = self.Skips.Agreed,
         AwaitedSkip = self.Skips.Awaited,

@@ -13,9 +13,11 @@ namespace RaftSim.Server;
 //    accept the duplicate, and it returns the same refusal.
 // 4. A leader on an older release appends a command without validating it. The forwarding server has validated it, and forwards a
 //    command that requires a version only to a leader that has announced a newer release (Compatibility).
+// 5. A server of release 0.7.0 reads only the payload of a shortened command, and gets other values. With the same types, that
+//    payload means the same as the whole command (JsonRaftSerializer.Shorten).
 
 /// <summary>Rejects commands that some server's state machine could not apply, before they enter the leader's log.</summary>
-internal sealed class CommandGate(ThisServer self, MemberDirectory members, ClusterState state)
+internal sealed class CommandGate(ThisServer self, MemberDirectory members, ClusterState state, Compatibility compatibility)
 {
     private const int CachedRefusalsMax = 256;
 
@@ -27,11 +29,11 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     public int MinimumVersion => Math.Max(state.UsedVersion, _approved.Term == self.Raft.Term ? _approved.Version : 0);
 
     /// <summary>
-    /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, normalizes its command,
+    /// Returns why the local state machine rejects a request. Otherwise returns <see langword="null"/>, shortens its command,
     /// and sets the version that it requires. A forwarding server also runs this, because an older leader may validate less, or
     /// lack an optional member.
     /// </summary>
-    public static ErrorReply? Check(ThisServer server, ref ServerRequest request)
+    public static ErrorReply? Check(ThisServer server, Compatibility compatibility, ref ServerRequest request)
     {
         // A command for a later version is rejected by the version check instead.
         if (request is not ProposeRequest propose || server.Machine is not { } machine
@@ -42,14 +44,16 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
 
         try
         {
-            machine.ValidateCommand(propose.Payload);
-            int required = Math.Max(machine.RequiredVersion(propose.Payload), AddedMachineAdapter.VersionMin(machine));
-            ReadOnlyMemory<byte> payload = (machine as SimpleStateMachine)?.Normalize(propose.Payload) ?? propose.Payload;
-            if (required > propose.RequiredVersion || payload.Length != propose.Payload.Length)
+            ReadOnlyMemory<byte> command =
+                ShortenedCommand.Of(propose.Payload, propose.RemovedParts)?.RestoreFor(machine) ?? propose.Payload;
+            machine.ValidateCommand(command);
+            int required = Math.Max(machine.RequiredVersion(command), AddedMachineAdapter.VersionMin(machine));
+            if (machine is SimpleStateMachine { Contract.Command: not null } typed)
             {
-                request = propose with { Payload = payload, RequiredVersion = Math.Max(required, propose.RequiredVersion) };
+                propose = Shorten(propose, command, typed, compatibility.IsAnyKnownBelow(ClusterCommand.RemovedPartsLevel));
             }
 
+            request = required > propose.RequiredVersion ? propose with { RequiredVersion = required } : propose;
             return null;
         }
         catch (Exception e)
@@ -66,18 +70,19 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
     public ErrorReply? ApproveOrRefuse(PendingRequest pending, ref ClusterCommand command)
     {
         ServerRequest request = pending.Request;
-        if (Check(self, ref request) is { } refusal)
+        if (Check(self, compatibility, ref request) is { } refusal)
         {
             return refusal;
         }
 
         bool isChanged = !ReferenceEquals(request, pending.Request);
-        if (request is ProposeRequest propose && (isChanged || propose.RequiredVersion > 0))
+        if (request is ProposeRequest { Payload: var payload, RemovedParts: var removed, RequiredVersion: var version }
+            && (isChanged || version > 0 || !removed.IsEmpty))
         {
             command = command switch
             {
-                UserCommand user => user with { Payload = propose.Payload, RequiredVersion = propose.RequiredVersion },
-                SessionCommand session => session with { Payload = propose.Payload, RequiredVersion = propose.RequiredVersion },
+                UserCommand user => user with { Payload = payload, RemovedParts = removed, RequiredVersion = version },
+                SessionCommand session => session with { Payload = payload, RemovedParts = removed, RequiredVersion = version },
                 _ => throw new InvariantException($"a proposal must not become a {command.GetType().Name}"),
             };
         }
@@ -95,6 +100,24 @@ internal sealed class CommandGate(ThisServer self, MemberDirectory members, Clus
         required > MinimumVersion && FindServerBelow(required) is { } blocker
             ? Refusal(request, required, members.DisplayName(blocker.Server), blocker.Version)
             : null;
+
+    private static ProposeRequest Shorten(
+        ProposeRequest propose, ReadOnlyMemory<byte> command, SimpleStateMachine machine, bool hasEarlierRelease)
+    {
+        // An earlier release reads the payload alone. So the leader's types must accept that, and it must not have 0.00 for a
+        // member that an older version lacks. Otherwise the work of a forwarding server is kept.
+        if (!propose.RemovedParts.IsEmpty && !hasEarlierRelease)
+        {
+            return propose;
+        }
+
+        if (machine.Shorten(command, respellsDefaults: hasEarlierRelease) is { } shortened)
+        {
+            return propose with { Payload = shortened.Payload, RemovedParts = shortened.RemovedParts };
+        }
+
+        return propose.RemovedParts.IsEmpty ? propose : propose with { Payload = command, RemovedParts = default };
+    }
 
     private static ErrorReply Refusal(string text) => new(ServerErrorKind.Refused, text) { Reason = ReasonCode.CommandRefused };
 

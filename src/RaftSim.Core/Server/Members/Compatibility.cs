@@ -118,6 +118,20 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
         return true;
     }
 
+    /// <summary>Whether a server in the configuration has announced that it lacks a command level.</summary>
+    public bool IsAnyKnownBelow(int level)
+    {
+        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        {
+            if (members.Find(server)?.Announcement?.CommandLevel < level)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Refuses a request that an older leader would never reply to.</summary>
     public ErrorReply? CheckLeaderSupport(ServerRequest request)
     {

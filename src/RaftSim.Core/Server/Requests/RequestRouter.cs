@@ -287,7 +287,7 @@ internal sealed class RequestRouter(
     {
         IConsensus raft = self.Raft;
         ServerRequest request = pending.Request;
-        ErrorReply? rejection = CommandGate.Check(self, ref request) ?? compatibility.CheckLeaderSupport(request);
+        ErrorReply? rejection = CommandGate.Check(self, compatibility, ref request) ?? compatibility.CheckLeaderSupport(request);
         if (rejection is not null)
         {
             clients.Complete(pending, rejection);

@@ -79,6 +79,9 @@ public sealed record ProposeRequest(ReadOnlyMemory<byte> Payload) : ServerReques
     /// <summary>The <see cref="IStateMachine.RequiredVersion"/> according to the server that forwards the request.</summary>
     internal int RequiredVersion { get; init; }
 
+    /// <summary>See <see cref="ShortenedCommand"/>. Empty if the payload is the whole command.</summary>
+    internal ReadOnlyMemory<byte> RemovedParts { get; init; }
+
     internal override int Level => RequiredVersion > 0 ? ClusterCommand.ClockLevel : 0;
 }
 

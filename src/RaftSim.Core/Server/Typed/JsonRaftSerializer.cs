@@ -81,7 +81,7 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     internal override T ReadRequest<T>(ReadOnlyMemory<byte> bytes) => Read(bytes, ReadStrictly<T>);
 
     // A number such as 1e999 is read as infinity, which JSON cannot represent.
-    internal override void RequireSerializable<T>(T command) => Write(command, new ArrayBufferWriter<byte>());
+    internal override void RequireSerializable<T>(T command) => JsonSerializer.SerializeToUtf8Bytes(command, InfoOf<T>());
 
     internal override bool Supports(Type type) => _context.GetTypeInfo(type) is not null;
 
@@ -101,27 +101,33 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override TypeShape? ShapeOf(Type type) => _shapes.Find(type);
 
-    internal override ReadOnlyMemory<byte> WithoutUnsetMembers<T>(ReadOnlyMemory<byte> command)
+    internal override ShortenedCommand? Shorten<T>(ReadOnlyMemory<byte> command, bool respellsDefaults)
     {
         RootType root = RootOf<T>();
         if (!root.MayHaveUnsetMembers.Value)
         {
-            return command;
+            return null;
         }
 
         try
         {
-            // An initializer may depend on the constructor's arguments, so only reading shows that nothing has changed.
-            ReadOnlyMemory<byte> shorter = UnsetMembers.RemoveFrom(command, root.Shape);
-            bool canShorten = shorter.Length < command.Length && Reread(shorter).AsSpan().SequenceEqual(Reread(command));
-            return canShorten ? shorter : command;
+            command = respellsDefaults ? UnsetMembers.RespellDefaults(command, root.Shape) : command;
+            if (UnsetMembers.RemoveFrom(command, root.Shape) is not { } shortened)
+            {
+                return null;
+            }
+
+            // An initializer may depend on the constructor's arguments, so only reading shows that the payload alone means the
+            // same. A typed client sends exactly these bytes, which saves the second read.
+            ReadOnlySpan<byte> fromPayload = Reread(shortened.Payload);
+            return fromPayload.SequenceEqual(command.Span) || fromPayload.SequenceEqual(Reread(command)) ? shortened : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            return command;
+            return null;
         }
 
-        byte[] Reread(ReadOnlyMemory<byte> json) => ToBytes(ReadRequest<T>(json));
+        byte[] Reread(ReadOnlyMemory<byte> json) => JsonSerializer.SerializeToUtf8Bytes(ReadRequest<T>(json), InfoOf<T>());
     }
 
     /// <summary>Returns the path at which writing a value fails, as for NaN; empty if it does not.</summary>
@@ -158,10 +164,11 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private T Read<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, JsonReadOptions, T> read)
     {
         RootType root = RootOf<T>();
-        return root.NeedsTrial
-            ? RepairTrial.Read(bytes, () => read(bytes, _plain), () => read(bytes, _repairing!), one => LoadedMembersToBytes(one))
-            : read(bytes, root.HasRepairs ? _repairing! : _plain);
+        return root.NeedsTrial ? ReadByTrial(bytes, read) : read(bytes, root.HasRepairs ? _repairing! : _plain);
     }
+
+    private T ReadByTrial<T>(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, JsonReadOptions, T> read) =>
+        RepairTrial.Read(bytes, () => read(bytes, _plain), () => read(bytes, _repairing!), one => LoadedMembersToBytes(one));
 
     private RootType RootOf<T>() => _roots.GetOrAdd(typeof(T), static (_, self) => self.Describe(self.InfoOf<T>()), this);
 

@@ -84,7 +84,7 @@ public abstract class RaftSerializer
     /// <summary>Returns how a type is written; <see langword="null"/> unless this is the JSON serializer.</summary>
     internal virtual TypeShape? ShapeOf(Type type) => null;
 
-    /// <summary>Returns a valid command without its <see cref="UnsetMembers"/>.</summary>
+    /// <inheritdoc cref="SimpleStateMachine.Shorten"/>
     /// <typeparam name="T">The declared type of the command.</typeparam>
-    internal virtual ReadOnlyMemory<byte> WithoutUnsetMembers<T>(ReadOnlyMemory<byte> command) => command;
+    internal virtual ShortenedCommand? Shorten<T>(ReadOnlyMemory<byte> command, bool respellsDefaults) => null;
 }

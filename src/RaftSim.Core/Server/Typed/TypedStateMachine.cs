@@ -22,6 +22,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private readonly RaftSerializer _serializer;
     private readonly Func<object, object>? _restoreComparers;
     private readonly MemberShape[] _initializedMembers;
+    private readonly bool _hasRequiredVersions;
 
     // Snapshots are checked on another thread. A race can only repeat a warning.
     private ImmutableList<object?> _warnedOf = [];
@@ -29,6 +30,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     // Whether the latest Save was that of this class, even if an override has called it.
     private bool _hasSavedPlainJson;
     private ulong? _schemaHash;
+    private bool? _readsCommandsAsSent;
     private ReadOnlyMemory<byte> _loadedSnapshot;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
@@ -48,6 +50,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         _serializer = serializer;
         _restoreComparers = serializer.ComparersOf(state);
         _initializedMembers = SchemaDrift.MembersSetIn(state, serializer.ShapeOf(typeof(TState)));
+        _hasRequiredVersions = IsOverride(new Func<TCommand, int>(RequiredVersion));
         Serializer = serializer;
         State = state;
     }
@@ -77,11 +80,12 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     }
 
     /// <inheritdoc/>
-    public sealed override int RequiredVersion(ReadOnlyMemory<byte> command) => RequiredVersion(Read<TCommand>(command));
+    public sealed override int RequiredVersion(ReadOnlyMemory<byte> command) =>
+        _hasRequiredVersions ? RequiredVersion(Read<TCommand>(command)) : 0;
 
     /// <inheritdoc/>
     public sealed override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) =>
-        _serializer.Write(Apply(ReadCommitted(entry.Payload), entry), result);
+        _serializer.Write(Apply(ReadCommitted(entry), entry), result);
 
     /// <inheritdoc/>
     public sealed override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
@@ -149,15 +153,15 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <inheritdoc/>
     protected override void Load(ReadOnlyMemory<byte> state) => State = ReadState(Serializer, state);
 
-    internal sealed override TypedContract Contract => new(
+    internal sealed override TypedContract Contract => field ??= new(
         HasCustomLoad ? null : _serializer.ShapeOf(typeof(TState)),
         _serializer.ShapeOf(typeof(TCommand)),
         _serializer.ShapeOf(typeof(TAnswer)),
         _serializer.ShapeOf(typeof(TQuery)),
         _serializer.ShapeOf(typeof(TResult)));
 
-    internal sealed override ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command) =>
-        _serializer.WithoutUnsetMembers<TCommand>(command);
+    internal sealed override ShortenedCommand? Shorten(ReadOnlyMemory<byte> command, bool respellsDefaults) =>
+        _serializer.Shorten<TCommand>(command, respellsDefaults);
 
     internal sealed override byte[]? StateToJson() => StateFormat == 0 || HasCustomFormat ? null : _serializer.ToBytes(State);
 
@@ -372,8 +376,22 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         return state is null || _restoreComparers is null ? state : (TState)_restoreComparers(state);
     }
 
-    private TCommand ReadCommitted(ReadOnlyMemory<byte> command)
+    private TCommand ReadCommitted(in AppliedEntry entry)
     {
+        // Usually this version has every member, and reading strictly shows that without a second pass over the JSON.
+        if (entry.Shortened is not null && (_readsCommandsAsSent ??= UnsetMembers.AreRefusedIfUnknown(Contract.Command)))
+        {
+            try
+            {
+                return Read<TCommand>(entry.SentCommand);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                _readsCommandsAsSent = false;
+            }
+        }
+
+        ReadOnlyMemory<byte> command = entry.CommandFor(this);
         try
         {
             return Read<TCommand>(command);

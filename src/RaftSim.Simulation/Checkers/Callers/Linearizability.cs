@@ -39,9 +39,6 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
     /// </summary>
     public bool KnowsResults { get; set; }
 
-    /// <summary>The user's state machine, whose servers may normalize a command; <see langword="null"/> for none.</summary>
-    public ReplicaFactory? Replicas { get; init; }
-
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
     {
@@ -74,7 +71,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             return;
         }
 
-        ulong payload = HashOf(entry.Payload);
+        ulong payload = HashOf(entry.SentCommand);
         (LogIndex, ulong) key = KeyOf(entry.Session?.Target, payload);
         if (!_operations.TryFind(key, out Operation operation) || (!operation.IsAmbiguous && operation.Payload != payload))
         {
@@ -142,7 +139,7 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
             && (ResultsMayDiffer || TraceHash.Of(state[..resultBytes], 0) == ResultAt(LastCommandAt(index), resultBytes));
     }
 
-    private ulong HashOf(ReadOnlyMemory<byte> command) => TraceHash.Of((Replicas?.Normalize(command) ?? command).Span, 0);
+    private static ulong HashOf(ReadOnlyMemory<byte> command) => TraceHash.Of(command.Span, 0);
 
     private void CheckReply(in ReplyObservation observation, ProposeRequest propose)
     {

@@ -43,13 +43,13 @@ internal static class KnownCommands
             return;
         }
 
-        string? problem = RejectionReason(machine, entry.Payload) is { } reason
+        string? problem = RejectionReason(machine, entry.CommandFor(machine)) is { } reason
             ? $"its state machine refuses: {reason}"
-            : MissingVersion(machine, newest, entry.Payload);
+            : MissingVersion(machine, newest, entry.CommandFor(newest));
         if (problem is not null)
         {
             throw new ViolationException(
-                Name, $"server {server.Number} is given the command {ByteFormatter.Of(entry.Payload.Span)} "
+                Name, $"server {server.Number} is given the command {ByteFormatter.Of(entry.SentCommand.Span)} "
                 + $"at index {entry.Index}, which {problem}");
         }
     }

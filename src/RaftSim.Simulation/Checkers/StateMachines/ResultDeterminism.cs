@@ -26,8 +26,6 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _checkpointReplica;
 
-    public ReplicaFactory Replicas => replicas;
-
     public IPayloadFormatter Formatter { get; set; } = new UntypedFormatter();
 
     /// <summary>Whether any results were compared.</summary>

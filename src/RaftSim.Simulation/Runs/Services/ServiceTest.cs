@@ -86,7 +86,7 @@ public sealed class ServiceTest<TMachine>
             {
                 Seed = firstSeed + i, IsSwarm = true, Faults = Faults, Duration = Duration, Zones = Faults.IsSwarm ? 0 : null,
             };
-            (SimulationResult result, ServiceHistory history) = RunScenario(scenario);
+            (SimulationResult result, ServiceHistory history) = RunScenario(scenario, printsWarnings: i == 0);
             if (result.Violation is not null)
             {
                 throw BuildFailure(scenario, result, history);
@@ -122,9 +122,15 @@ public sealed class ServiceTest<TMachine>
         };
     }
 
-    private (SimulationResult Result, ServiceHistory History) RunScenario(SimScenario scenario)
+    private (SimulationResult Result, ServiceHistory History) RunScenario(SimScenario scenario, bool printsWarnings = false)
     {
         SimWorld world = scenario.World(adjust: Prepare);
+        if (printsWarnings && world.Options.UpgradedStateMachine is { } upgraded)
+        {
+            NewMembers added = TypeChanges.FindNewMembers(_machine(), upgraded());
+            added.Warnings.ForEach(static warning => Console.WriteLine($"warning: {warning}"));
+        }
+
         return (world.Runner.RunAndClose(scenario.Duration), world.Checkers.Find<ServiceHistory>()!);
     }
 

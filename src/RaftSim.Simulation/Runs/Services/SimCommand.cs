@@ -16,8 +16,8 @@ public sealed class SimCommand
     /// <summary>The result that the state machine returned.</summary>
     public ReadOnlyMemory<byte> Answer { get; internal init; }
 
-    /// <summary>The command, read as UTF-8.</summary>
-    public string CommandText => Encoding.UTF8.GetString(Entry.Payload.Span);
+    /// <summary>The command that the client has sent, read as UTF-8.</summary>
+    public string CommandText => Encoding.UTF8.GetString(Entry.SentCommand.Span);
 
     /// <summary>The result, read as UTF-8.</summary>
     public string AnswerText => Encoding.UTF8.GetString(Answer.Span);
@@ -35,6 +35,6 @@ public sealed class SimCommand
 
     /// <summary>Returns the command with its result, its index and its times.</summary>
     public override string ToString() =>
-        $"{ByteFormatter.Of(Entry.Payload.Span)} -> {ByteFormatter.Of(Answer.Span)} (index {Entry.Index}, "
+        $"{ByteFormatter.Of(Entry.SentCommand.Span)} -> {ByteFormatter.Of(Answer.Span)} (index {Entry.Index}, "
         + $"sent at {Duration.FromTimeSpan(AskedAt).Rounded()}, applied at {Duration.FromTimeSpan(AppliedAt).Rounded()})";
 }

@@ -37,7 +37,7 @@ internal sealed partial class StateCoverage
         _applied = observation.Entry.Index;
         if (observation.Entry.Session is null)
         {
-            ulong command = TraceHash.Of(observation.Entry.Payload.Span, 0);
+            ulong command = TraceHash.Of(observation.Entry.SentCommand.Span, 0);
             _appliedHashes.Add(command, true);
             Mark(SimState.UnknownThenDone, _unknownList.Count > 0 && _unknownOutcomes.Contains(command));
         }

@@ -10,7 +10,7 @@ namespace RaftSim.Simulation;
 /// <param name="Level">The <see cref="Announcement.CommandLevel"/> of the release, below <see cref="NewestLevel"/>.</param>
 internal sealed record OldRelease(int Level)
 {
-    /// <summary>The level of the current release.</summary>
+    /// <summary>The highest level that a command needs.</summary>
     public const int NewestLevel = 3;
 
     /// <summary>The servers that run the newest release from the start.</summary>

@@ -9,22 +9,12 @@ namespace RaftSim.Simulation;
 /// <param name="Directories">Holds the on-disk states.</param>
 internal sealed record ReplicaFactory(Func<IStateMachine> Newest, Func<IStateMachine>? Older, TempDirectories Directories)
 {
-    private SimpleStateMachine[] Versions =>
-        field ??= [.. new[] { Older?.Invoke(), Newest() }.OfType<SimpleStateMachine>()];
-
     /// <summary>Returns the factory for a state machine, and its upgrade if it has one.</summary>
     public static ReplicaFactory Of(Func<IStateMachine> first, Func<IStateMachine>? upgraded, TempDirectories directories) =>
         new(upgraded ?? first, upgraded is null ? null : first, directories);
 
     /// <summary>Creates an empty replica.</summary>
     public MachineReplica Create(bool isOlder = false) => new(Directories.Open(isOlder ? Older!() : Newest()));
-
-    /// <summary>Returns a command without the unset members that a server of either version removes from JSON.</summary>
-    public ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command)
-    {
-        bool mayHaveMembers = command.Span.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..];
-        return mayHaveMembers ? Versions.Aggregate(command, static (shorter, version) => version.Normalize(shorter)) : command;
-    }
 
     /// <summary>Releases a replica before the end of the run.</summary>
     public void Close(MachineReplica replica) => Directories.Close(replica.Machine);

@@ -13,7 +13,7 @@ internal static class JsonSamples
     // The ordinary ones come first. The extremes show a type that has become narrower.
     private const string Candidates = """
         [1, "a", true, "2000-01-01T00:00:00Z", "2000-01-01", "00:00:01", "00000000-0000-0000-0000-000000000001", "AA==", [], {},
-         -1, 1.5, 32767, 2147483647, 9223372036854775807, "any text"]
+         false, -1, 1.5, 32767, 2147483647, 9223372036854775807, "any text"]
         """;
 
     /// <summary>Returns the values of a type without members. For an enum, these are all that it defines.</summary>
@@ -31,6 +31,21 @@ internal static class JsonSamples
         _ when depth > DepthMax => null,
         _ => KindsOf(shape).Select(kind => kind.Mark(ObjectOf(kind.Shape, depth))).FirstOrDefault(),
     };
+
+    /// <summary>Returns a value that sets an optional member.</summary>
+    public static JsonNode? OtherThanDefault(MemberShape member, TypeShape owner)
+    {
+        MemberDefaults defaults = owner.DefaultsOf(member);
+        TypeShape? shape = owner.ConvertedShapeOf(member);
+        return shape?.Info.Kind switch
+        {
+            JsonTypeInfoKind.None => ValuesOf(shape)
+                .Where(value => !defaults.IsUnset(value) && !defaults.IsOtherSpelling(value)).Select(ToNode).FirstOrDefault(),
+            JsonTypeInfoKind.Enumerable => new JsonArray(Of(shape.Element)),
+            JsonTypeInfoKind.Dictionary => new JsonObject { ["1"] = Of(shape.Element) },
+            _ => Of(shape),
+        };
+    }
 
     /// <summary>Returns an object of exactly this type, without a type discriminator.</summary>
     public static JsonObject ObjectOf(TypeShape shape, int depth = 0) => new(

@@ -15,6 +15,7 @@ internal sealed class TypeChanges
     private readonly IStateMachine _older;
     private readonly IStateMachine _newer;
     private readonly Use _use;
+    private readonly NewMembers _newMembers;
     private readonly List<(TypeShape Older, TypeShape Newer)> _compared = [];
     private readonly List<string> _problems = [];
 
@@ -23,6 +24,7 @@ internal sealed class TypeChanges
         _older = older;
         _newer = newer;
         _use = use;
+        _newMembers = new(older, newer);
     }
 
     // Builds a whole command around one of its values.
@@ -63,6 +65,15 @@ internal sealed class TypeChanges
             changes.Compare(from, to, from?.Name ?? "", static value => value);
             return changes._problems;
         }
+    }
+
+    public static NewMembers FindNewMembers(IStateMachine older, IStateMachine newer)
+    {
+        TypeChanges changes = new(older, newer, Use.Command);
+        changes.Compare(CommandOf(older), CommandOf(newer), "", static value => value);
+        return changes._newMembers;
+
+        static TypeShape? CommandOf(IStateMachine machine) => (machine as SimpleStateMachine)?.Contract?.Command;
     }
 
     // Returns the value as the reader writes it; null if it cannot read it.
@@ -198,20 +209,28 @@ internal sealed class TypeChanges
             }
 
             string name = $"{older.Name}.{member.Name}";
-            Compare(older.ConvertedShapeOf(member), newer.ConvertedShapeOf(same), name, value =>
-            {
-                JsonObject owner = JsonSamples.ObjectOf(newer);
-                owner[same.Json!.Name] = value;
-                return embed(owner);
-            });
+            Compare(older.ConvertedShapeOf(member), newer.ConvertedShapeOf(same), name, EmbedAs(same));
             CompareDefaults(name, older.DefaultsOf(member), newer.DefaultsOf(same));
         }
 
         // The older version may ignore a member of a request on purpose.
         foreach (MemberShape member in added.Where(member => _use == Use.Data || !older.Accepts(member.Json!.Name)))
         {
-            CheckAdded(member, newer, embed);
+            CheckAdded(member, newer, EmbedAs(member));
         }
+
+        // The other new members stay unset, because they could require the version in place of this one.
+        Embed EmbedAs(MemberShape member) => value =>
+        {
+            JsonObject owner = JsonSamples.ObjectOf(newer);
+            foreach (MemberShape other in added.Where(one => newer.DefaultsOf(one).Unset is not null))
+            {
+                owner.Remove(other.Json!.Name);
+            }
+
+            owner[member.Json!.Name] = value;
+            return embed(owner);
+        };
     }
 
     private void CheckRemoved(MemberShape member, TypeShape older, TypeShape newer, MemberShape[] added)
@@ -252,11 +271,16 @@ internal sealed class TypeChanges
         }
         else if (newer.DefaultsOf(member).Unset is null && member.IsAlwaysWritten)
         {
-            RequireVersion($"{name} is new, and is written even if it is not set", embed(JsonSamples.ObjectOf(newer)));
+            JsonNode? value = JsonSamples.Of(newer.ConvertedShapeOf(member));
+            RequireVersion($"{name} is new, and is written even if it is not set", embed(value));
+        }
+        else if (_use == Use.Command)
+        {
+            _newMembers.Add(member, newer, IsGuarded(embed(JsonSamples.OtherThanDefault(member, newer))));
         }
     }
 
-    // A command lacks its unset members, so each version that reads it supplies its own default.
+    // Each version supplies its own default for a member that a client has omitted, or release 0.7.0 has removed.
     private void CompareDefaults(string name, MemberDefaults before, MemberDefaults after)
     {
         // Making a member nullable widens its type, which is safe until a command contains null.
@@ -265,7 +289,7 @@ internal sealed class TypeChanges
         if (_use == Use.Command && isOmitted && !becomesNullable && !IsSame(before.IfMissing, after.IfMissing))
         {
             _problems.Add($"the default of {name} changes from {Format(before.IfMissing)} to {Format(after.IfMissing)}, but "
-                + "commands in the log omit a default value: keep it, or add a new member");
+                + "commands in the log may omit a default value: keep it, or add a new member");
         }
 
         static bool IsSame(byte[]? one, byte[]? other) =>
@@ -278,8 +302,7 @@ internal sealed class TypeChanges
     {
         if (_use == Use.Command && !IsGuarded(command))
         {
-            _problems.Add($"{change}, so such a command stops the older servers: raise CodeVersion above {_older.CodeVersion}, "
-                + "and return it from RequiredVersion for that command");
+            _problems.Add($"{change}, so such a command stops the older servers: {_newMembers.Remedy}");
         }
     }
 

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation;
 internal static class VersionComparison
 {
     /// <summary>Lets both versions apply a log, as far as the older one can. Does nothing without a typed upgrade.</summary>
-    public static void Run(ReplicaFactory replicas, IEnumerable<AppliedResult> log)
+    public static void Run(ReplicaFactory replicas, IReadOnlyList<AppliedResult> log)
     {
         if (replicas.Older?.Invoke() is not SimpleStateMachine { Contract: not null } first)
         {
@@ -16,7 +16,11 @@ internal static class VersionComparison
 
         MachineReplica older = new(first);
         MachineReplica newer = replicas.Create();
-        if (TypeChanges.FindUnsafe(older.Machine, newer.Machine) is { } changes)
+        IEnumerable<ReadOnlyMemory<byte>> commands =
+            log.Where(static one => one.IsCommand).Select(static one => one.Entry.SentCommand);
+        string? changes = TypeChanges.FindUnsafe(older.Machine, newer.Machine)
+            ?? TypeChanges.FindNewMembers(older.Machine, newer.Machine).FindUnversioned(commands);
+        if (changes is not null)
         {
             throw new ViolationException(ResultDeterminism.Name, changes);
         }
@@ -37,7 +41,7 @@ internal static class VersionComparison
 
     private static bool IsKnownTo(IStateMachine older, AppliedResult applied) =>
         applied.Entry is { RequiresVersion: false, Restore: null }
-        && (!applied.IsCommand || KnownCommands.RejectionReason(older, applied.Entry.Payload) is null);
+        && (!applied.IsCommand || KnownCommands.RejectionReason(older, applied.Entry.CommandFor(older)) is null);
 
     private static bool AreEqual(IReadOnlyList<ReadOnlyMemory<byte>> one, IReadOnlyList<ReadOnlyMemory<byte>> other) =>
         one.Count == other.Count && one.Zip(other).All(static pair => pair.First.Span.SequenceEqual(pair.Second.Span));

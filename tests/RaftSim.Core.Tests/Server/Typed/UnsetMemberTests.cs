@@ -1,13 +1,15 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using FsCheck.Xunit;
 using RaftSim.Server;
+using RaftSim.Wire;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests which members of a command enter the log, and what a server says that cannot read one.</summary>
+/// <summary>Tests which members of a command leave its payload, and what each version of its type reads.</summary>
 public sealed partial class UnsetMemberTests
 {
     [Theory]
@@ -15,7 +17,7 @@ public sealed partial class UnsetMemberTests
     [InlineData("""{"Note":null, "Fee":0, "Amount":1, "Limit":11}""", """{"Amount":1, "Limit":11}""")]
     [InlineData("""{"Amount":0,"Tags":[],"IsUrgent":false,"IsLarge":false}""", """{"Amount":0}""")]
     [InlineData("""{"Amount":1,"Next":{"Amount":2,"Next":null}}""", """{"Amount":1,"Next":{"Amount":2}}""")]
-    public void Unset_and_computed_members_are_removed(string command, string logged) => Assert.Equal(logged, Normalize(command));
+    public void Unset_and_computed_members_are_removed(string command, string logged) => Assert.Equal(logged, PayloadOf(command));
 
     [Theory]
     [InlineData("""{"Amount":1,"Note":"","Fee":1,"Limit":0,"Tags":["a"]}""")]
@@ -26,7 +28,7 @@ public sealed partial class UnsetMemberTests
     [InlineData("""{"Amount":1,"At":{"X":1,"Y":2}}""")]
     [InlineData("""{"Amount":500,"Tax":0}""")]
     public void A_member_stays_unless_every_release_reads_the_same_without_it(string command) =>
-        Assert.Equal(command, Normalize(command));
+        Assert.Equal(command, PayloadOf(command));
 
     [Property(Replay = "1,7", QuietOnSuccess = true)]
     public void The_editor_removes_exactly_the_chosen_properties(bool[] isRemoved, bool isIndented)
@@ -40,6 +42,7 @@ public sealed partial class UnsetMemberTests
         editor.Remove(document.RootElement, property => !kept.Contains(property.Name));
 
         Assert.Equal(kept, JsonElement.Parse(editor.ToBytes().Span).EnumerateObject().Select(property => property.Name));
+        Assert.Equal(json, ShortenedCommand.Split(json, editor).Join(out _).ToArray());
     }
 
     [Fact]
@@ -54,11 +57,111 @@ public sealed partial class UnsetMemberTests
         Assert.DoesNotContain("skip", error, StringComparison.OrdinalIgnoreCase);
     }
 
-    private static string Normalize(string command)
+    [Theory]
+    [InlineData("""{"Id":1,"Discount":0.00}""")]
+    [InlineData("""{"Discount":"0.0","Id":1}""")]
+    [InlineData("""{"Day":"monday","Tags":[ ],"Id":1,"Discount":-0e2}""")]
+    [InlineData("""{"Id":1,"Fee":0.00}""")]
+    [InlineData("""{"Id":1,"Price":{"Amount":0,"Currency":null}}""")]
+    [InlineData("""{"Id":1,"Price":{"Amount":0.0,"Currency":null}}""")]
+    public void An_older_version_skips_any_spelling_of_a_default(string command)
     {
-        StateHolder<Order> machine = new(new(0), OrderJson.Default);
+        Assert.Equal(new OlderSale(1), ApplySale<OlderSale>(command));
+        Assert.Equal("""{"Id":1}""", TextOf(Shorten<Sale>(command, respellsDefaults: true)!.Payload));
+    }
+
+    [Theory]
+    [InlineData("""{"Id":1,"Fee":0,"Discount":0.01,"Tags":[]}""")]
+    [InlineData("""{"Id":1,"Discount":0.00,"Day":"Friday"}""")]
+    [InlineData("""{"Id":1,"Price":{"Amount":0,"Currency":"EUR"}}""")]
+    [InlineData("""{"Id":1,"Fee":0.5,"Discount":0}""")]
+    public void An_older_version_does_not_skip_a_member_that_is_set(string command) =>
+        Assert.Throws<JsonException>(() => ApplySale<OlderSale>(command));
+
+    [Fact]
+    public void Apply_gets_the_values_that_were_sent_in_place_of_equal_defaults()
+    {
+        Sale sale = ApplySale<Sale>("""{"Id":1,"Discount":0.00,"Tags":[]}""");
+
+        Assert.Equal((2, false), (sale.Discount.Scale, sale.Tags.IsReadOnly));
+    }
+
+    [Fact]
+    public void The_payload_keeps_another_spelling_for_earlier_releases() => Assert.Equal(
+        """{"Id":1,"Discount":0.00}""", TextOf(Shorten<Sale>("""{"Id":1,"Fee":0,"Discount":0.00}""")!.Payload));
+
+    [Fact]
+    public void Extension_data_gets_no_unset_member() => Assert.Null(ApplySale<Extensible>("""{"Id":1,"Discount":0}""").Rest);
+
+    [Fact]
+    public void An_entry_with_another_payload_loses_the_removed_parts()
+    {
+        AppliedEntry entry = EntryOf("""{"Id":1,"Fee":0}""") with { Payload = """{"Id":22}"""u8.ToArray() };
+
+        Assert.Equal("""{"Id":22}""", TextOf(entry.SentCommand));
+    }
+
+    [Fact]
+    public void Any_removed_parts_are_joined_or_rejected()
+    {
+        ShortenedCommand valid = Shorten<Sale>("""{"Fee":0,"Id":1,"Discount":0.00,"Tags":[]}""")!;
+
+        new Fuzz(2, 16_384).Bytes([valid.RemovedParts.ToArray()], parts =>
+        {
+            try
+            {
+                ShortenedCommand.Of(valid.Payload, parts)?.Join(out _);
+                return null;
+            }
+            catch (WireFormatException e)
+            {
+                return e.Message;
+            }
+        });
+    }
+
+    private static string TextOf(ReadOnlyMemory<byte> bytes) => Encoding.UTF8.GetString(bytes.Span);
+
+    private static string PayloadOf(string command) => Shorten<Order>(command) is { } parts ? TextOf(parts.Payload) : command;
+
+    private static ShortenedCommand? Shorten<T>(string command, bool respellsDefaults = false)
+    {
+        StateHolder<T> machine = new(default!, OrderJson.Default);
         machine.ValidateCommand(Encoding.UTF8.GetBytes(command));
-        return Encoding.UTF8.GetString(machine.Normalize(Encoding.UTF8.GetBytes(command)).Span);
+        return machine.Shorten(Encoding.UTF8.GetBytes(command), respellsDefaults);
+    }
+
+    private static AppliedEntry EntryOf(string sale)
+    {
+        ShortenedCommand parts = Shorten<Sale>(sale)!;
+        return new(new(1), new(1), default, default, parts.Payload) { Shortened = parts };
+    }
+
+    private static T ApplySale<T>(string sale)
+    {
+        StateHolder<T> machine = new(default!, OrderJson.Default);
+        machine.Apply(EntryOf(sale), new ArrayBufferWriter<byte>());
+        return machine.Value;
+    }
+
+    private record struct Money(decimal Amount, string? Currency);
+
+    private record struct OlderMoney(decimal Amount);
+
+    private sealed record OlderSale(int Id, int Fee = 0, OlderMoney Price = default);
+
+    private sealed record Sale(
+        int Id, decimal Fee = 0, Money Price = default,
+        [property: JsonNumberHandling(JsonNumberHandling.AllowReadingFromString)] decimal Discount = 0,
+        [property: JsonConverter(typeof(JsonStringEnumConverter<DayOfWeek>))] DayOfWeek Day = DayOfWeek.Monday)
+    {
+        public IList<string> Tags { get; set; } = Array.Empty<string>();
+    }
+
+    private sealed record Extensible(int Id)
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; set; }
     }
 
     private sealed record Order(
@@ -83,6 +186,7 @@ public sealed partial class UnsetMemberTests
         public string? Patched { get; set => field = value?.Trim(); }
     }
 
-    [JsonSerializable(typeof(Order))]
+    [JsonSerializable(typeof(Order)), JsonSerializable(typeof(Sale)), JsonSerializable(typeof(OlderSale))]
+    [JsonSerializable(typeof(Extensible))]
     private sealed partial class OrderJson : JsonSerializerContext;
 }

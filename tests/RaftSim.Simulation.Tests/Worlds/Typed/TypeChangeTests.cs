@@ -59,10 +59,12 @@ public sealed class TypeChangeTests
         UpgradeAsync(TypeRole.Command, older, newer, codeVersion: 1);
 
     // The clients of both versions send through servers of both, under a leader of each.
-    [Fact]
-    public async Task Unset_optional_members_are_applied_by_the_older_version()
+    [Theory]
+    [InlineData(nameof(OptionalMembers))]
+    [InlineData(nameof(Discounted))]
+    public async Task Unset_optional_members_are_applied_by_the_older_version(string newer)
     {
-        SimpleStateMachine Newer() => Depot.With([TypeRole.Command], nameof(OptionalMembers));
+        SimpleStateMachine Newer() => Depot.With([TypeRole.Command], newer);
         FaultStep command = FaultStep.Command(((IDepot)Newer()).CommandFor(7));
         FaultTest<SimpleStateMachine> test =
             new(() => Depot.With([TypeRole.Command], nameof(First))) { UpgradedStateMachine = Newer };
@@ -74,6 +76,41 @@ public sealed class TypeChangeTests
         ]));
 
         Assert.Equal((2, 0), (test.Coverage.CommandsApplied, test.Coverage.CommandsRefused));
+    }
+
+    // No server is upgraded when the command is sent, so it is only refused.
+    [Theory]
+    [InlineData(0, "\"Discount\":5", "Discounted.Discount is new")]
+    [InlineData(1, "\"Discount\":0.00,\"IsGift\":true", "Discounted.IsGift is new")]
+    public async Task A_command_that_sets_a_new_member_without_its_version_fails_the_test(
+        int codeVersion, string members, string verdict)
+    {
+        FaultTestException failure =
+            await Assert.ThrowsAsync<FaultTestException>(() => SendBeforeDiscountsAsync(codeVersion, members));
+
+        Assert.Matches($"{verdict}.*RequiredVersion", failure.Message);
+    }
+
+    [Theory]
+    [InlineData(0, "\"Discount\":0.00", "Discounted.Discount Discounted.IsGift")]
+    [InlineData(1, "\"Discount\":5", "Discounted.IsGift")]
+    public async Task A_new_member_without_a_version_gets_a_warning_if_no_command_sets_it(
+        int codeVersion, string members, string warned)
+    {
+        FaultCoverage coverage = await SendBeforeDiscountsAsync(codeVersion, members);
+
+        Assert.Equal(warned.Split(' '), coverage.Warnings.Select(warning => warning.Split(' ')[0]));
+        Assert.Contains("warning: Discounted.IsGift is new", coverage.ToString(), StringComparison.Ordinal);
+    }
+
+    private static async Task<FaultCoverage> SendBeforeDiscountsAsync(int codeVersion, string members)
+    {
+        FaultTest<SimpleStateMachine> test = new(() => Depot.With([TypeRole.Command], nameof(First)))
+        {
+            UpgradedStateMachine = () => Depot.With([TypeRole.Command], nameof(Discounted), codeVersion),
+        };
+        await test.RunAsync(new(3, 1, [FaultStep.Command($$"""{"Name":"a","Count":1,"Size":0,{{members}}}""")]));
+        return test.Coverage;
     }
 
     private static Task UpgradeAsync(TypeRole role, string older, string newer, int codeVersion)

@@ -4,11 +4,11 @@ using System.Text.Json;
 
 namespace RaftSim.Server;
 
-/// <summary>Adds and removes properties in JSON, and leaves every other byte as it is.</summary>
+/// <summary>Adds, changes and removes properties in JSON, and leaves every other byte as it is.</summary>
 /// <param name="json">The text of a document from <see cref="JsonWalker.Parse"/>.</param>
 internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
 {
-    private readonly List<(int Start, int End, byte[] Replacement)> _edits = [];
+    private readonly List<Edit> _edits = [];
 
     public bool HasEdits => _edits.Count > 0;
 
@@ -16,8 +16,14 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
     public void Append(JsonElement owner, byte[] properties)
     {
         int closingBrace = EndOf(owner) - 1;
-        _edits.Add((closingBrace, closingBrace, owner.GetPropertyCount() == 0 ? properties[1..] : properties));
+        _edits.Add(new(closingBrace, closingBrace, owner.GetPropertyCount() == 0 ? properties[1..] : properties));
     }
+
+    public void Replace(JsonElement value, byte[] replacement) =>
+        _edits.Add(new(StartOf(JsonMarshal.GetRawUtf8Value(value)), EndOf(value), replacement));
+
+    /// <summary>Adds an edit that changes nothing, at the end of a value.</summary>
+    public void Mark(JsonElement value) => _edits.Add(new(EndOf(value), EndOf(value), []));
 
     /// <summary>Removes properties from an object, once.</summary>
     public void Remove(JsonElement owner, Func<JsonProperty, bool> isRemoved)
@@ -29,7 +35,7 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
         {
             if (isRemoved(property))
             {
-                _edits.Add((previousEnd, EndOf(property.Value), []));
+                _edits.Add(new(previousEnd, EndOf(property.Value), []));
             }
             else
             {
@@ -37,7 +43,7 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
                 if (!keepsAny && previousEnd > afterOpeningBrace)
                 {
                     int openingQuote = StartOf(JsonMarshal.GetRawUtf8PropertyName(property)) - 1;
-                    _edits.Add((previousEnd, openingQuote, []));
+                    _edits.Add(new(previousEnd, openingQuote, []));
                 }
 
                 keepsAny = true;
@@ -57,19 +63,39 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
 
         ArrayBufferWriter<byte> edited = new(json.Length + _edits.Sum(static edit => edit.Replacement.Length));
         int position = 0;
-        foreach ((int start, int end, byte[] replacement) in _edits.OrderBy(static edit => edit.Start))
+        foreach ((int start, int end, byte[] replacement) in SortEdits())
         {
-            bool isInRemovedProperty = start < position;
-            if (!isInRemovedProperty)
-            {
-                edited.Write(json.Span[position..start]);
-                edited.Write(replacement);
-                position = end;
-            }
+            edited.Write(json.Span[position..start]);
+            edited.Write(replacement);
+            position = end;
         }
 
         edited.Write(json.Span[position..]);
         return edited.WrittenMemory;
+    }
+
+    /// <summary>Sorts the edits by position, drops those within text that another one replaces, and returns the rest.</summary>
+    public List<Edit> SortEdits()
+    {
+        _edits.Sort(static (one, other) => (one.Start, one.End).CompareTo((other.Start, other.End)));
+        int kept = 0;
+        for (int i = 0; i < _edits.Count; i++)
+        {
+            if (kept == 0 || _edits[i].Start >= _edits[kept - 1].End)
+            {
+                _edits[kept++] = _edits[i];
+            }
+        }
+
+        _edits.RemoveRange(kept, _edits.Count - kept);
+        return _edits;
+    }
+
+    /// <summary>Returns the offset after a value.</summary>
+    public int EndOf(JsonElement value)
+    {
+        ReadOnlySpan<byte> text = JsonMarshal.GetRawUtf8Value(value);
+        return StartOf(text) + text.Length;
     }
 
     private int StartOf(ReadOnlySpan<byte> part)
@@ -78,9 +104,5 @@ internal sealed class JsonEditor(ReadOnlyMemory<byte> json)
         return start;
     }
 
-    private int EndOf(JsonElement value)
-    {
-        ReadOnlySpan<byte> text = JsonMarshal.GetRawUtf8Value(value);
-        return StartOf(text) + text.Length;
-    }
+    public readonly record struct Edit(int Start, int End, byte[] Replacement);
 }

@@ -71,7 +71,8 @@ internal static class RequestValidator
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
-            if (property.Get is null || property is { Set: null, AssociatedParameter: null })
+            bool isAlwaysValid = property.PropertyType.IsPrimitive || property.PropertyType == typeof(decimal);
+            if (isAlwaysValid || property.Get is null || property is { Set: null, AssociatedParameter: null })
             {
                 continue;
             }
@@ -82,7 +83,7 @@ internal static class RequestValidator
                 throw new JsonException($"{property.Name} must not be null or missing");
             }
 
-            if (member is not null && property.CustomConverter is null)
+            if (member is not (null or string) && property.CustomConverter is null)
             {
                 Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
             }

@@ -1,29 +1,99 @@
-using System.Runtime.InteropServices;
+using System.Collections;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace RaftSim.Server;
 
 /// <summary>
-/// Removes the members from a command that make no difference to it: optional ones with their default value, and those that are
-/// not read. A version of the program that lacks such a member can then apply the command. Reading stays strict, because a
-/// lenient leader would accept commands that stop the servers of an earlier release.
+/// Separates the members of a command that make no difference to it: optional ones with their default value, and those that are
+/// not read. A version of the program that lacks such a member skips it. One that has it gets the value that was sent, whatever
+/// its own default is. All other members are read strictly.
 /// </summary>
 internal static class UnsetMembers
 {
     public static bool MayOccurIn(TypeShape root) => root.Reachable(static member => member.IsLoaded).Exists(MayHaveUnset);
 
-    public static ReadOnlyMemory<byte> RemoveFrom(ReadOnlyMemory<byte> command, TypeShape root)
+    /// <summary>Whether a type has no extension data, which would receive the unset members of another version.</summary>
+    public static bool AreRefusedIfUnknown(TypeShape? root) =>
+        root is not null && !root.Reachable(static member => member.IsLoaded).Exists(static shape => shape.HasExtensionData);
+
+    /// <summary>Returns <see langword="null"/> if the command has no unset member.</summary>
+    public static ShortenedCommand? RemoveFrom(ReadOnlyMemory<byte> command, TypeShape root)
+    {
+        JsonEditor editor = Edit(command, root, static (editor, property, shape) =>
+        {
+            if (shape.MemberOf(property) is not { } member)
+            {
+                return false;
+            }
+
+            // 0.00 stays in the payload, or a server that goes back to release 0.7.0 would replay it as 0.
+            MemberDefaults defaults = shape.DefaultsOf(member);
+            if (defaults.IsOtherSpelling(property.Value))
+            {
+                editor.Mark(property.Value);
+            }
+
+            return IsSkipped(member, shape) || defaults.IsUnset(property.Value);
+        });
+        return editor.HasEdits ? ShortenedCommand.Split(command.Span, editor) : null;
+    }
+
+    /// <summary>Returns a command as it was sent, without the unset members that the reader's types lack.</summary>
+    public static ReadOnlyMemory<byte> Restore(ShortenedCommand command, TypeShape root)
+    {
+        ReadOnlyMemory<byte> sent = command.Join(out BitArray isUnset);
+        return Edit(sent, root, (editor, property, shape) =>
+        {
+            if (!isUnset[editor.EndOf(property.Value)])
+            {
+                return false;
+            }
+
+            if (shape.MemberOf(property) is not { } member)
+            {
+                return !shape.Declares(property.Name);
+            }
+
+            // A newer version may have widened the member to a decimal, and an integer cannot be read from 0.00.
+            if (shape.DefaultsOf(member).IsInteger)
+            {
+                Respell(editor, property, shape);
+            }
+
+            return false;
+        }).ToBytes();
+    }
+
+    /// <summary>Returns a command in which each value that equals its default is written like that default.</summary>
+    public static ReadOnlyMemory<byte> RespellDefaults(ReadOnlyMemory<byte> command, TypeShape root) =>
+        Edit(command, root, static (editor, property, shape) =>
+        {
+            Respell(editor, property, shape);
+            return false;
+        }).ToBytes();
+
+    private static void Respell(JsonEditor editor, JsonProperty property, TypeShape shape)
+    {
+        if (shape.MemberOf(property) is { } member && shape.DefaultsOf(member).IsOtherSpelling(property.Value))
+        {
+            editor.Replace(property.Value, shape.DefaultsOf(member).Unset!);
+        }
+    }
+
+    // The visitor gets each property with the type of its object, and returns whether to remove it.
+    private static JsonEditor Edit(
+        ReadOnlyMemory<byte> command, TypeShape root, Func<JsonEditor, JsonProperty, TypeShape, bool> visit)
     {
         JsonEditor editor = new(command);
         using JsonDocument document = JsonWalker.Parse(command, root);
         JsonWalker.ForEachObject(document.RootElement, root, (json, declared) =>
         {
             TypeShape shape = declared.DerivedTypeOf(json);
-            editor.Remove(json, property => IsUnset(property, shape));
+            editor.Remove(json, property => !declared.IsMetadata(property) && visit(editor, property, shape));
             return true;
         });
-        return editor.ToBytes();
+        return editor;
     }
 
     private static bool MayHaveUnset(TypeShape shape) => shape.Members.Any(member => MayBeUnset(member, shape));
@@ -37,16 +107,5 @@ internal static class UnsetMembers
         JsonObjectCreationHandling handling = member.Json!.ObjectCreationHandling
             ?? owner.Info.PreferredPropertyObjectCreationHandling ?? owner.Info.Options.PreferredObjectCreationHandling;
         return !member.IsLoaded && !owner.IsOpaque && handling != JsonObjectCreationHandling.Populate;
-    }
-
-    private static bool IsUnset(JsonProperty property, TypeShape shape)
-    {
-        if (shape.MemberOf(property) is not { } member)
-        {
-            return false;
-        }
-
-        ReadOnlySpan<byte> value = JsonMarshal.GetRawUtf8Value(property.Value);
-        return IsSkipped(member, shape) || (shape.DefaultsOf(member).Unset is { } unset && value.SequenceEqual(unset));
     }
 }

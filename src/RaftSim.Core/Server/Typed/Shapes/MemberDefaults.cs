@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -21,6 +23,14 @@ internal sealed record MemberDefaults
     /// <summary>A comma and the JSON property with that initializer's value, if it is known and constant.</summary>
     public byte[]? InitialProperty { get; private init; }
 
+    public bool IsInteger => Value is sbyte or byte or short or ushort or int or uint or long or ulong;
+
+    private object? Value { get; init; }
+
+    private JsonElement ValueAsJson { get; init; }
+
+    private TypeShape? Shape { get; init; }
+
     public static MemberDefaults Of(MemberShape member, TypeShape owner)
     {
         if (!member.IsLoaded || RequestValidator.IsRequired(member.Json!) || owner.ConvertedShapeOf(member) is not { } shape)
@@ -39,12 +49,28 @@ internal sealed record MemberDefaults
         byte[]? json = JsonValues.TryWrite(ifMissing, shape);
         return new()
         {
+            Value = ifMissing,
+            ValueAsJson = json is null ? default : JsonElement.Parse(json),
+            Shape = shape,
             IfMissing = json,
             Unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null,
             LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
             InitialProperty = isInitOnlyWithValue ? PropertyOf(member, owner, shape) : null,
         };
     }
+
+    /// <summary>Whether a value has the bytes of <see cref="Unset"/>.</summary>
+    public bool IsUnset(JsonElement value) => JsonMarshal.GetRawUtf8Value(value).SequenceEqual(Unset);
+
+    /// <summary>Whether a value equals <see cref="Unset"/>, but is written in another way, as 0.00 for 0.</summary>
+    public bool IsOtherSpelling(JsonElement value) => Unset is not null && !IsUnset(value) && Value switch
+    {
+        Enum => JsonValues.TryRead(value, Shape, out object? read) && Value.Equals(read),
+        decimal number when value.ValueKind == JsonValueKind.String =>
+            decimal.TryParse(value.GetString(), NumberStyles.Float, CultureInfo.InvariantCulture, out decimal read)
+            && read == number,
+        _ => JsonElement.DeepEquals(value, ValueAsJson),
+    };
 
     // An initializer may read a clock or the environment, so no other number or text is known to be the same on every server.
     private static bool IsConstant(object? initial, TypeShape shape) => initial is null or bool or Enum

@@ -36,6 +36,8 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public bool MayHaveHiddenFields => HiddenFields.Length > 0
         || (!RuntimeFeature.IsDynamicCodeSupported && info.Properties.All(static property => property.Get is not null));
 
+    public bool HasExtensionData => info.Properties.Any(static property => property.IsExtensionData);
+
     /// <summary>Whether a [JsonIgnore] member holds data.</summary>
     public bool HasIgnoredData => info.Properties
         .Where(static property => property is { Get: null, AttributeProvider: MemberInfo })
@@ -91,8 +93,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     }
 
     /// <summary>Whether a property in JSON is expected, if only by an ignored or set-only member, or as extension data.</summary>
-    public bool Accepts(string name) =>
-        info.Properties.Any(property => property.IsExtensionData || string.Equals(property.Name, name, NameComparison));
+    public bool Accepts(string name) => Declares(name) || HasExtensionData;
+
+    /// <summary>Whether a member has this name in JSON, if only an ignored or set-only one.</summary>
+    public bool Declares(string name) => info.Properties.Any(property => string.Equals(property.Name, name, NameComparison));
 
     /// <summary>Whether a property in JSON is the serializer's own.</summary>
     public bool IsMetadata(JsonProperty property) => property.NameEquals("$id"u8)
