@@ -19,6 +19,7 @@ builder.Services.AddHealthChecks().AddRaft();
 
 WebApplication app = builder.Build();
 app.MapPut("/parcels", async (ClientSession session) => Results.Bytes(await session.ApplyAsync(client.CommandFor(1))));
+app.MapPut("/parcels/no-session", async (RaftClient raft) => Results.Bytes(await raft.ApplyAsync(client.CommandFor(1))));
 app.MapGet("/total", async (RaftClient raft) => client.ReadTotal(await raft.QueryAsync(client.QueryForTotal())));
 app.MapHealthChecks("/ready");
 app.MapOperatorApi();

@@ -1,6 +1,8 @@
 """Plays one part on one engine, in the current directory. See run."""
 import http.client
 import json
+import os
+import re
 import shutil
 import signal
 import subprocess
@@ -25,7 +27,11 @@ SAFE = [
     (ALL_ROLES, "OneKind", "AddedKind"),
 ]
 
-# The same, and what the first upgraded server says when it stops.
+# The older and newer type of a command. They are deployed without snapshots, so that each restart replays the log.
+NEW_MEMBERS = [("First", "OptionalMembers"), ("First", "Discounted")]
+CHANGED_DEFAULTS = [("OneCopy", "TwoCopies"), ("OneCopy", "RequiredCopies")]
+
+# Like SAFE, with what the first upgraded server says when it stops.
 UNSAFE = [
     ("State", "First", "RenamedMember", "has data in RenamedMember.Count"),
     ("State", "First", "OtherType", "$[0].Count"),
@@ -85,7 +91,8 @@ class Cluster:
             f"--Raft:FormationDelay=0s --Raft:InitialAutopilot:MinQuorum=3 --Raft:SnapshotEntries={self.snapshot_entries} "
             "--Logging:LogLevel:Microsoft=Warning")
         with open(f"s{server}.log", "wb") as output:
-            running[server] = subprocess.Popen(["dotnet", *version, *peers, *line.split()], stdout=output, stderr=output)
+            running[server] = subprocess.Popen(
+                ["dotnet", version[0], *peers, *line.split(), *version[1:]], stdout=output, stderr=output)
 
     def deploy(self, version, *servers):
         for server in servers:
@@ -128,9 +135,9 @@ def await_stop(server, *texts):
     assert "skip the command" not in log(server)
 
 
-def play_safe(roles, *types):
+def play_safe(roles, *types, snapshot_entries=5):
     older, newer = versions(roles, *types)
-    cluster = Cluster(older, snapshot_entries=5)
+    cluster = Cluster(older, snapshot_entries)
     cluster.write(*SERVERS * 4)
     for version in (newer, older):
         cluster.deploy(version, 1)
@@ -170,6 +177,46 @@ def play_unguarded_command():
     print(f"{ENGINE}: a new command without CodeVersion stops the old servers, and their advice works", flush=True)
 
 
+def play_dropped_member():
+    older, newer = versions("State", "First", "RenamedMember")
+    cluster = Cluster(older, snapshot_entries=5)
+    cluster.write(*SERVERS * 4)
+    wait_until("s1 has a snapshot", lambda: "snapshot taken" in log(1))
+    cluster.start(newer, 1)
+    await_stop(1, "RAFTSIM_DROP_MEMBERS=")
+    stop(2, 3)
+    os.environ["RAFTSIM_DROP_MEMBERS"] = re.search(r"RAFTSIM_DROP_MEMBERS=(\S+)", log(1))[1]
+    cluster.deploy(newer, 1, 2)
+    del os.environ["RAFTSIM_DROP_MEMBERS"]
+    print(f"{ENGINE}: the variable in the error of the rename check starts the servers", flush=True)
+
+
+def play_compaction():
+    """Follows UPGRADING.md. Afterwards, another default changes no command that the last release has logged."""
+    older, newer = versions("Command", "OneCopy", "OneCopy")
+    cluster = Cluster(older, snapshot_entries=1000)
+    for server in SERVERS:
+        cluster.write(*SERVERS)
+        cluster.deploy(newer, server)
+    for server in SERVERS:
+        cluster.deploy([*newer, "--Raft:SnapshotEntries=1", "--Raft:TrailingEntries=0"], server)
+    before = {server: log(server).count("snapshot taken") for server in SERVERS}
+    cluster.write(1)
+    wait_until("all have a new snapshot", lambda: all(log(one).count("snapshot taken") > before[one] for one in SERVERS))
+    _, changed = versions("Command", "OneCopy", "TwoCopies")
+    for server in SERVERS:
+        cluster.deploy(changed, server)
+    cluster.check()
+
+    # A server with an empty disk must get a snapshot, not the old entries.
+    stop(3)
+    shutil.rmtree("s3")
+    cluster.deploy(changed, 3)
+    lead(3)
+    cluster.check()
+    print(f"{ENGINE}: the entries of the last release are compacted", flush=True)
+
+
 def terms():
     gauges = [gauge for server in SERVERS for gauge in json.loads(request(server, "GET", "/v1/metrics")[1])["Gauges"]]
     found = {gauge["Value"] for gauge in gauges if gauge["Name"] == "nomad.raft.term"}
@@ -202,10 +249,18 @@ try:
     if PART == "safe":
         for row in SAFE:
             play_safe(*row)
+        for row in NEW_MEMBERS:
+            play_safe("Command", *row, snapshot_entries=1000)
+    elif PART == "defaults":
+        for row in CHANGED_DEFAULTS:
+            play_safe("Command", *row, snapshot_entries=1000)
+    elif PART == "compaction":
+        play_compaction()
     elif PART == "unsafe":
         for row in UNSAFE:
             play_unsafe(*row)
         play_unguarded_command()
+        play_dropped_member()
     else:
         play_large()
 finally:

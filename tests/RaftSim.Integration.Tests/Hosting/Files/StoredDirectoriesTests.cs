@@ -32,8 +32,9 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     private readonly TempDirectory _directory = new();
     private readonly ManualCluster _cluster;
     private ServerHost[] _servers = [];
+    private Func<IStateMachine> _stateMachine = static () => new VariableStore();
 
-    public StoredDirectoriesTests() => _cluster = new(_directory.Path, static () => new VariableStore());
+    public StoredDirectoriesTests() => _cluster = new(_directory.Path, () => _stateMachine());
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -114,7 +115,25 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     [Vetted]
     public Task Everything_that_the_last_release_stored_is_read_back(string engine) =>
-        Everything_that_a_release_stored_is_read_back("release-0.6.0", engine);
+        Everything_that_a_release_stored_is_read_back("release-0.7.0", engine);
+
+    // Each log has twelve commands that were sent with OneCopy's default: through each server, with and without a session.
+    [Theory]
+    [InlineData("typed-0.7.0", Engines.Builtin, nameof(Parcels.OneCopy))]
+    [InlineData("typed-0.7.0", Engines.DotNext, nameof(Parcels.OneCopy))]
+    [InlineData("typed-0.8.0", Engines.Builtin, nameof(Parcels.TwoCopies))]
+    [InlineData("typed-0.8.0", Engines.DotNext, nameof(Parcels.RequiredCopies))]
+    public async Task Stored_typed_commands_are_replayed(string origin, string engine, string commandType)
+    {
+        _stateMachine = () => Depot.With([TypeRole.Command], commandType);
+        IDepot client = (IDepot)_stateMachine();
+        await StartAsync($"{origin}-{engine}", engine);
+
+        QueryReply[] totals = await Task.WhenAll(
+            _servers.Select(server => TestBed.ReplyAsync<QueryReply>(server, new QueryRequest(client.QueryForTotal(), true))));
+
+        Assert.Equal([12, 12, 12], totals.Select(total => client.ReadTotal(total.Result)));
+    }
 
     // The JSON file beside each archive records what that release had stored.
     [Theory]
@@ -126,6 +145,8 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.4.0", Engines.DotNext)]
     [InlineData("release-0.5.0", Engines.Builtin)]
     [InlineData("release-0.5.0", Engines.DotNext)]
+    [InlineData("release-0.6.0", Engines.Builtin)]
+    [InlineData("release-0.6.0", Engines.DotNext)]
     [InlineData("format-2", Engines.DotNext)]
     [InlineData("one-log", Engines.DotNext)]
     public async Task Everything_that_a_release_stored_is_read_back(string origin, string engine)
@@ -177,6 +198,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.4.0-builtin", Engines.Builtin)]
     [InlineData("release-0.5.0-builtin", Engines.Builtin)]
     [InlineData("release-0.6.0-builtin", Engines.Builtin)]
+    [InlineData("release-0.7.0-builtin", Engines.Builtin)]
     [InlineData("access-dotnext", Engines.DotNext)]
     [InlineData("variables-dotnext", Engines.DotNext)]
     [InlineData("release-0.2.0-dotnext", Engines.DotNext)]
@@ -184,6 +206,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     [InlineData("release-0.4.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.5.0-dotnext", Engines.DotNext)]
     [InlineData("release-0.6.0-dotnext", Engines.DotNext)]
+    [InlineData("release-0.7.0-dotnext", Engines.DotNext)]
     [InlineData("format-2-dotnext", Engines.DotNext)]
     [InlineData("one-log-dotnext", Engines.DotNext)]
     public async Task One_server_of_an_earlier_release_is_inspected_and_recovered(string name, string engine)
