@@ -13,6 +13,7 @@ from pathlib import Path
 ENGINE, PART, OLDER_HOST, NEWER_HOST = sys.argv[1:]
 SERVERS = (1, 2, 3)
 ALL_ROLES = "State,Command,CommandResult,Query,QueryResult,Event"
+SEGMENTS = "server/log-*.seg" if ENGINE == "dotnext" else "log-*.seg"
 UPGRADE_ADVICE = "upgrade this server"
 
 # The roles that change, and their older and newer type. A client in the server's process has that server's queries and results.
@@ -198,11 +199,13 @@ def play_compaction():
     for server in SERVERS:
         cluster.write(*SERVERS)
         cluster.deploy(newer, server)
+    segments = [segment for server in SERVERS for segment in Path(f"s{server}").glob(SEGMENTS)]
+    assert segments
     for server in SERVERS:
-        cluster.deploy([*newer, "--Raft:SnapshotEntries=1", "--Raft:TrailingEntries=0"], server)
-    before = {server: log(server).count("snapshot taken") for server in SERVERS}
-    cluster.write(1)
-    wait_until("all have a new snapshot", lambda: all(log(one).count("snapshot taken") > before[one] for one in SERVERS))
+        cluster.deploy([*newer, "--Raft:SnapshotEntries=100", "--Raft:TrailingEntries=0", "--Raft:SegmentBytes=4096"], server)
+    while any(segment.exists() for segment in segments):
+        assert cluster.total < 20_000, f"{ENGINE}: the old segments are not deleted"
+        cluster.write(*SERVERS)
     _, changed = versions("Command", "OneCopy", "TwoCopies")
     for server in SERVERS:
         cluster.deploy(changed, server)
@@ -214,7 +217,7 @@ def play_compaction():
     cluster.deploy(changed, 3)
     lead(3)
     cluster.check()
-    print(f"{ENGINE}: the entries of the last release are compacted", flush=True)
+    print(f"{ENGINE}: the entries of the last release are compacted, after {cluster.total} writes", flush=True)
 
 
 def terms():
