@@ -29,7 +29,6 @@ SAFE = [
 ]
 
 # The older and newer type of a command. They are deployed without snapshots, so that each restart replays the log.
-NEW_MEMBERS = [("First", "OptionalMembers"), ("First", "Discounted")]
 CHANGED_DEFAULTS = [("OneCopy", "TwoCopies"), ("OneCopy", "RequiredCopies")]
 
 # Like SAFE, with what the first upgraded server says when it stops.
@@ -136,7 +135,7 @@ def await_stop(server, *texts):
     assert "skip the command" not in log(server)
 
 
-def play_safe(roles, *types, snapshot_entries=5):
+def play_safe(roles, *types, snapshot_entries=5, others=(2, 3)):
     older, newer = versions(roles, *types)
     cluster = Cluster(older, snapshot_entries)
     cluster.write(*SERVERS * 4)
@@ -145,7 +144,7 @@ def play_safe(roles, *types, snapshot_entries=5):
         for leader in (2, 1):
             lead(leader)
             cluster.write(*SERVERS * 2)
-        for server in (2, 3):
+        for server in others:
             cluster.deploy(version, server)
             cluster.write(*SERVERS)
         cluster.check()
@@ -252,8 +251,10 @@ try:
     if PART == "safe":
         for row in SAFE:
             play_safe(*row)
-        for row in NEW_MEMBERS:
-            play_safe("Command", *row, snapshot_entries=1000)
+        play_safe("Command", "First", "OptionalMembers", snapshot_entries=1000)
+
+        # Once the last server of 0.7.0 has gone, the log keeps 0.00, which that release cannot skip: see UPGRADING.md.
+        play_safe("Command", "First", "Discounted", snapshot_entries=1000, others=(2, 3) if OLDER_HOST == NEWER_HOST else (2,))
     elif PART == "defaults":
         for row in CHANGED_DEFAULTS:
             play_safe("Command", *row, snapshot_entries=1000)
