@@ -1,5 +1,5 @@
 // Three DotNext nodes with autopilot and the operator API, each on one port. One of them dies, and autopilot prunes it.
-using System.Text.Json.Nodes;
+using RaftSim.Autopilot;
 using RaftSim.DotNext;
 using RaftSim.Http;
 using RaftSim.Runtime;
@@ -7,8 +7,9 @@ using RaftSim.Runtime;
 string secret = Guid.NewGuid().ToString();
 WebApplication[] nodes = [CreateNode(1), CreateNode(2), CreateNode(3)];
 await Task.WhenAll(nodes.Select(node => node.StartAsync()));
-using HttpClient http = new(new HttpClientHandler { UseProxy = false }) { BaseAddress = new("http://127.0.0.1:5101") };
+IOperator server = nodes[0].Services.GetRequiredService<IOperator>();
 
+await server.SetAutopilotAsync(new AutopilotConfig { LastContactThreshold = TimeSpan.FromSeconds(1) });
 await WaitForHealthyVotersAsync(3);
 Console.WriteLine("s3 dies");
 await nodes[2].StopAsync();
@@ -43,12 +44,10 @@ async Task WaitForHealthyVotersAsync(int count)
     using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(500));
     while (await poll.WaitForNextTickAsync())
     {
-        // The status is 429 while the cluster is unhealthy, and 500 without a leader.
-        using HttpResponseMessage response = await http.GetAsync("/v1/operator/autopilot/health");
-        JsonNode? health = response.IsSuccessStatusCode ? await response.Content.ReadFromJsonAsync<JsonNode>() : null;
-        if (health?["Voters"]?.AsArray().Count == count && health["Servers"]!.AsArray().Count == count)
+        AutopilotState health = await server.GetHealthAsync();
+        if (health.Healthy && health.Voters.Count == count)
         {
-            Console.WriteLine($"{count} healthy voters, failure tolerance {health["FailureTolerance"]}");
+            Console.WriteLine($"{count} healthy voters, failure tolerance {health.FailureTolerance}");
             return;
         }
     }

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace RaftSim.Client;
 
@@ -11,16 +12,24 @@ public static partial class ClusterClientExtensions
 {
     /// <summary>
     /// Registers a <see cref="ClusterClient"/> that uses the application's logger, and an <see cref="IDistributedLockProvider"/>
-    /// backed by it.
+    /// backed by it. Both use the application's <see cref="ClusterClientOptions"/> and <see cref="LockOptions"/>:
+    /// <paramref name="configure"/> runs after each <c>Configure</c>, and before each <c>PostConfigure</c>.
     /// </summary>
     public static IServiceCollection AddClusterClient(
         this IServiceCollection services, Action<ClusterClientOptions>? configure = null)
     {
         return Register(services, provider =>
         {
-            ClusterClientOptions options = new() { Log = LogOf(provider) };
-            configure?.Invoke(options);
-            return new(options);
+            // Not IOptions, which would share the callback's settings with another client of the application.
+            OptionsFactory<ClusterClientOptions> factory = new(
+                [
+                    new ConfigureOptions<ClusterClientOptions>(options => options.Log = LogOf(provider)),
+                    .. provider.GetServices<IConfigureOptions<ClusterClientOptions>>(),
+                    new ConfigureOptions<ClusterClientOptions>(configure),
+                ],
+                provider.GetServices<IPostConfigureOptions<ClusterClientOptions>>(),
+                provider.GetServices<IValidateOptions<ClusterClientOptions>>());
+            return new(factory.Create(Options.DefaultName));
         });
     }
 
@@ -57,8 +66,8 @@ public static partial class ClusterClientExtensions
     private static IServiceCollection Register(IServiceCollection services, Func<IServiceProvider, ClusterClient> create)
     {
         services.AddSingleton(create);
-        services.TryAddSingleton<IDistributedLockProvider>(
-            static provider => new VariableLockProvider(provider.GetRequiredService<ClusterClient>()));
+        services.TryAddSingleton<IDistributedLockProvider>(static provider => new VariableLockProvider(
+            provider.GetRequiredService<ClusterClient>(), provider.GetService<IOptions<LockOptions>>()?.Value));
         return services;
     }
 

@@ -1,7 +1,6 @@
 namespace RaftSim;
 
 /// <summary>What an event is about. New members are added only at the end.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EventAction : byte
 {
     /// <summary>Not stated.</summary>
@@ -96,7 +95,6 @@ public enum EventAction : byte
 }
 
 /// <summary>How far an action has progressed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum EventPhase : byte
 {
     /// <summary>Not stated.</summary>
@@ -121,7 +119,6 @@ public enum EventPhase : byte
 /// <summary>
 /// Why something was or was not done. The numbers are sent to other servers, so members are only added, never renumbered.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum ReasonCode : byte
 {
     /// <summary>No reason is given, or only the message gives it.</summary>
@@ -292,5 +289,4 @@ public enum ReasonCode : byte
 /// <param name="Action">What the event is about.</param>
 /// <param name="Phase">How far the action has progressed.</param>
 /// <param name="Reason">Why it was or was not done.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct EventCode(EventAction Action, EventPhase Phase, ReasonCode Reason = ReasonCode.None);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace RaftSim;
 
@@ -12,9 +13,11 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
     public static LogIndex Zero => default;
 
     /// <summary>The index after this one.</summary>
+    [JsonIgnore]
     public LogIndex Next => new(Value + 1);
 
     /// <summary>The index before this one; throws <see cref="OverflowException"/> at 0.</summary>
+    [JsonIgnore]
     public LogIndex Previous => new(checked(Value - 1));
 
     /// <summary>The smaller of two indexes.</summary>

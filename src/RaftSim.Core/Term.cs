@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 
 namespace RaftSim;
 
@@ -10,6 +11,7 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
     public static Term Zero => default;
 
     /// <summary>The next term.</summary>
+    [JsonIgnore]
     public Term Next => new(Value + 1);
 
     /// <inheritdoc/>

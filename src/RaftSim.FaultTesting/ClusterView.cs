@@ -9,6 +9,7 @@ public sealed class ClusterView<TMachine>
     where TMachine : class, IStateMachine
 {
     private readonly ScheduleRun _run;
+    private readonly bool _hasOtherMachines;
 
     private ClusterView(ScheduleRun run, AutopilotState? health, AutopilotConfig? autopilot)
     {
@@ -20,6 +21,7 @@ public sealed class ClusterView<TMachine>
         IsHealthy = health?.Healthy;
         Autopilot = autopilot;
         StateMachines = [.. run.Members.Select(cluster.StateMachineOf).OfType<TMachine>()];
+        _hasOtherMachines = run.Members.Select(cluster.StateMachineOf).Any(static one => one is not (null or TMachine));
         Requests = run.History.Requests;
     }
 
@@ -40,9 +42,21 @@ public sealed class ClusterView<TMachine>
 
     /// <summary>
     /// The state machines of the running servers, except those outside the leader's configuration, and upgraded ones of
-    /// another type. They do not change during the check.
+    /// another type: check those with <c>WithInvariant</c>. They do not change during the check.
     /// </summary>
-    public IReadOnlyList<TMachine> StateMachines { get; }
+    public IReadOnlyList<TMachine> StateMachines
+    {
+        get
+        {
+            if (_hasOtherMachines)
+            {
+                _run.Cluster.Setup.Warnings.Enqueue(
+                    $"StateMachines lacks the upgraded ones, which are no {typeof(TMachine).Name}: use WithInvariant");
+            }
+
+            return field;
+        }
+    }
 
     /// <summary>All commands and queries for the state machine so far, in the order in which they were sent.</summary>
     public IReadOnlyList<ClientRequest> Requests
@@ -61,6 +75,7 @@ public sealed class ClusterView<TMachine>
         ServerReply? settings = health is null
             ? null
             : await run.RequestAsync(run.Resolve(FaultStep.Leader), new GetAutopilotConfigRequest(Stale: true));
-        run.Cluster.WithStateMachines(() => check?.Invoke(new(run, health, (settings as AutopilotConfigReply)?.Config)));
+        AutopilotConfig? autopilot = (settings as AutopilotConfigReply)?.Config;
+        run.Cluster.WithStateMachines(() => AsyncHook.Invoke(check, hook => hook(new(run, health, autopilot))));
     }
 }

@@ -28,6 +28,7 @@ public sealed class FaultCoverage
     {
         ClusterDriver cluster = run.Cluster;
         Schedules = 1;
+        Warnings = [.. cluster.Setup.Warnings.Distinct(StringComparer.Ordinal)];
         UnknownOutcomes = run.Operations.UnknownOutcomes;
         Elections = cluster.Events.Elections;
         Restores = cluster.Events.Restores;
@@ -71,7 +72,7 @@ public sealed class FaultCoverage
     public IReadOnlyList<string> NeverApplied => [.. _kinds.Where(kind => !_appliedKinds.Contains(kind))];
 
     /// <summary>What the test does not cover, although it may seem to. Each is also written to the console, once.</summary>
-    public IReadOnlyList<string> Warnings { get; internal init; } = [];
+    public IReadOnlyList<string> Warnings { get; private init; } = [];
 
     /// <summary>The calls that the default model has checked; <see langword="null"/> if it does not apply.</summary>
     internal int? CheckedCalls { get; private init; }

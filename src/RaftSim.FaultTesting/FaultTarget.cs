@@ -18,6 +18,8 @@ public sealed class FaultTarget
 
     internal Func<ClusterSetup, ClusterDriver> Create { get; }
 
+    internal string EngineName { get; private init; } = "builtin";
+
     /// <summary>Returns real nodes of the built-in engine, with threads, files and a transport.</summary>
     public static FaultTarget Builtin(TransportFactory transport)
     {
@@ -29,7 +31,7 @@ public sealed class FaultTarget
     public static FaultTarget DotNext(TransportFactory transport)
     {
         ArgumentNullException.ThrowIfNull(transport);
-        return new("DotNext nodes", setup => new RealCluster(setup, transport, new DotNextEngine()));
+        return new("DotNext nodes", setup => new RealCluster(setup, transport, new DotNextEngine())) { EngineName = "dotnext" };
     }
 
     /// <inheritdoc/>

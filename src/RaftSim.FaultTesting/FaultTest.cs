@@ -22,6 +22,9 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     private const int TrialCommandsPerClient = 100;
     private const int TrialSize = 100;
 
+    private const string NoCommands = "no command is sent, so the state machine's Apply never runs: call WithCommands or set "
+        + "Schedules.Commands, and allow the step Command or Clients";
+
     private readonly Lock _gate = new();
 
     /// <summary>The kind of cluster that runs the schedules. Default: the simulator.</summary>
@@ -32,20 +35,26 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
 
     /// <summary>
     /// Changes the settings of each server, which are named s0, s1 and so on. Timeouts are short already, and snapshots frequent.
-    /// The target sets the address, the transport, the engine and the data directory afterwards.
+    /// An address, transport, engine or data directory is ignored here: <see cref="Target"/> sets those.
     /// </summary>
     public Action<RaftServerOptions>? Configure { get; init; }
 
-    /// <summary>Checks the cluster after each step and after healing, by throwing. Servers may lag behind each other.</summary>
+    /// <summary>
+    /// Fails only by throwing: a returned value is ignored. Checks the cluster after each step and after healing. Servers may lag
+    /// behind each other.
+    /// </summary>
     public Action<ClusterView<TMachine>>? AfterEachStep { get; init; }
 
     /// <summary>
-    /// Checks the cluster before healing, when autopilot has had the time to react to the servers that stay dead. Generated
-    /// schedules then end with a crash.
+    /// Fails only by throwing: a returned value is ignored. Checks the cluster before healing, when autopilot has had the time to
+    /// react to the servers that stay dead. Generated schedules then end with a crash.
     /// </summary>
     public Action<SettledCluster>? AfterSettling { get; init; }
 
-    /// <summary>Checks the cluster when all faults have ended and all members have applied the same log.</summary>
+    /// <summary>
+    /// Fails only by throwing: a returned value is ignored. Checks the cluster when all faults have ended and all members have
+    /// applied the same log.
+    /// </summary>
     public Action<ClusterView<TMachine>>? AfterHealing { get; init; }
 
     /// <summary>What each operation must return. The history is checked against it after healing. Default: none.</summary>
@@ -76,6 +85,9 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     internal TypedTestSetup Typed { get; } = new();
 
     FaultTest<TMachine> ITypedFaultTest<TMachine, TMachine>.Test => this;
+
+    /// <summary>The clock that limits the shrinking on real nodes.</summary>
+    internal TimeProvider Time { get; init; } = TimeProvider.System;
 
     private bool HasClientCode => Client is not null || Typed.Client is not null;
 
@@ -138,10 +150,12 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
 
     private FaultCoverage RunOrShrink(FaultSchedule schedule)
     {
+        // On real nodes, a failing run can take minutes. The first one counts, because the next would take as long.
+        using CancellationTokenSource shrinking = new(TimeSpan.FromMinutes(1), Time);
         FaultCoverage coverage = new();
         if (TryRun(Target, schedule, passed => coverage = passed) is { } failure)
         {
-            throw Shrink(failure).ToException();
+            throw Shrink(failure, shrinking.Token).ToException();
         }
 
         AddCoverage(coverage);
@@ -201,16 +215,19 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     };
 
     // The simulator shrinks faster and further than real nodes, if it has the same failure.
-    private ScheduleFailure Shrink(ScheduleFailure failure)
+    private ScheduleFailure Shrink(ScheduleFailure failure, CancellationToken timeout)
     {
-        if (!failure.IsExact && TryRun(FaultTarget.Simulator, failure.Schedule) is { } simulated
-            && TryRun(Target, Shrink(simulated).Schedule) is { } confirmed)
+        if (!failure.IsExact && !timeout.IsCancellationRequested
+            && TryRun(FaultTarget.Simulator, failure.Schedule) is { } simulated
+            && TryRun(Target, Shrink(simulated, timeout).Schedule) is { } confirmed)
         {
             return confirmed;
         }
 
         return ScheduleShrinker.Shrink(
-            failure, schedule => TryRun(failure.Target, schedule), failure.IsExact ? SimulatedRunsMax : RealRunsMax);
+            failure,
+            schedule => failure.IsExact || !timeout.IsCancellationRequested ? TryRun(failure.Target, schedule) : null,
+            failure.IsExact ? SimulatedRunsMax : RealRunsMax);
     }
 
     // The thread pool has no synchronization context, so the continuations of a simulated run are inline.
@@ -221,6 +238,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     {
         await using ClusterDriver cluster = target.Create(new(schedule, createStateMachine, Configure)
         {
+            Target = target,
             CreateUpgraded = UpgradedStateMachine,
             LeaderJob = LeaderJob,
             Jobs = Typed.Jobs,
@@ -242,10 +260,11 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
             }
 
             steps = null;
-            List<string> warnings = CheckNewMembers(run);
+            CheckNewMembers(run);
             if (AfterSettling is not null)
             {
-                AfterSettling(await new Settling(run).RunAsync());
+                SettledCluster settled = await new Settling(run).RunAsync();
+                AsyncHook.Invoke(AfterSettling, hook => hook(settled));
             }
 
             isHealed = true;
@@ -253,7 +272,8 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
             Typed.CheckStates(cluster.Setup, cluster.AppliedLog ?? []);
             int? checkedCalls = CheckModels(run);
             await ClusterView<TMachine>.CheckAsync(run, AfterEachStep + AfterHealing);
-            passed?.Invoke(new(run, checkedCalls) { Warnings = warnings });
+            WarnIfIdle(run);
+            passed?.Invoke(new(run, checkedCalls));
             return null;
         }
         catch (Exception cause)
@@ -269,20 +289,31 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
         }
     }
 
-    // Returns the warnings. Refused commands count too, so that the verdict does not depend on which version has led.
-    private List<string> CheckNewMembers(ScheduleRun run)
+    // Refused commands count too, so that the verdict does not depend on which version has led.
+    private void CheckNewMembers(ScheduleRun run)
     {
         if (UpgradedStateMachine is null)
         {
-            return [];
+            return;
         }
 
         NewMembers added = TypeChanges.FindNewMembers(createStateMachine(), UpgradedStateMachine());
-        IEnumerable<ProposeRequest> sent = run.Operations.All.SelectMany(static operation => operation.GetAttempts())
-            .Select(static attempt => attempt.Request).OfType<ProposeRequest>();
-        CheckFailedException.ThrowIf(added.FindUnversioned(sent.Select(static request => request.Payload)));
-        return added.Warnings;
+        CheckFailedException.ThrowIf(added.FindUnversioned(CommandsOf(run)));
+        added.Warnings.ForEach(run.Cluster.Setup.Warnings.Enqueue);
     }
+
+    // One generated schedule may lack commands by chance.
+    private void WarnIfIdle(ScheduleRun run)
+    {
+        if (this is not FaultTest && !Schedules.HasCommands && !CommandsOf(run).Any())
+        {
+            run.Cluster.Setup.Warnings.Enqueue(NoCommands);
+        }
+    }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> CommandsOf(ScheduleRun run) => run.Operations.All
+        .SelectMany(static operation => operation.GetAttempts()).Select(static attempt => attempt.Request)
+        .OfType<ProposeRequest>().Select(static request => request.Payload);
 
     // Returns the number of calls that the default model has checked; null if that does not apply.
     private int? CheckModels(ScheduleRun run)

@@ -40,7 +40,9 @@ public static class OperatorEndpoints
         endpoints.ServiceProvider.GetService<IHostApplicationLifetime>()?.ApplicationStopped.Register(metrics.Dispose);
         RouteGroupBuilder group = endpoints.MapGroup("");
         ILoggerFactory loggers = endpoints.ServiceProvider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
-        new OperatorApi(api, bodies, loggers.CreateLogger(typeof(OperatorEndpoints))).MapTo(group);
+        ILogger logger = loggers.CreateLogger(typeof(OperatorEndpoints));
+        WarnOfIgnoredOptions(endpoints.ServiceProvider, options, logger);
+        new OperatorApi(api, bodies, logger).MapTo(group);
         new SafeToStopApi(api).MapTo(group);
         new SnapshotApi(api).MapTo(group);
         new AgentApi(api).MapTo(group);
@@ -95,6 +97,19 @@ public static class OperatorEndpoints
 
         OperatorApiOptions options = OptionsOf(endpoints);
         return new(server, new OriginCheck(options), new AccessControl(options.Access, TimeProvider.System));
+    }
+
+    private static void WarnOfIgnoredOptions(IServiceProvider services, OperatorApiOptions options, ILogger logger)
+    {
+        string?[] warnings =
+        [
+            options.Access.Enabled ? null : IgnoredServices.Find<AccessOptions>(services, "OperatorApiOptions.Access"),
+            IgnoredServices.Find<HttpLimits>(services, "OperatorApiOptions.Limits"),
+        ];
+        foreach (string warning in warnings.OfType<string>())
+        {
+            ServerLog.IgnoredSetting(logger, nameof(MapOperatorApi), warning);
+        }
     }
 
     private static OperatorApiOptions OptionsOf(IEndpointRouteBuilder endpoints) =>

@@ -7,6 +7,7 @@ namespace RaftSim.Runtime;
 /// A consensus engine on which servers can run instead of the built-in one. See <see cref="RaftServerOptions.Engine"/>
 /// and docs/guides/EXTENDING.md.
 /// </summary>
+[TypeConverter(typeof(BoundEngineName.Converter))]
 public interface IRaftEngine
 {
     /// <summary>

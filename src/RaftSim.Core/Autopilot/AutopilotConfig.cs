@@ -3,32 +3,36 @@ namespace RaftSim.Autopilot;
 /// <summary>
 /// The autopilot's settings, replicated by Raft. Source: Nomad api/operator_autopilot.go, AutopilotConfiguration.
 /// </summary>
+/// <remarks>
+/// A new instance has the defaults. Source generators mishandle init-only properties: generated JSON code reads a missing setting
+/// as zero, and the generated configuration binder sets none.
+/// </remarks>
 public sealed record AutopilotConfig
 {
     /// <summary>The settings that a first leader writes if no others were configured (Nomad's defaults).</summary>
-    public static AutopilotConfig Default { get; } = new()
+    public static AutopilotConfig Default => new();
+
+    /// <summary>The settings that are all zero or false.</summary>
+    internal static AutopilotConfig Zero { get; } = new()
     {
-        CleanupDeadServers = true,
-        LastContactThreshold = Duration.Milliseconds(200),
-        MaxTrailingLogs = 250,
-        ServerStabilizationTime = Duration.Seconds(10),
+        CleanupDeadServers = false, LastContactThreshold = default, MaxTrailingLogs = 0, ServerStabilizationTime = default,
     };
 
     /// <summary>Whether dead servers are removed. Nomad's default: true.</summary>
     [Description("Remove dead servers")]
-    public bool CleanupDeadServers { get; init; }
+    public bool CleanupDeadServers { get; init; } = true;
 
     /// <summary>
     /// The maximum time without leader contact before a server counts as unhealthy. Any value is stored; Nomad's default: 200 ms.
     /// </summary>
     [Description("Maximum time without leader contact before a server is unhealthy")]
-    public Duration LastContactThreshold { get; init; }
+    public Duration LastContactThreshold { get; init; } = Duration.Milliseconds(200);
 
     /// <summary>
     /// How many entries a server may trail the leader by before it counts as unhealthy. Nomad's default: 250.
     /// </summary>
     [Description("Maximum number of log entries that a healthy server may be behind")]
-    public ulong MaxTrailingLogs { get; init; }
+    public ulong MaxTrailingLogs { get; init; } = 250;
 
     /// <summary>
     /// The minimum number of voters that pruning, and an upgrade without zones, must leave. Nomad's default: 0.
@@ -40,7 +44,7 @@ public sealed record AutopilotConfig
     /// How long a server must be healthy before it is promoted. Any value is stored; Nomad's default: 10 s.
     /// </summary>
     [Description("How long a server must be healthy before it is promoted")]
-    public Duration ServerStabilizationTime { get; init; }
+    public Duration ServerStabilizationTime { get; init; } = Duration.Seconds(10);
 
     /// <summary>Whether one voter per redundancy zone is kept. Default: false.</summary>
     [Description("Keep one voter for each redundancy zone")]

@@ -1,7 +1,6 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>How the membership layer sees a server. Source: raft-autopilot, NodeStatus.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeStatus : byte
 {
     /// <summary>The status is not known.</summary>
@@ -18,7 +17,6 @@ public enum NodeStatus : byte
 }
 
 /// <summary>The kind of server, as the application or the promoter classifies it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum NodeType : byte
 {
     /// <summary>Not specified.</summary>
@@ -41,7 +39,6 @@ public enum NodeType : byte
 }
 
 /// <summary>A server's role in Raft, as autopilot sees it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftState : byte
 {
     /// <summary>Not in the configuration.</summary>
@@ -79,7 +76,6 @@ public enum RaftSuffrage : byte
 public readonly record struct RaftServer(ServerId Id, ServerAddress Address, RaftSuffrage Suffrage);
 
 /// <summary>What the membership layer knows about a server.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotServer
 {
     /// <summary>The Raft id.</summary>
@@ -114,7 +110,6 @@ public sealed record AutopilotServer
 /// <param name="LastContact">Time since it heard from the leader: 0 on the leader itself, negative for never.</param>
 /// <param name="LastTerm">The term of its last log entry.</param>
 /// <param name="LastIndex">The index of its last log entry.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerStats(Duration LastContact, Term LastTerm, LogIndex LastIndex)
 {
     /// <summary>
@@ -132,11 +127,9 @@ public readonly record struct ServerStats(Duration LastContact, Term LastTerm, L
 /// <summary>A server's health.</summary>
 /// <param name="Healthy">Whether it is healthy now.</param>
 /// <param name="StableSince">When the server was first seen, or when <paramref name="Healthy"/> last changed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ServerHealth(bool Healthy, WallTime StableSince);
 
 /// <summary>Everything that autopilot knows about one server of the Raft configuration.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotServerState
 {
     /// <summary>Its member list entry, with the address from the Raft configuration.</summary>
@@ -159,7 +152,6 @@ public sealed record AutopilotServerState
 }
 
 /// <summary>The state of a cluster at one moment. Immutable. Source: raft-autopilot, State.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record AutopilotState
 {
     /// <summary>When the first state of this run was computed.</summary>

@@ -1,7 +1,6 @@
 namespace RaftSim.Autopilot;
 
 /// <summary>The phase of an upgrade migration. Source: Consul api/operator_autopilot.go, AutopilotUpgradeStatus.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum UpgradeStatus : byte
 {
     /// <summary>All servers run the same version.</summary>
@@ -33,7 +32,6 @@ public enum UpgradeStatus : byte
 /// An upgrade migration: which servers run the newest version, and which do not. All lists are sorted by
 /// <see cref="AutopilotEngine.CompareVoters"/>, best first.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpgradeInfo
 {
     /// <summary>The current phase.</summary>
@@ -59,7 +57,6 @@ public sealed record UpgradeInfo
 /// <param name="Voters">The voters.</param>
 /// <param name="NonVoters">The non-voters.</param>
 /// <param name="ReadReplicas">Read replicas, whether they are currently voters or not.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpgradeSide(
     IReadOnlyList<ServerId> Voters, IReadOnlyList<ServerId> NonVoters, IReadOnlyList<ServerId> ReadReplicas)
 {
@@ -71,7 +68,6 @@ public sealed record UpgradeSide(
 /// <param name="Name">The name of the zone.</param>
 /// <param name="Target">The servers that run the newest version.</param>
 /// <param name="Other">The servers that run another version.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UpgradeZone(string Name, UpgradeSide Target, UpgradeSide Other);
 
 /// <summary>A redundancy zone.</summary>
@@ -81,6 +77,5 @@ public sealed record UpgradeZone(string Name, UpgradeSide Target, UpgradeSide Ot
 /// </param>
 /// <param name="Voters">The servers that vote.</param>
 /// <param name="FailureTolerance">How many healthy servers may fail while one remains: one less than there are.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RedundancyZone(
     string Name, IReadOnlyList<ServerId> Servers, IReadOnlyList<ServerId> Voters, int FailureTolerance);

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Text.Json.Serialization;
 
 namespace RaftSim.Raft;
 
@@ -107,11 +108,20 @@ public sealed class Configuration
         }
     }
 
+    /// <summary>Creates a configuration from JSON, which cannot pass a span.</summary>
+    [JsonConstructor]
+    public Configuration(IReadOnlyList<ConfiguredServer> members, UpgradeStart upgrade)
+        : this([.. members]) => Upgrade = upgrade;
+
     /// <summary>The configuration without servers, which a server has before it joins a cluster.</summary>
     public static Configuration Empty { get; } = new([]);
 
     /// <summary>The servers, in the order in which they were added.</summary>
+    [JsonIgnore]
     public ReadOnlySpan<ConfiguredServer> Servers => _servers;
+
+    /// <summary>The same as a list, for LINQ and JSON.</summary>
+    public IReadOnlyList<ConfiguredServer> Members => _servers.AsReadOnly();
 
     /// <summary>The number of servers that vote.</summary>
     public int VoterCount { get; }

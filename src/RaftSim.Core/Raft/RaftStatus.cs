@@ -1,7 +1,6 @@
 namespace RaftSim.Raft;
 
 /// <summary>The role of a server. Source: dissertation §3.3, figure 3.3; PreCandidate: §9.6.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftRole : byte
 {
     /// <summary>The server follows a leader, or waits for one.</summary>

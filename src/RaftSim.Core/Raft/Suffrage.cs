@@ -4,7 +4,6 @@ namespace RaftSim.Raft;
 /// Whether a server counts in elections and commits. The values are part of the storage and wire formats. Source: dissertation
 /// §4.2.1.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public enum Suffrage : byte
 {
     /// <summary>The server votes and counts towards commits.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using RaftSim.Autopilot;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -20,6 +21,11 @@ internal sealed record ClusterSetup(
     public IReadOnlyList<JobCode> Jobs { get; init; } = [];
 
     public bool HasLeaderJob => LeaderJob is not null || Jobs.Count > 0;
+
+    public FaultTarget Target { get; init; } = FaultTarget.Simulator;
+
+    /// <summary>The run's <see cref="FaultCoverage.Warnings"/>, with duplicates.</summary>
+    public ConcurrentQueue<string> Warnings { get; } = [];
 
     public ClientCode? Client { get; init; }
 
@@ -55,7 +61,17 @@ internal sealed record ClusterSetup(
             LastContactThreshold = Duration.Milliseconds(500),
             ServerStabilizationTime = Duration.Milliseconds(200),
         };
-        Configure?.Invoke(options);
+        AsyncHook.Invoke(Configure, configure => configure(options));
+        if (options.Engine is { Name: string engine } && !string.Equals(engine, Target.EngineName, StringComparison.Ordinal))
+        {
+            Warnings.Enqueue($"Configure's Engine is ignored, and the test runs {Target.EngineName} on {Target}: set Target");
+        }
+
+        if (options.Transport is not null)
+        {
+            Warnings.Enqueue("Configure's Transport is ignored: pass it to the Target, as in FaultTarget.Builtin(transport)");
+        }
+
         return options;
     }
 }

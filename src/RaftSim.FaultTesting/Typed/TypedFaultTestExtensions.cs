@@ -62,13 +62,17 @@ public static class TypedFaultTestExtensions
         {
             ArgumentNullException.ThrowIfNull(check);
             RaftSerializer serializer = test.GetCodec().Serializer;
-            test.Test.Typed.FinalChecks.Add((machine, log) => check(test.StateOf(machine),
-            [
-                .. log.Where(static applied => applied.IsCommand).Select(applied => (
-                    serializer.Read<TCommand>(applied.Entry.CommandFor(machine)),
-                    serializer.Read<TAnswer>(applied.Result),
-                    applied.Entry)),
-            ]));
+            test.Test.Typed.FinalChecks.Add((machine, log) =>
+            {
+                (TCommand, TAnswer, AppliedEntry)[] commands =
+                [
+                    .. from applied in log
+                       where applied.IsCommand
+                       let command = serializer.Read<TCommand>(applied.Entry.CommandFor(machine))
+                       select (command, serializer.Read<TAnswer>(applied.Result), applied.Entry),
+                ];
+                AsyncHook.Invoke(check, hook => hook(test.StateOf(machine), commands));
+            });
             return test.Test;
         }
 

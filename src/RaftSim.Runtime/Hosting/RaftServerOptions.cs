@@ -19,8 +19,9 @@ public sealed class RaftServerOptions
         Address = default,
         Peers = [],
         WallClockOrigin = default,
-        InitialAutopilot = AutopilotConfig.Default with { },
     };
+
+    private BoundEngineName? _boundEngine;
 
     static RaftServerOptions() => IPEndPointConverter.Register();
 
@@ -339,9 +340,26 @@ public sealed class RaftServerOptions
 
     /// <summary>
     /// The consensus engine; <see langword="null"/> for the built-in one. A data directory opens only with the engine that
-    /// created it, and all servers of a cluster need the same one. In a configuration section, it is builtin or dotnext.
+    /// created it, and all servers of a cluster need the same one. In a section that is passed to <c>AddRaftServer</c>, it is
+    /// builtin or dotnext. .NET's own binder cannot set it.
     /// </summary>
-    public IRaftEngine? Engine { get; set; }
+    public IRaftEngine? Engine
+    {
+        get;
+        set
+        {
+            if (value is BoundEngineName bound)
+            {
+                _boundEngine = bound;
+            }
+            else
+            {
+                field = value;
+            }
+        }
+    }
+
+    internal IEnumerable<string> EngineWarnings => _boundEngine?.WarningFor(EngineName) is { } warning ? [warning] : [];
 
     internal string EngineName => Engine?.Name ?? "builtin";
 

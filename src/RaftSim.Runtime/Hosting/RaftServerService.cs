@@ -183,15 +183,21 @@ public static class RaftServerExtensions
             provider.GetService<IStateMachine>() ?? provider.GetService<IDiskStateMachine>(),
             provider.GetService<TimeProvider>(),
             provider.GetService<ILoggerFactory>(),
-            provider.GetService<IMeterFactory>()));
+            provider.GetService<IMeterFactory>())
+        {
+            ServiceWarnings = IgnoredServices.Of(provider, provider.GetRequiredService<IOptions<RaftServerOptions>>().Value),
+        });
         services.AddSingleton<IOperator>(provider => provider.GetRequiredService<ServerHost>());
         services.TryAddSingleton(provider => new RaftClient(provider.GetRequiredService<IOperator>())
         {
             Stopping = provider.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default,
         });
-        services.TryAddSingleton(static provider => ClientSession.AutoReopening(
-            provider.GetRequiredService<IOperator>(),
-            new() { Time = provider.GetService<TimeProvider>() ?? TimeProvider.System }));
+        services.TryAddSingleton(static provider =>
+        {
+            ClientSessionOptions session = provider.GetRequiredService<IOptions<ClientSessionOptions>>().Value;
+            TimeProvider time = provider.GetService<TimeProvider>() ?? session.Time;
+            return ClientSession.AutoReopening(provider.GetRequiredService<IOperator>(), session with { Time = time });
+        });
         services.AddHostedService<RaftServerService>();
         return services;
     }

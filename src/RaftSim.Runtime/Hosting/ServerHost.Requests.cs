@@ -108,7 +108,15 @@ public sealed partial class ServerHost
             };
         }
 
-        ServerRequest request = call.Request is QueryRequest query ? query with { IsAbandoned = call.HasEnded } : call.Request;
+        ServerRequest request = call.Request switch
+        {
+            QueryRequest query => query with { IsAbandoned = call.HasEnded },
+
+            // The caller may change its list while the server reads it.
+            JoinRequest { Addresses: not null } join => join with { Addresses = [.. join.Addresses] },
+            WriteRecordsRequest { Writes: not null } write => write with { Writes = [.. write.Writes] },
+            _ => call.Request,
+        };
         CallRoute route;
         bool runsInline;
         lock (_callsLock)

@@ -123,6 +123,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// </summary>
     public Task Completion => _completion.Task;
 
+    /// <summary>The <see cref="IgnoredServices"/> of the application, which are logged at the start.</summary>
+    internal IEnumerable<string> ServiceWarnings { get; init; } = [];
+
     /// <summary>The data directory; <see langword="null"/> if the server keeps everything in memory.</summary>
     internal string? DataDirectory => _options.DataFolder;
 
@@ -243,8 +246,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             await CloseAsync().ConfigureAwait(false);
         }
 
-        await Completion.WaitAsync(cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        await Completion.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
     }
 
@@ -284,9 +286,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         _apply.ReportTypeProblems(problem => ServerLog.TypeProblem(_logger, Name, problem));
-        foreach (string warning in ServerTags.Warnings(_options))
+        foreach (string warning in ServerTags.Warnings(_options).Concat(_options.EngineWarnings).Concat(ServiceWarnings))
         {
-            ServerLog.IgnoredTag(_logger, Name, warning);
+            ServerLog.IgnoredSetting(_logger, Name, warning);
         }
 
         if (_transport is TcpTransport { Certificates: null, UsesWebSockets: false } tcp)

@@ -43,8 +43,8 @@ internal static partial class ServerLog
         "The disk of {Server} is slow: a sync took {Sync}, with an ElectionTimeout of {ElectionTimeout}. Writes wait for it")]
     public static partial void SlowDisk(ILogger logger, string server, Duration sync, Duration electionTimeout);
 
-    [LoggerMessage(14, LogLevel.Warning, "{Server}: {Warning}")]
-    public static partial void IgnoredTag(ILogger logger, string server, string warning);
+    [LoggerMessage(14, LogLevel.Warning, "{Server}: {Warning}", EventName = "IgnoredTag")]
+    public static partial void IgnoredSetting(ILogger logger, string server, string warning);
 
     [LoggerMessage(15, LogLevel.Warning, "{Server} may lose data in JSON: {Problem}")]
     public static partial void TypeProblem(ILogger logger, string server, string problem);

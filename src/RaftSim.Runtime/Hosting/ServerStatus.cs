@@ -6,7 +6,6 @@ namespace RaftSim.Runtime;
 /// <summary>
 /// The status of a server at one moment. It is consistent, but may be outdated as soon as it is read.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ServerStatus
 {
     /// <summary>The status of a server that has not read its data directory yet.</summary>

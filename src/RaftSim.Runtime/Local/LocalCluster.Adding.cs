@@ -43,7 +43,7 @@ public sealed partial class LocalCluster
         lock (_membershipLock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (!_hasStarted)
+            if (!_hasListedPeers)
             {
                 throw new InvalidOperationException("the cluster was not started: create it with more servers");
             }

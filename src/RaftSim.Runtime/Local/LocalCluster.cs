@@ -17,6 +17,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
     private readonly Lock _membershipLock = new();
     private volatile LocalServer[] _servers;
     private bool _hasStarted;
+    private bool _hasListedPeers;
     private volatile bool _isDisposed;
     private readonly Observers<Action<LocalServer, ServerEvent>> _observers = new();
     private readonly Observers<Action> _stateObservers = new();
@@ -70,6 +71,7 @@ public sealed partial class LocalCluster : IAsyncDisposable
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
+        ObjectDisposedException.ThrowIf(_isDisposed && !_hasStarted, this);
         if (_hasStarted)
         {
             throw new InvalidOperationException(
@@ -79,21 +81,8 @@ public sealed partial class LocalCluster : IAsyncDisposable
         _hasStarted = true;
         try
         {
-            // Open all listeners first, because each server needs every peer's address when it starts.
-            foreach (LocalServer server in _servers)
-            {
-                server.Listen();
-            }
-
-            foreach (LocalServer server in _servers)
-            {
-                foreach (LocalServer peer in _servers)
-                {
-                    server.Options.Peers.Add(new ListedPeer(peer.Name, peer.Address));
-                }
-            }
-
-            foreach (LocalServer server in _servers)
+            ListPeers();
+            foreach (LocalServer server in _servers.Where(static server => !server.IsRunning))
             {
                 await server.StartAsync(cancellationToken).ConfigureAwait(false);
             }
@@ -138,7 +127,11 @@ public sealed partial class LocalCluster : IAsyncDisposable
     /// <summary>Stops all servers concurrently, without leadership transfers to servers that are also stopping.</summary>
     public async ValueTask DisposeAsync()
     {
-        _isDisposed = true;
+        lock (_membershipLock)
+        {
+            _isDisposed = true;
+        }
+
         foreach (LocalServer server in _servers)
         {
             server.ExpectPeersToStop();
@@ -167,7 +160,48 @@ public sealed partial class LocalCluster : IAsyncDisposable
 
         // A local cluster is for tests and demonstrations.
         server.Ephemeral = server.DataFolder is null;
-        return new LocalServer(_options, server, OnEvent, OnStateChanged);
+        return new LocalServer(_options, server, OnEvent, OnStateChanged, PrepareStart);
+    }
+
+    // The lock lets DisposeAsync see each host that is created before it.
+    private ServerHost PrepareStart(Func<ServerHost> createHost)
+    {
+        lock (_membershipLock)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+
+            // Servers that are started one by one form a cluster, too, unless Configure has arranged that in another way.
+            if (_servers.All(static server => server.Options is { Peers: [], Join: [], WaitToJoin: false }))
+            {
+                ListPeers();
+            }
+
+            return createHost();
+        }
+    }
+
+    private void ListPeers()
+    {
+        if (_hasListedPeers)
+        {
+            return;
+        }
+
+        // Open all listeners first, because each server needs every peer's address when it starts.
+        foreach (LocalServer server in _servers)
+        {
+            server.Listen();
+        }
+
+        foreach (LocalServer server in _servers)
+        {
+            foreach (LocalServer peer in _servers)
+            {
+                server.Options.Peers.Add(new ListedPeer(peer.Name, peer.Address));
+            }
+        }
+
+        _hasListedPeers = true;
     }
 
     private void OnEvent(LocalServer server, ServerEvent serverEvent)

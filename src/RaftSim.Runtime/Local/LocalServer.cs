@@ -12,6 +12,7 @@ public sealed partial class LocalServer : IOperator
     private readonly LocalClusterOptions _cluster;
     private readonly Action<LocalServer, ServerEvent> _onEvent;
     private readonly Action _onStateChanged;
+    private readonly Func<Func<ServerHost>, ServerHost> _prepareStart;
     private volatile ServerHost? _lastStartedHost;
     private readonly MemoryDisk _memoryDisk = new();
     private readonly ScratchDirectory _scratch = new();
@@ -24,12 +25,14 @@ public sealed partial class LocalServer : IOperator
         LocalClusterOptions cluster,
         RaftServerOptions options,
         Action<LocalServer, ServerEvent> onEvent,
-        Action onStateChanged)
+        Action onStateChanged,
+        Func<Func<ServerHost>, ServerHost> prepareStart)
     {
         _cluster = cluster;
         Options = options;
         _onEvent = onEvent;
         _onStateChanged = onStateChanged;
+        _prepareStart = prepareStart;
     }
 
     /// <inheritdoc/>
@@ -70,41 +73,11 @@ public sealed partial class LocalServer : IOperator
 
     /// <summary>
     /// Starts the server, or restarts it with its existing data. Throws <see cref="ServerFailedException"/> with a one-line
-    /// message if that fails, and <see cref="InvalidOperationException"/> if it is already running.
+    /// message if that fails, and <see cref="InvalidOperationException"/> if it is already running, or its cluster is disposed.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
-        if (IsRunning)
-        {
-            throw new InvalidOperationException($"{Name} is already running");
-        }
-
-        Listen();
-        IStateMachine? machine = _cluster.StateMachine?.Invoke(Name);
-        ListeningTransport listener = _listener!;
-        _listener = null;
-        ServerLink link = new();
-        ServerHost host = new(
-            Options,
-            machine,
-            _cluster.Time,
-            _cluster.Loggers,
-            null,
-            new ServerResources(
-                listener.Attach,
-                completed => ServerResources.OpenDiskOf(Options, _memoryDisk, completed),
-                () => Options.DataFolder ?? _scratch.Path)
-            {
-                Link = link,
-            });
-        host.Subscribe(serverEvent => _onEvent(this, serverEvent));
-        lock (_stateLock)
-        {
-            _host = host;
-            _link = link;
-            _isPaused = false;
-        }
-
+        ServerHost host = _prepareStart(CreateHost);
         await host.StartAsync(cancellationToken).ConfigureAwait(false);
         _lastStartedHost = host;
         _onStateChanged();
@@ -168,6 +141,42 @@ public sealed partial class LocalServer : IOperator
             _listener = null;
             await listener.DisposeAsync().ConfigureAwait(false);
         }
+    }
+
+    private ServerHost CreateHost()
+    {
+        if (IsRunning)
+        {
+            throw new InvalidOperationException($"{Name} is already running");
+        }
+
+        Listen();
+        IStateMachine? machine = _cluster.StateMachine?.Invoke(Name);
+        ListeningTransport listener = _listener!;
+        _listener = null;
+        ServerLink link = new();
+        ServerHost host = new(
+            Options,
+            machine,
+            _cluster.Time,
+            _cluster.Loggers,
+            null,
+            new ServerResources(
+                listener.Attach,
+                completed => ServerResources.OpenDiskOf(Options, _memoryDisk, completed),
+                () => Options.DataFolder ?? _scratch.Path)
+            {
+                Link = link,
+            });
+        host.Subscribe(serverEvent => _onEvent(this, serverEvent));
+        lock (_stateLock)
+        {
+            _host = host;
+            _link = link;
+            _isPaused = false;
+        }
+
+        return host;
     }
 
     // The job of the last incarnation may not have returned yet.

@@ -49,6 +49,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
+    [InlineData("README.md", 0, "## Host a service")]
     [InlineData(Page, 1, null)]
     [InlineData("docs/guides/LOCK_SERVICE.md", 0, null)]
     [InlineData("docs/guides/SIMULATION.md", 1, "`CrashEnumeration`")]

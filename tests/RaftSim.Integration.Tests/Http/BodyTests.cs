@@ -139,7 +139,7 @@ public sealed class BodyTests
     [Fact]
     public async Task Odd_autopilot_configuration_is_as_recorded()
     {
-        AutopilotConfig config = new()
+        AutopilotConfig config = AutopilotConfig.Zero with
         {
             LastContactThreshold = new(-1_500),
             ServerStabilizationTime = new(3_661_500_000_000),

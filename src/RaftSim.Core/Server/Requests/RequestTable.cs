@@ -13,6 +13,8 @@ internal sealed class RequestTable(
     /// <summary>Returns why a request is refused before anything is done; <see langword="null"/> if it is not.</summary>
     public ErrorReply? RejectionReason(ServerRequest request, MonoTime now) => request switch
     {
+        _ when FindInvalidMember(request) is { } problem =>
+            new ErrorReply(ServerErrorKind.Refused, $"{request.GetType().Name}.{problem}"),
         LeaveRequest when !self.IsStarted =>
             new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has not read its data directory yet"),
 
@@ -93,6 +95,9 @@ internal sealed class RequestTable(
                 break;
             case GetAutopilotExplanationRequest:
                 clients.Complete(pending, leadership.Autopilot.Explain(now));
+                break;
+            case GetAutopilotConfigRequest when applier.State.Autopilot is null:
+                // A new cluster's leader is about to write the first one.
                 break;
             case { IsWrite: false }:
                 reads.Begin(pending, now);
@@ -186,6 +191,19 @@ internal sealed class RequestTable(
     // Converts the check-and-set index to a log index. One below the restore index offset becomes 0, which matches no entry.
     private ulong? CasOf(SetAutopilotConfigRequest set) =>
         set is { IsCasClientIndex: true, Cas: { } cas } ? cas - Math.Min(cas, applier.State.RestoreIndexOffset) : set.Cas;
+
+    private static string? FindInvalidMember(ServerRequest request) => request switch
+    {
+        SetAutopilotConfigRequest { Config: null } => "Config: must not be null",
+        JoinRequest { Addresses: null } => "Addresses: must not be null",
+        JoinRequest join when join.Addresses.Any(static address => address.IsNone) => "Addresses: must not have an empty one",
+        RestoreSnapshotRequest { Step: null } => "Step: must not be null",
+        RestoreSnapshotRequest { Step.Verb: var verb } when !Enum.IsDefined(verb) => $"Step.Verb {verb}: must be a RestoreVerb",
+        GetRecordsRequest { Prefix: null } => "Prefix: must not be null",
+        WriteRecordsRequest { Writes: null } => "Writes: must not be null",
+        WriteRecordsRequest write when write.Writes.Any(static one => one?.Name is null) => "Writes: each must have a name",
+        _ => null,
+    };
 
     private static bool IsInWindow(SessionNumber command) =>
         command.OldestOpen >= 1 && command.OldestOpen <= command.Number

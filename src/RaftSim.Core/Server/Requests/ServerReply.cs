@@ -58,7 +58,6 @@ public sealed record DoneReply : ServerReply;
 /// <param name="IsLeader">Whether the responding server considers it the leader.</param>
 /// <param name="Suffrage">Whether it votes.</param>
 /// <param name="RaftProtocol">The protocol version as a string, or <c>unknown</c>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record RaftConfigurationServer(
     ServerId Id, string Node, ServerAddress Address, bool IsLeader, Suffrage Suffrage, string RaftProtocol);
 

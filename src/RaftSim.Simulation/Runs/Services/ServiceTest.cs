@@ -1,3 +1,4 @@
+using System.Diagnostics.Contracts;
 using RaftSim.Server;
 using RaftSim.Simulation.Services;
 using RaftSim.Simulation.Shrinking;
@@ -15,6 +16,7 @@ public sealed class ServiceTest<TMachine>
     private readonly Func<TMachine> _machine;
     private readonly Workload _workload;
     private Func<ServiceInvariant>[] _invariants = [];
+    private bool _hasCopies;
 
     /// <summary>Creates a test without invariants.</summary>
     /// <param name="machine">Creates a new, empty state machine.</param>
@@ -36,18 +38,23 @@ public sealed class ServiceTest<TMachine>
     /// <summary>Changes the options that a seed has drawn; called for every run. Default: no change.</summary>
     public Func<SimOptions, SimOptions> Adjust { get; init; } = static options => options;
 
-    /// <summary>Returns this test with an invariant for every <typeparamref name="TMachine"/> after every command.</summary>
+    /// <summary>Receives what a run does not cover, although it may seem to.</summary>
+    internal Action<string> Warn { get; init; } = static warning => Console.WriteLine($"warning: {warning}");
+
+    /// <summary>Returns a copy with an invariant for every <typeparamref name="TMachine"/> after every command.</summary>
     /// <param name="name">The name reported for a violation.</param>
     /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
+    [Pure]
     public ServiceTest<TMachine> Always(string name, Func<TMachine, AppliedEntry, bool> holds) => Always<TMachine>(name, holds);
 
     /// <summary>
-    /// Returns this test with an invariant for the state machines of a given type: that of
+    /// Returns a copy with an invariant for the state machines of a given type: that of
     /// <see cref="SimOptions.UpgradedStateMachine"/>, or one that both versions share.
     /// </summary>
     /// <typeparam name="TVersion">The class or interface.</typeparam>
     /// <param name="name">The name reported for a violation.</param>
     /// <param name="holds">Gets the state machine and the entry that it has just applied. It must change nothing.</param>
+    [Pure]
     public ServiceTest<TMachine> Always<TVersion>(string name, Func<TVersion, AppliedEntry, bool> holds)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -55,10 +62,11 @@ public sealed class ServiceTest<TMachine>
         return With(() => new StateInvariant<TVersion>(name, holds));
     }
 
-    /// <summary>Returns this test with an invariant for every two successive commands that have the same key.</summary>
+    /// <summary>Returns a copy with an invariant for every two successive commands that have the same key.</summary>
     /// <param name="name">The name reported for a violation.</param>
     /// <param name="key">Returns the key of a command, such as the lock that it got; <see langword="null"/> skips it.</param>
     /// <param name="holds">Gets the earlier command and the later one.</param>
+    [Pure]
     public ServiceTest<TMachine> InOrder(string name, Func<SimCommand, string?> key, Func<SimCommand, SimCommand, bool> holds)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -77,7 +85,13 @@ public sealed class ServiceTest<TMachine>
     public SimCampaign Run(int seeds = 100, ulong firstSeed = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
+        if (_hasCopies && _invariants.Length == 0)
+        {
+            Warn("this test has no invariant: Always and InOrder return a copy, so call Run on that");
+        }
+
         SimCampaign campaign = new();
+        bool hasCommands = false;
         SortedSet<string> vacuous = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
         {
@@ -93,7 +107,13 @@ public sealed class ServiceTest<TMachine>
             }
 
             campaign.Add(result);
+            hasCommands |= history.Commands.Count > 0;
             vacuous.ExceptWith(history.Invariants.Where(static one => one.HasChecked).Select(static one => one.Name));
+        }
+
+        if (!hasCommands)
+        {
+            Warn($"no command was applied, so {typeof(TMachine).Name}.Apply never ran: check the workload");
         }
 
         return vacuous.Count == 0
@@ -106,6 +126,7 @@ public sealed class ServiceTest<TMachine>
     {
         ServiceTest<TMachine> copy = (ServiceTest<TMachine>)MemberwiseClone();
         copy._invariants = [.. _invariants, invariant];
+        _hasCopies = true;
         return copy;
     }
 
@@ -127,8 +148,12 @@ public sealed class ServiceTest<TMachine>
         SimWorld world = scenario.World(adjust: Prepare);
         if (printsWarnings && world.Options.UpgradedStateMachine is { } upgraded)
         {
-            NewMembers added = TypeChanges.FindNewMembers(_machine(), upgraded());
-            added.Warnings.ForEach(static warning => Console.WriteLine($"warning: {warning}"));
+            TypeChanges.FindNewMembers(_machine(), upgraded()).Warnings.ForEach(Warn);
+        }
+
+        if (printsWarnings && !ReferenceEquals(world.Options.StateMachine, _machine) && !world.HasUserMachine)
+        {
+            Warn($"Adjust has dropped {typeof(TMachine).Name}: change the options that it gets, as in options with {{ … }}");
         }
 
         return (world.Runner.RunAndClose(scenario.Duration), world.Checkers.Find<ServiceHistory>()!);

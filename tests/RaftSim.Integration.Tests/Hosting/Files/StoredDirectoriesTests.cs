@@ -22,6 +22,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
 
     private static readonly AutopilotConfig _stored = new()
     {
+        CleanupDeadServers = false,
         LastContactThreshold = Duration.Milliseconds(321),
         ServerStabilizationTime = Duration.Seconds(7),
         MaxTrailingLogs = 1_129,

@@ -182,7 +182,7 @@ public sealed class ServerHostTests
         await using ServerHost server = await TestBed.StartSingleAsync();
 
         await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Default, null)).DefaultTimeout();
-        await server.RequestAsync(new SetAutopilotConfigRequest(new AutopilotConfig(), null)).DefaultTimeout();
+        await server.RequestAsync(new SetAutopilotConfigRequest(AutopilotConfig.Zero, null)).DefaultTimeout();
         await server.StopAsync().DefaultTimeout();
 
         ServerEvent[] events = [.. TestReport.Current.Events.Select(static one => one.Event)

@@ -1,0 +1,90 @@
+using Microsoft.Extensions.Time.Testing;
+using RaftSim.Autopilot;
+using RaftSim.Integration.Tests.PublicApi;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests autopilot and membership through the extension methods of a server.</summary>
+public sealed class OperatorExtensionsTests
+{
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Each_operation_works_through_a_follower(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: TestBed.KeepLeader);
+        await cluster.StabilizeAsync();
+        LocalServer[] followers = [.. cluster.Servers.Where(server => server != cluster.Leader)];
+        LocalServer server = followers[0];
+
+        await server.SetAutopilotAsync(new() { CleanupDeadServers = false }).DefaultTimeout();
+        AutopilotConfigReply read = await server.GetAutopilotAsync().DefaultTimeout();
+        Assert.Equal(AutopilotConfig.Default with { CleanupDeadServers = false }, read.Config);
+        Assert.True(await server.TrySetAutopilotAsync(read.Config with { MinQuorum = 2 }, read.ModifyIndex).DefaultTimeout());
+        Assert.False(await server.TrySetAutopilotAsync(new(), read.ModifyIndex).DefaultTimeout());
+        Assert.Equal(3, (await server.GetHealthAsync().DefaultTimeout()).Voters.Count);
+
+        RaftRequestException unknown = await Assert.ThrowsAsync<RaftRequestException>(() => server.RemovePeerAsync("nobody"));
+        Assert.Contains("\"nobody\"", unknown.Message, StringComparison.Ordinal);
+
+        await followers[1].KillAsync().DefaultTimeout();
+        RaftRequestException dead = await Assert.ThrowsAsync<RaftRequestException>(() => followers[1].GetHealthAsync());
+        Assert.Equal(RaftRequestError.Unavailable, dead.Error);
+
+        await server.RemovePeerAsync(followers[1].Status.Id).DefaultTimeout();
+        Assert.Equal(2, (await server.GetRaftConfigurationAsync().DefaultTimeout()).Servers.Count);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Reads_wait_for_a_server_that_has_not_started(string engine)
+    {
+        await using ServerHost server = TestBed.Single(configure: options => options.Engine = Engines.Of(engine));
+        Task<AutopilotConfigReply> stale = server.GetAutopilotAsync(stale: true);
+        Task<AutopilotState> health = server.GetHealthAsync();
+
+        await server.StartAsync().DefaultTimeout();
+
+        Assert.True((await stale.DefaultTimeout()).Config.CleanupDeadServers);
+        Assert.Single((await health.DefaultTimeout()).Servers);
+    }
+
+    [Theory]
+    [InlineData(ServerErrorKind.NoLeader, 2)]
+    [InlineData(ServerErrorKind.OutcomeUnknown, 1)]
+    [InlineData(ServerErrorKind.Refused, 1)]
+    public async Task Only_a_request_without_a_leader_is_retried_and_not_forever(ServerErrorKind kind, int expected)
+    {
+        FakeTimeProvider time = new();
+        ServerReply error = new ErrorReply(kind, "the reason");
+        int attempts = 0;
+        StubOperator server = new((_, _) =>
+        {
+            attempts++;
+            return Task.FromResult(error);
+        });
+
+        Task<ServerReply> reply = OperatorExtensions.RetryAsync(server, new RemoveServerRequest("a", null), time, default);
+        time.Advance(TimeSpan.FromSeconds(15));
+
+        Assert.Equal((error, expected), (await reply.DefaultTimeout(), attempts));
+    }
+
+    [Fact]
+    public async Task Cancellation_ends_the_wait()
+    {
+        await using ServerHost server = TestBed.Single();
+        using CancellationTokenSource cancellation = new();
+        Task health = server.GetHealthAsync(cancellation.Token);
+
+        await cancellation.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => health.DefaultTimeout());
+    }
+
+    [Fact]
+    public void Results_and_events_are_visible_in_IntelliSense() => AssertEach(
+        PublicTypes.Reachable([.. typeof(OperatorExtensions).GetMethods().Select(one => one.ReturnType), typeof(ServerEvent)]),
+        type => Assert.True(PublicTypes.IsVisible(type), type.Name));
+}
