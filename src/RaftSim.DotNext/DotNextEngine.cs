@@ -7,8 +7,8 @@ using RaftSim.Server;
 namespace RaftSim.DotNext;
 
 /// <summary>
-/// Runs servers on the Raft implementation of DotNext.Net.Cluster. It has no read leases. docs/guides/PRODUCTION.md compares the
-/// engines.
+/// Runs servers on the Raft implementation of DotNext.Net.Cluster. It has no read leases. Assign it to
+/// <see cref="RaftServerOptions.Engine"/> on every server.
 /// </summary>
 public sealed class DotNextEngine : IRaftEngine
 {

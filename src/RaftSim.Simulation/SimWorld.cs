@@ -598,7 +598,10 @@ public sealed class SimWorld
     public void DowngradeStateMachine(int server) => Versions.DowngradeStateMachine(server);
 
     /// <summary>
-    /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down.
+    /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down. Servers are
+    /// numbered from 0, and named s0, s1 and so on. The reply needs time: <c>world.RunUntil(() => sent.IsOver, limit)</c>.
+    /// Autopilot takes <see cref="GetAutopilotConfigRequest"/>, <see cref="SetAutopilotConfigRequest"/> and
+    /// <see cref="GetAutopilotHealthRequest"/>.
     /// </summary>
     public SimRequest Request(int server, ServerRequest request) => Calls.Request(server, request);
 

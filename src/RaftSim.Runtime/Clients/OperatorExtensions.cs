@@ -55,7 +55,10 @@ public static class OperatorExtensions
         SendAsync<RaftConfigurationReply>(server, new GetRaftConfigurationRequest(stale), cancellationToken);
 
 #pragma warning disable RS0026 // The overloads differ in a required parameter.
-    /// <summary>Removes a server from the Raft configuration. Stop it first, or it joins again.</summary>
+    /// <summary>
+    /// Removes a failed server from the Raft configuration, or from <see cref="RaftConfigurationReply.Absent"/>. That needs a
+    /// quorum, which two voters lose when one stops. A running server would join again: send it a <see cref="LeaveRequest"/>.
+    /// </summary>
     /// <param name="server">Any other server of the cluster.</param>
     /// <param name="id">The <see cref="RaftConfigurationServer.Id"/> of the peer, which is not its name.</param>
     /// <param name="cancellationToken">Ends the wait.</param>

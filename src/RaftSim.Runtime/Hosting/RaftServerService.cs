@@ -131,7 +131,8 @@ public static class RaftServerExtensions
 {
     /// <summary>
     /// Adds one server, which starts and stops with the host. A <see cref="RaftClient"/> uses its state machine, and an
-    /// <see cref="IOperator"/> accepts every request. The server uses the application's <see cref="IStateMachine"/>,
+    /// <see cref="IOperator"/> accepts every request, such as those of <see cref="OperatorExtensions"/>. The
+    /// <see cref="ServerHost"/> has its status and events. The server uses the application's <see cref="IStateMachine"/>,
     /// <see cref="TimeProvider"/>, logging and metrics if they are registered. Invalid settings fail the start with an
     /// <see cref="OptionsValidationException"/> that names the value and the rule. An application that catches neither this
     /// nor <see cref="ServerFailedException"/> ends with exit code 1 and one line on stderr. The same happens

@@ -61,6 +61,7 @@ public static class TypedClientExtensions
             client.Untyped.ApplyAsync<TCommand, TAnswer>(command, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.ApplyWithIndexAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+        /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
         public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, CancellationToken cancellationToken = default) =>
             client.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, client.Serializer, cancellationToken);
@@ -74,6 +75,7 @@ public static class TypedClientExtensions
             client.Untyped.QueryStaleAsync<TQuery, TResult>(query, client.Serializer, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.QueryWithIndexAsync(ReadOnlyMemory{byte}, bool, CancellationToken)"/>
+        /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
         public Task<(TResult Result, LogIndex Index)> QueryWithIndexAsync(
             TQuery query, bool stale = false, CancellationToken cancellationToken = default) =>
             client.Untyped.QueryWithIndexAsync<TQuery, TResult>(query, client.Serializer, stale, cancellationToken);
@@ -87,6 +89,7 @@ public static class TypedClientExtensions
             session.Untyped.ApplyAsync<TCommand, TAnswer>(command, session.Serializer, cancellationToken);
 
         /// <inheritdoc cref="ClientSession.ApplyWithIndexAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+        /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
         public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, CancellationToken cancellationToken = default) =>
             session.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, session.Serializer, cancellationToken);
