@@ -342,12 +342,15 @@ public sealed class FileDisk : IDisk, IDisposable
         }
     }
 
+    // On a Windows drive under WSL 2, a handle that was open during a rename is unusable afterwards (microsoft/WSL#8443).
     private void Rename(FileId file, FileId target)
     {
-        SafeFileHandle handle = Open(file);
+        Open(file);
+        Close(file);
         Close(target);
         Move(PathOf(file), PathOf(target));
-        _handles.Remove(file.Name);
-        _handles.Add(target.Name, handle);
+
+        // Reopens the file for CheckFiles. If a scanner prevents that, the rename has still succeeded, and must not be repeated.
+        _ = ExecuteWithRetries(new(Ticket: 0, DiskOpKind.Size, target));
     }
 }

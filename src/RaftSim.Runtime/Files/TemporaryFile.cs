@@ -51,13 +51,23 @@ internal static class TemporaryFile
             // With a buffer, a full disk would fail again when the file is closed.
             BufferSize = 0,
         });
-        if (!OperatingSystem.IsWindows())
+        try
         {
-            // Unlink now, because a killed process could not delete the file later.
-            File.Delete(path);
-        }
+            if (!OperatingSystem.IsWindows())
+            {
+                // Unlink now, because a killed process could not delete the file later.
+                File.Delete(path);
+            }
 
-        return file;
+            // This fails where an unlinked file is unusable, as on a Windows drive under WSL 2.
+            _ = file.Length;
+            return file;
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
     }
 
     private sealed class BoundedMemoryStream(string fileErrors) : MemoryStream

@@ -130,6 +130,29 @@ public sealed class FileDiskTests : DiskConformance, IDisposable
         Assert.Empty(File.ReadAllBytes(Path.Combine(Folder, "b")));
     }
 
+    // On a Windows drive under WSL 2, a handle that was open during a rename is unusable afterwards (microsoft/WSL#8443).
+    [Fact]
+    public void A_file_is_closed_while_it_is_renamed_and_may_be_held_afterwards()
+    {
+        List<FileStream> scanners = [];
+        using FileDisk disk = new(Path.Combine(_parent.FullName, "mounted"), _completions.Add)
+        {
+            Move = (from, to) =>
+            {
+                File.Move(from, to);
+                scanners.Add(File.Open(to, FileMode.Open, FileAccess.Read, FileShare.None));
+            },
+        };
+        disk.Submit(new(1, DiskOpKind.Create, A));
+        disk.Submit(new(2, DiskOpKind.Rename, A, Target: new("b")));
+        Assert.Equal((DiskStatus.Ok, DiskStatus.Ok), (AwaitCompletion().Status, AwaitCompletion().Status));
+
+        Assert.Single(scanners).Dispose();
+        disk.Submit(new(3, DiskOpKind.Sync, new("b")));
+
+        Assert.Equal(DiskStatus.Ok, AwaitCompletion().Status);
+    }
+
     // The server survives if a virus scanner holds a file open for a moment.
     [Fact]
     public void Rename_waits_for_a_program_that_holds_the_file()
