@@ -71,7 +71,7 @@ public sealed partial class RaftNode
         foreach (Progress p in _progress)
         {
             bool isInContact = p.HasReplied && _now - p.LastContact < _options.ElectionTimeout;
-            if (p.IsVoter && isInContact && (best is null || p.Match > best.Match))
+            if (p.IsVoter && isInContact && (best is null || IsBetterSuccessor(p, best)))
             {
                 best = p;
             }
@@ -79,6 +79,12 @@ public sealed partial class RaftNode
 
         return best;
     }
+
+    // In an idle cluster, a server that has just died still has the whole log. Replies to the same heartbeat count as equally
+    // recent, or the farthest server would always win.
+    private bool IsBetterSuccessor(Progress one, Progress other) => one.Match == other.Match
+        ? one.LastContact - other.LastContact > _options.HeartbeatInterval / 2
+        : one.Match > other.Match;
 
     // Only a server with the complete log is asked to campaign; any other would lose the election. The request is resent on every
     // heartbeat reply, because the message may be lost.

@@ -122,7 +122,7 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
             where server is { Health.Healthy: true } && MayLead(server) && !IsBeingReplaced(server, state)
             where latestContact - progress.LastContact <= self.Options.HeartbeatInterval * MissedHeartbeatsMax
             where !stopping.Contains(progress.Server) && !_problems.ContainsKey(progress.Server)
-            orderby PriorityOf(server) descending, progress.Match descending
+            orderby PriorityOf(server) descending, progress.Match descending, progress.LastContact descending
             select (ServerId?)progress.Server;
         return ranked.FirstOrDefault();
     }

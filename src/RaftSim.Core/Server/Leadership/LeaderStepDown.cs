@@ -34,9 +34,12 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
         return true;
     }
 
-    private static ServerId? FindSuccessor(AutopilotState? state) =>
-        state?.Servers.Where(IsEligible).MaxBy(static server => server.Stats.LastIndex)?.Server.Id;
+    // Autopilot reports a server that has just died as healthy, so the engine's progress decides among those.
+    private ServerId? FindSuccessor(AutopilotState? state) => self.Raft.GetProgress()
+        .Where(progress => IsEligible(state?.Find(progress.Server)))
+        .OrderByDescending(static progress => (progress.Match, progress.LastContact))
+        .Select(static progress => (ServerId?)progress.Server).FirstOrDefault();
 
     // Healthy implies that no divergence was detected.
-    private static bool IsEligible(AutopilotServerState server) => server is { State: RaftState.Voter, Health.Healthy: true };
+    private static bool IsEligible(AutopilotServerState? server) => server is { State: RaftState.Voter, Health.Healthy: true };
 }
