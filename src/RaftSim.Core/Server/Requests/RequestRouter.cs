@@ -14,6 +14,7 @@ internal sealed class RequestRouter(
 {
     // A retransmitted write must still be in the window, after all reads and writes that its origin has numbered meanwhile.
     private const int WindowWidth = 1 << 24;
+    private const int LargeCommandBytes = 16 << 10;
 
     private static readonly Duration _waitingCheck = Duration.Milliseconds(50);
     private static readonly Duration _replyCheck = Duration.Milliseconds(250);
@@ -145,7 +146,7 @@ internal sealed class RequestRouter(
                 clients.Complete(
                     pending, pending.Request.IsStateRead ? TimedOut("the leader has not responded") : OutcomeOf(pending, now));
             }
-            else if (pending.Request.IsRepeatable && now >= pending.SentAt + _retryAfter)
+            else if (pending.Request.IsRepeatable && now >= pending.SentAt + RetryIntervalOf(pending))
             {
                 clients.Pending.MarkForRetry(pending);
             }
@@ -241,6 +242,14 @@ internal sealed class RequestRouter(
         }
 
         return hasWaiting;
+    }
+
+    // Copies of a large command would fill a slow link, so its interval doubles while the leader stays the same.
+    private Duration RetryIntervalOf(PendingRequest pending)
+    {
+        Duration waited = pending.SentAt - pending.ReceivedAt;
+        bool isLarge = pending.Request is ProposeRequest { Payload.Length: > LargeCommandBytes };
+        return isLarge && pending.Term == self.Raft.Term && waited > _retryAfter ? waited : _retryAfter;
     }
 
     private ErrorReply? RejectionReason(ServerRequest request, MonoTime now)

@@ -14,7 +14,7 @@ namespace RaftSim.Server;
 internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration timeout, MonoTime now)
 {
     // Requests queue behind earlier chunks, so retries make a slow link slower. The interval between chunks estimates the link's
-    // speed. This caps that estimate, as a multiple of the timeout.
+    // speed. This caps that estimate, as a multiple of the timeout, because a lost request also makes an interval long.
     private const int ChunkIntervalMax = 3;
 
     public const int WindowBytes = 1 << 20;
@@ -27,6 +27,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     private MonoTime _arrivedAt = now;
     private MonoTime _progressAt = now;
     private Duration _chunkInterval;
+    private Duration _chunkIntervalMax = timeout * ChunkIntervalMax;
 
     public ListeningClock Listening { get; init; } = new();
 
@@ -73,15 +74,35 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     {
         if (hasArrived)
         {
-            _chunkInterval = new(Math.Min((at - _arrivedAt).Nanos, (timeout * ChunkIntervalMax).Nanos));
+            _chunkInterval = new(Math.Min((at - _arrivedAt).Nanos, _chunkIntervalMax.Nanos));
             _arrivedAt = at;
         }
 
         _progressAt = at;
     }
 
+    /// <summary>
+    /// Records that a chunk has arrived again. Its request was not lost but slow, and the awaited chunks are queued behind it.
+    /// </summary>
+    public void RecordDuplicate(MonoTime at)
+    {
+        _chunkInterval = new(Math.Max(_chunkInterval.Nanos, (at - _arrivedAt).Nanos));
+        _chunkIntervalMax = new(Math.Max(_chunkIntervalMax.Nanos, _chunkInterval.Nanos));
+        _arrivedAt = at;
+        _progressAt = at;
+        MarkRequested(at);
+    }
+
+    /// <summary>Whether a chunk was accepted before.</summary>
+    public bool HasAccepted(ulong chunk) => chunk < _nextToWrite || _arrived.ContainsKey(chunk);
+
     /// <summary>Records that all chunks of the window have been requested.</summary>
-    public void MarkRequested(MonoTime at) => RetryAt = at + timeout + (_chunkInterval * 4);
+    public void MarkRequested(MonoTime at)
+    {
+        // Until the first chunk shows the link's speed, each retry doubles the wait.
+        Duration backoff = AcceptedChunks == 0 ? at - _arrivedAt : _chunkInterval * 4;
+        RetryAt = at + timeout + backoff;
+    }
 
     /// <summary>Rewinds the window, so that all missing chunks are requested again.</summary>
     public void RewindRequests() => _nextToRequest = _nextToWrite;

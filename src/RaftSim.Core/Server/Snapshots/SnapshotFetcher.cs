@@ -78,12 +78,15 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
             store.Create(snapshot);
         }
 
-        // Duplicate chunks do not extend the deadline.
         if (fetch.AcceptedChunks > accepted)
         {
             fetch.RecordProgress(now, hasArrived: true);
             WriteArrived(fetch);
             RequestChunks(now);
+        }
+        else if (fetch.HasAccepted(chunk.Number))
+        {
+            fetch.RecordDuplicate(now);
         }
     }
 
