@@ -21,8 +21,14 @@ spec:
   completionMode: Indexed
   completions: 20
   parallelism: 20
-  # A share that has found a failure exits with 1. Running it again would find the same.
-  backoffLimitPerIndex: 0
+  # A shard that is killed runs again. One that has found a bug finds it twice more, and ends among the job's failedIndexes.
+  # Its exit code, 1, cannot end the retries, because an interrupted shard has the same.
+  backoffLimitPerIndex: 2
+  podFailurePolicy:
+    rules:
+      # A drain, a preemption or a lost node uses up no retry.
+      - action: Ignore
+        onPodConditions: [{ type: DisruptionTarget, status: "True" }]
   template:
     spec:
       restartPolicy: Never

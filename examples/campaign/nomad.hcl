@@ -2,23 +2,28 @@
 #   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
 #   nomad job run nomad.hcl
 # Then join the files: raftsim simulate merge *.json
+# After a forced drain, Nomad reruns nothing. Run each shard whose seeds merge names as missing, on any machine:
+#   raftsim simulate --seeds=1..100000 --shard=7/20 --results=7.json
 job "raftsim-campaign" {
   type = "batch"
 
   group "simulate" {
     count = 20
 
-    # A share that has found a failure exits with 1. Running it again would find the same.
+    # A shard that is killed runs again. One that has found a bug finds it at each attempt, and then fails. The intervals must
+    # be longer than all attempts together, or Nomad would count from zero again, forever.
     restart {
-      attempts = 0
+      attempts = 2
+      interval = "720h"
       mode     = "fail"
     }
     reschedule {
-      attempts  = 0
+      attempts  = 1
+      interval  = "720h"
       unlimited = false
     }
 
-    # A folder that all clients share. The user of the image, 1654, must be able to write there.
+    # A directory that all clients share. The user of the image, 1654, must be able to write there.
     volume "results" {
       type   = "host"
       source = "raftsim-results"

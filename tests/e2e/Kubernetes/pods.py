@@ -241,6 +241,8 @@ def play_set(line, is_secure):
 
 
 def play_job():
+    job = json.loads(Path("job.json").read_text())["spec"]
+    assert job["backoffLimitPerIndex"] > 0 and job["podFailurePolicy"]["rules"], "a lost shard would not run again"
     line = " ".join(pod_of("job.json")["containers"][0]["args"])
     line = line.replace("$(JOB_COMPLETION_INDEX)", "0").replace("/results/", "")
     subprocess.run(["dotnet", PROGRAM, *re.sub(r"1\.\.\d+", "1..20", line).split()], check=True)
