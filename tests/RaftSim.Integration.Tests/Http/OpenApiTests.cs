@@ -7,6 +7,7 @@ using Microsoft.OpenApi;
 using Microsoft.OpenApi.Reader;
 using RaftSim.Autopilot;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Documents;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Variables;
@@ -33,6 +34,13 @@ public sealed class OpenApiTests
         Assert.NotEmpty(read.Document!.Paths);
     }
 
+    // NSwag cannot resolve a path item, and generators read an integer without a format as 32 bits.
+    [Theory]
+    [InlineData("pathItems")]
+    [InlineData("\"integer\"(?!, \"format\")")]
+    public void The_document_has_nothing_that_breaks_a_generator(string pattern) =>
+        Assert.DoesNotMatch(pattern, Golden.Read("src/RaftSim.Http/openapi.json"));
+
     [Fact]
     [Vetted]
     public async Task The_document_has_every_route_and_method()
@@ -43,14 +51,16 @@ public sealed class OpenApiTests
             .Select(endpoint => endpoint.DisplayName!).Where(name => name.StartsWith('/') && !name.EndsWith('*'))];
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         ParsedDocument described = await ParsedDocument.ReadAsync(api);
-        Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Order(StringComparer.Ordinal));
+        string[] aliases = [.. described.Paths.Select(ApiOperation.AliasOf).OfType<string>()];
+        Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Concat(aliases).Order(StringComparer.Ordinal));
 
         foreach (string path in NonEmpty(routes))
         {
             foreach (string method in _methods)
             {
                 bool isServed = (await api.SendAsync(method, path)).Status is not (404 or 405);
-                Assert.True(isServed == described.Has(path, method), $"{method} {path}: served {isServed}");
+                bool isDescribed = described.Has(aliases.Contains(path) ? $"/v1{path}" : path, method);
+                Assert.True(isServed == isDescribed, $"{method} {path}: served {isServed}");
             }
         }
     }
