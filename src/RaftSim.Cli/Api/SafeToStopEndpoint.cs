@@ -20,6 +20,7 @@ internal static class SafeToStopEndpoint
     {
         _ when isSafe => StopVerdictKind.Safe,
         nameof(StopVerdictKind.NoWorse) => StopVerdictKind.NoWorse,
+        nameof(StopVerdictKind.Warning) => StopVerdictKind.Warning,
         nameof(StopVerdictKind.TooFewServers) => StopVerdictKind.TooFewServers,
         _ => StopVerdictKind.NotYet,
     };

@@ -291,6 +291,9 @@ public sealed record ServerOptions
     /// </summary>
     internal Action<ulong, CommandId>? OnRequestAccepted { get; init; }
 
+    /// <summary>Returns the <see cref="AvailabilityReport.CertificateProblem"/> of the transport, if it has one.</summary>
+    internal Func<string?>? FindCertificateProblem { get; init; }
+
     /// <summary>
     /// Throws an <see cref="ArgumentException"/> that names the value and the rule if a setting is out of range.
     /// </summary>

@@ -30,6 +30,7 @@ internal static class AvailabilityMap
             Durable = report.Durable.Value,
             Sync = report.Sync is { } sync ? To(sync) : null,
             RoundTrips = { report.RoundTrips.Select(To) },
+            CertificateProblem = report.CertificateProblem,
         };
         UpgradeMap.Add(result.Stopping, report.Stopping);
         return result;
@@ -43,6 +44,7 @@ internal static class AvailabilityMap
             Stopping = UpgradeMap.Ids(report.Stopping),
             Sync = report.Sync is { } sync ? From(sync) : null,
             RoundTrips = [.. report.RoundTrips.Select(From)],
+            CertificateProblem = report.CertificateProblem,
         };
     }
 

@@ -51,7 +51,7 @@ internal sealed class StopCheckRequests(Func<ServerRequest, Task<ServerReply>> s
             return reply;
         }
 
-        StopCheck check = new(stopping, before, health.State, settings.Config);
+        StopCheck check = new(stopping, before, health.State, settings.Config) { IsHook = reserves };
         reply = await send(new GetAgentRequest { StopCheck = check }).ConfigureAwait(false);
         if (reserves && reply is AgentReply { StopVerdict.AllowsStop: true })
         {

@@ -30,11 +30,20 @@ internal sealed class WebSocketCredentials
         _client = options.ClientCertificate is { } certificate
             ? SslStreamCertificateContext.Create(certificate, options.IntermediateCertificates, offline: true)
             : null;
+        if (options.ClientCertificate is { } own)
+        {
+            ClientChain = _trust.ChainsOf(own, options.IntermediateCertificates).MaxBy(static one => one.FirstToExpire.NotAfter)
+                ?? new([TlsCertInfo.Of(own)]);
+        }
+
         Revocation = previous is not null && AcceptsAllOf(previous) ? previous.Revocation : new();
     }
 
     /// <summary>The options.</summary>
     public RaftWebSocketOptions Options { get; }
+
+    /// <summary>The client certificate with its CAs, if there is one.</summary>
+    public TlsChain? ClientChain { get; }
 
     /// <summary>The key of each secret.</summary>
     public IReadOnlyList<byte[]> Keys { get; }

@@ -27,6 +27,7 @@ internal sealed class WebSocketEndpoint(
     {
         settings.Load();
         server.SharesHttpPort = true;
+        server.FindCertificateProblem = () => settings.Current.ClientChain?.ValidityError(TimeProvider.System.GetUtcNow());
         server.Address = ServerEndpoints.Of(server).Address;
         server.Transport = received => Open(server, received);
     }

@@ -448,6 +448,9 @@ public sealed class RaftServerOptions
     /// <summary>Whether other servers connect to the application's web server.</summary>
     internal bool SharesHttpPort { get; set; }
 
+    /// <summary>Like <see cref="TlsCertificates.ValidityError"/>, for a transport that has its own certificate.</summary>
+    internal Func<string?>? FindCertificateProblem { get; set; }
+
     /// <summary>Observes the state machine in a fault test; otherwise <see langword="null"/>.</summary>
     internal IApplyObserver? ApplyObserver { get; set; }
 

@@ -297,7 +297,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         _node = new ServerNode(
-            _options.ToServerOptions(Address, _clock.WallClockOrigin),
+            _options.ToServerOptions(Address, _clock.WallClockOrigin) with { FindCertificateProblem = FindCertificateProblem },
             new Outbox(this, _transport),
             new KillableDisk(this, _disk),
             _apply,
@@ -321,6 +321,9 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             _allowsInline = true;
         }
     }
+
+    private string? FindCertificateProblem() =>
+        (_transport as TcpTransport)?.Certificates?.ValidityError ?? _options.FindCertificateProblem?.Invoke();
 
     // A custom engine or transport is assumed to need it.
     private bool NeedsThreadPool => _engine is not null || _transport is not TcpTransport { UsesWebSockets: false };

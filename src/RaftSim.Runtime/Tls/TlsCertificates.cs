@@ -56,6 +56,9 @@ public sealed partial class TlsCertificates : IDisposable
     /// <summary>The time until <see cref="ExpiresAt"/>; negative after it.</summary>
     internal TimeSpan TimeLeft => ExpiresAt - _time.GetUtcNow();
 
+    /// <summary>Why the certificate or one of its CAs is not valid now; <see langword="null"/> if all are.</summary>
+    internal string? ValidityError => _inUse.Chain.ValidityError(_time.GetUtcNow());
+
     /// <summary>
     /// Reads the files, and watches them until the instance is disposed. Throws <see cref="ArgumentException"/> with the value
     /// and the rule when a setting or a file is not valid.

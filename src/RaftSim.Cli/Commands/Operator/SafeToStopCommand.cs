@@ -55,7 +55,12 @@ internal static class SafeToStopCommand
             throw UsageException.Verbatim(PlainText.EscapeCell($"Not safe to stop {names}: {verdict.Reason}"));
         }
 
-        string summary = verdict.IsSafe ? $"Safe to stop {names}" : $"Stopping {names} makes nothing worse";
+        string summary = verdict.Kind switch
+        {
+            StopVerdictKind.Safe => $"Safe to stop {names}",
+            StopVerdictKind.Warning => $"Warning: writes may fail without {names}",
+            _ => $"Stopping {names} makes nothing worse",
+        };
         terminal.Out.WriteLine(PlainText.EscapeCell($"{summary}: {verdict.Reason}"));
         return 0;
     }

@@ -148,6 +148,7 @@ internal sealed class AvailabilityProbe(
         AvailabilityReport report = new(request.Availability?.SentAt ?? default, self.Raft.Status.DurableIndex)
         {
             Stopping = [.. stopping], Sync = log.LatestProbe(now), RoundTrips = roundTrips,
+            CertificateProblem = self.Options.FindCertificateProblem?.Invoke() ?? "",
         };
         return reports.DescribeStats(request, now) with { Availability = report };
     }

@@ -30,6 +30,9 @@ internal sealed record AvailabilityReport(MonoTime QuerySentAt, LogIndex Durable
 
     /// <summary>Its latest round trip to each other voter.</summary>
     public IReadOnlyList<PeerRoundTrip> RoundTrips { get; init; } = [];
+
+    /// <summary>Why its certificate is not valid now; empty if it is, or is unknown. Open connections outlive it.</summary>
+    public string CertificateProblem { get; init; } = "";
 }
 
 /// <summary>A completed operation.</summary>

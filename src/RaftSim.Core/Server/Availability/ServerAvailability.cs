@@ -28,6 +28,9 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     /// <summary>Whether nothing is known to be wrong with its state machine.</summary>
     public bool CanApply => ApplyProblem is null;
 
+    /// <inheritdoc cref="AvailabilityReport.CertificateProblem"/>
+    public string CertificateProblem => response?.Reply.Availability?.CertificateProblem ?? "";
+
     public bool Responds => response is not null;
 
     /// <summary>Whether it runs a release up to 0.5.0, which measures neither its disk nor its links.</summary>

@@ -13,6 +13,9 @@ internal sealed record StopCheck(
 {
     /// <summary>Whether the check makes one of the <see cref="StopReservations"/>.</summary>
     public bool Reserves { get; init; }
+
+    /// <summary>Whether a supervisor's hook asks, which a stop always follows.</summary>
+    public bool IsHook { get; init; }
 }
 
 /// <summary>Runs each <see cref="StopCheck"/>: queries the servers until the stop is safe, or the time is up.</summary>

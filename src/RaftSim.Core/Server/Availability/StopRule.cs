@@ -23,7 +23,34 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
     private IEnumerable<ServerId> Remaining => Raft.Servers.Select(static server => server.Id).Where(Remains);
 
     /// <summary>Returns the verdict.</summary>
-    public StopVerdict Decide()
+    public StopVerdict Decide() => CheckCertificates(CheckAvailability());
+
+    // A round trip uses an open connection, but an election and a restart need new ones.
+    private StopVerdict CheckCertificates(StopVerdict verdict)
+    {
+        ServerId[] voters = [.. from server in Raft.Servers where server.Suffrage == Suffrage.Voter select server.Id];
+        ServerId[] expired = Array.FindAll(voters, id => servers[id].CertificateProblem.Length > 0);
+        int quorum = AutopilotEngine.Quorum(voters.Length);
+        if (!expired.Any(Remains) || voters.Except(expired).Count(id => Remains(id) && servers[id].CanCommit) >= quorum)
+        {
+            return verdict;
+        }
+
+        ServerId first = expired.First(Remains);
+        string reason = $"{NameOf(first)} cannot open connections, because {servers[first].CertificateProblem}; renewing the "
+            + "files repairs that without a restart";
+
+        // A server that has restarted with a new certificate cannot rejoin such a majority, so a hook would wait in vain.
+        bool isFutile = voters.Length - expired.Length < quorum && !Remaining.Any(id => servers[id].IsStopping);
+        if (check.IsHook && (verdict.AllowsStop || isFutile))
+        {
+            return new(StopVerdictKind.Warning, reason);
+        }
+
+        return verdict.IsSafe ? StopVerdict.NotYet(reason) : verdict with { Reason = $"{verdict.Reason}; {reason}" };
+    }
+
+    private StopVerdict CheckAvailability()
     {
         // A leader of an early release reports no commit index.
         if (Raft.Commit > LogIndex.Zero && Raft.Index > Raft.Commit)

@@ -14,6 +14,9 @@ internal enum StopVerdictKind
 
     /// <summary>The cluster is too small to lose the servers, even if all others are available.</summary>
     TooFewServers,
+
+    /// <summary>Only for a hook: certificates have expired, so writes may fail, but the restart may bring new ones.</summary>
+    Warning,
 }
 
 /// <summary>Whether some servers may stop now.</summary>
@@ -27,7 +30,7 @@ internal sealed record StopVerdict(StopVerdictKind Kind, string Reason)
     public bool IsSafe => Kind == StopVerdictKind.Safe;
 
     /// <summary>Whether there is no reason to delay the stop.</summary>
-    public bool AllowsStop => Kind is StopVerdictKind.Safe or StopVerdictKind.NoWorse;
+    public bool AllowsStop => Kind is StopVerdictKind.Safe or StopVerdictKind.NoWorse or StopVerdictKind.Warning;
 
     public static StopVerdict NotYet(string reason) => new(StopVerdictKind.NotYet, reason);
 }
