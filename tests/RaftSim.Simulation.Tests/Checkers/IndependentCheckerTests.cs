@@ -15,6 +15,7 @@ public sealed class IndependentCheckerTests
     [
         "AbsentServer.get_JoinedAs",
         "AclRecordTable.get_All",
+        "AppliedEntry.CommandFor", "AppliedEntry.get_SentCommand",
         "AutopilotState.Find",
         "Configuration.Contains", "Configuration.IsVoter", "Configuration.TryFind", "Configuration.get_Servers",
         "ConfiguredServer.get_JoinedAs",

@@ -11,10 +11,10 @@ await UseKiotaAsync(new(adapter));
 static async Task UseNSwagAsync(NSwagApi.Client client)
 {
     NSwagApi.AutopilotConfiguration read = await ReadAsync();
-    NSwagApi.AutopilotConfigurationPayload changed = new() { CleanupDeadServers = true, MaxTrailingLogs = 251 };
+    NSwagApi.AutopilotConfigurationPayload changed = new() { MaxTrailingLogs = 251 };
     Require(await client.SetAutopilotConfigurationAsync(read.ModifyIndex, null, null, changed));
     Require(!await client.SetAutopilotConfigurationAsync(read.ModifyIndex, null, null, changed));
-    Require((await ReadAsync()).MaxTrailingLogs == 251);
+    Require(await ReadAsync() is { MaxTrailingLogs: 251, CleanupDeadServers: true });
 
     NSwagApi.Variable variable = new() { Items = new Dictionary<string, string> { ["key"] = "value" } };
     variable = await client.WriteVariableAsync("app/nswag", cas: 0, null, null, null, null, null, null, null, variable);
@@ -32,6 +32,7 @@ static async Task UseKiotaAsync(KiotaApi.ApiClient client)
     Require(await configuration.PutAsync(changed, request => request.QueryParameters.Cas = index) is true);
     Require(await configuration.PutAsync(changed, request => request.QueryParameters.Cas = index) is false);
     Require((await configuration.GetAsync())?.MaxTrailingLogs == 252);
+    Require((await client.V1.Operator.Raft.Configuration.GetAsync())?.Servers?.Count == 3);
 
     KiotaApi.Models.Variable? variable = new() { Items = new() { AdditionalData = { ["key"] = "value" } } };
     variable = await client.V1.Var["app/kiota"].PutAsync(variable, request => request.QueryParameters.Cas = 0);
