@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>
 /// Compares all sample output in the documents with what the program prints. RAFTSIM_UPDATE_GOLDEN=1 rewrites the lines that
-/// differ. CONTRIBUTING.md has the notation.
+/// differ. tests/README.md has the notation.
 /// </summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed partial class SampleOutputTests(ITestOutputHelper log)

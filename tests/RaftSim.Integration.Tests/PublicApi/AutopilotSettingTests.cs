@@ -1,0 +1,81 @@
+using System.Reflection;
+using System.Text;
+using System.Text.Json;
+using RaftSim.Autopilot;
+using RaftSim.Cli.Commands;
+using RaftSim.Cli.Output;
+using RaftSim.Cli.Settings;
+using RaftSim.Client;
+using RaftSim.Http.Bodies;
+using RaftSim.Integration.Tests.Documents;
+using RaftSim.Server;
+using RaftSim.Wire;
+
+namespace RaftSim.Integration.Tests.PublicApi;
+
+/// <summary>Follows each property of <see cref="AutopilotConfig"/> through the product, and names where it is lost.</summary>
+[Deterministic]
+public sealed class AutopilotSettingTests
+{
+    // These keep a list of their own. A mention of the name is all that is checked.
+    private static readonly string[] _lists =
+    [
+        "src/RaftSim.Cli/Commands/Autopilot/Evaluation/ConfigReader.cs", "src/RaftSim.Http/Ui/ClusterView.cs",
+        "src/RaftSim.Http/Ui/Page/settings.js", "src/RaftSim.Simulation/WhatIf/Scenarios/ScenarioSettings.cs",
+        "src/RaftSim.Simulation/Faults/OperatorFaults.cs", "src/RaftSim.Testing/Conformance/EnvelopeSamples.cs",
+    ];
+
+    public static TheoryData<string> Names => [.. PublicTypes.SettersOf(typeof(AutopilotConfig)).Select(one => one.Name)];
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_setting_reaches_every_place(string name)
+    {
+        PropertyInfo property = typeof(AutopilotConfig).GetProperty(name)!;
+        AutopilotConfig config = new();
+        object value = property.GetValue(config) switch
+        {
+            bool flag => !flag,
+            Duration => Duration.Seconds(7),
+            _ => SampleValues.Ordinary(property.PropertyType),
+        };
+        property.SetValue(config, value);
+        string json = value is Duration ? $"\"{value}\"" : JsonSerializer.Serialize(value);
+        string body = $$"""{"LastContactThreshold":"200ms","{{name}}":{{json}}}""";
+
+        (string Place, bool HasIt)[] places =
+        [
+            ("the log: raftsim.proto and AutopilotMap.cs", ThroughLog(config) == config),
+            ("the HTTP request: AutopilotConfigurationPayload.cs", ThroughRequest(body) == config),
+            ("the HTTP response: AutopilotConfigurationBody.cs", HasValue(ResponseFor(config))),
+            ("openapi.json: AutopilotConfiguration", IsInSchema("AutopilotConfiguration")),
+            ("openapi.json: AutopilotConfigurationPayload", IsInSchema("AutopilotConfigurationPayload")),
+            ("the client: AutopilotConfiguration.cs", HasValue(ThroughClient(body))),
+            ("set-config: AutopilotConfigCommands.cs", AutopilotConfigCommands.Options.Any(one => one.Name == name)),
+            ("the server's flag: KnownSettings.cs", KnownSettings.Common.Any(one => one.Key == name)),
+            ("storage inspect: EntrySummary.cs", EntrySummary.Of(config).Any(one => one.Name == name)),
+            .. _lists.Select(path => (path, Golden.Read(path).Contains(name, StringComparison.Ordinal))),
+        ];
+
+        string[] lacking = [.. places.Where(one => !one.HasIt).Select(one => one.Place)];
+        Assert.True(lacking.Length == 0, $"{name} is missing from:\n{string.Join('\n', lacking)}");
+
+        bool HasValue(string text) => text.Contains($"\"{name}\":{json}", StringComparison.Ordinal);
+
+        bool IsInSchema(string schema) => ApiOperation.Component("schemas", schema)["properties"]![name] is not null;
+    }
+
+    private static AutopilotConfig ThroughLog(AutopilotConfig config)
+    {
+        SetAutopilotCommand command = new(config, Cas: null) { Id = default, Time = default };
+        return ((SetAutopilotCommand)WireCodec.DecodeCommand(WireCodec.EncodeCommand(command))).Config;
+    }
+
+    private static AutopilotConfig? ThroughRequest(string body) =>
+        AutopilotConfigurationPayload.TryDecode(Encoding.UTF8.GetBytes(body), out AutopilotConfig config, out _) ? config : null;
+
+    private static string ResponseFor(AutopilotConfig config) =>
+        Encoding.UTF8.GetString(AutopilotConfigurationBody.Encode(new(config, default, default), pretty: false));
+
+    private static string ThroughClient(string body) => AutopilotConfiguration.Read(new(JsonElement.Parse(body))).ToJson();
+}
