@@ -10,7 +10,7 @@ namespace RaftSim.Benchmarks;
 /// Compares a typed command with the same JSON for a state machine of bytes, which does not read it. Three servers in memory
 /// admit, replicate and apply it. Each row also prints the size of the command's log entry.
 /// </summary>
-public partial class TypedCommandBenchmarks
+public partial class TypedCommandBenchmarks : IAsyncDisposable
 {
     private const int Concurrency = 256;
 
@@ -32,10 +32,11 @@ public partial class TypedCommandBenchmarks
         StartAsync(_ => Optional == OptionalMembers.None ? new Counter<RequiredOrder>() : new Counter<Order>());
 
     [GlobalCleanup]
-    public async Task StopAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         Console.WriteLine($"// A command of {_command.Length} bytes has a log entry of {_entryBytes} bytes");
+        GC.SuppressFinalize(this);
     }
 
     [Benchmark(Description = "bytes", Baseline = true, OperationsPerInvoke = Concurrency)]

@@ -24,6 +24,7 @@ internal static class FailoverCommand
     private static async Task<int> RunAsync(int turns, string etcd, CancellationToken cancellation)
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("raftsim-failover-");
+        Benchmarks.BenchmarkDirectory.WarnIfInMemory(directory.FullName);
         try
         {
             Report report = new(Console.Out);

@@ -45,6 +45,7 @@ internal static class LargeCommand
         foreach (int size in sizes)
         {
             DirectoryInfo directory = Directory.CreateTempSubdirectory("raftsim-large-");
+            Benchmarks.BenchmarkDirectory.WarnIfInMemory(directory.FullName);
             try
             {
                 using LargeCluster cluster = new(directory.FullName, engine);

@@ -119,6 +119,7 @@ internal static class Program
 
         dataRoot?.Create();
         DirectoryInfo directory = dataRoot ?? Directory.CreateTempSubdirectory("raftsim-race-");
+        Benchmarks.BenchmarkDirectory.WarnIfInMemory(directory.FullName);
         try
         {
             Report report = new(Console.Out);
