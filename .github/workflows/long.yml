@@ -15,7 +15,7 @@ jobs:
     outputs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: list
         run: echo "steps=$(.ci/long --list | jq -Rnc '[inputs | split(" ") | last]')" >> "$GITHUB_OUTPUT"
 
