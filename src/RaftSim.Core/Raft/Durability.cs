@@ -41,9 +41,6 @@ internal sealed class Durability(LogIndex recoveredLast)
     /// <summary>The sequence number of the last batch that is durable.</summary>
     public ulong Durable { get; private set; }
 
-    /// <summary>Whether the next batch must contain term and vote.</summary>
-    public bool HardStateIsDirty => _hardStateIsDirty;
-
     /// <summary>The batch that must be durable before a message with the current term and vote may be sent.</summary>
     public ulong HardStateBarrier => _hardStateIsDirty ? Issued + 1 : _hardStateSequence;
 

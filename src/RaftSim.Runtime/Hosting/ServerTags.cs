@@ -119,8 +119,8 @@ internal static class ServerTags
         return null;
     }
 
-    // Whether at most one letter was added, dropped, replaced, or swapped with the next.
-    private static bool IsWithinOneTypo(ReadOnlySpan<char> typed, ReadOnlySpan<char> word)
+    /// <summary>Whether at most one letter was added, dropped, replaced, or swapped with the next.</summary>
+    public static bool IsWithinOneTypo(ReadOnlySpan<char> typed, ReadOnlySpan<char> word)
     {
         int prefix = typed.CommonPrefixLength(word);
         typed = typed[prefix..];

@@ -17,11 +17,11 @@ public sealed class ArgumentTests
     [ClassData(typeof(Engines))]
     public async Task Every_request_with_an_extreme_member_gets_a_reply(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(hub: new(), engine: engine, configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new(), configure: options =>
         {
             options.ReconciliationEnabled = false;
             options.RequestTimeout = Duration.Seconds(3);
-        });
+        }, engine: engine);
         await cluster.StabilizeAsync();
         ServerRequest[] withoutTarget = [new RemoveServerRequest(null, null), new TransferLeadershipRequest(null, null)];
         IEnumerable<ServerRequest> requests = RequestTypes.SelectMany(SampleValues.Extremes).OfType<ServerRequest>();

@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Builder;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Tls;
@@ -22,11 +21,11 @@ public sealed class ExpiredCertificateTests : IDisposable
     {
         TlsOptions files = _authority.Issue(to: TimeSpan.FromDays(1));
         using TlsCertificates certificates = TlsCertificates.Open(files, time: _calendar);
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
         {
             TestBed.KeepDeadServers(options);
             options.Certificates = certificates;
-        });
+        }, engine: engine);
         (LocalServer leader, _) = await cluster.StabilizeAsync();
         await using WebApplication api = await TestWeb.ServeAsync(leader);
         await CheckAsync(api, 0, $"-wait 80s {leader.Name}");

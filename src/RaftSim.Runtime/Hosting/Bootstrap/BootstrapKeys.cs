@@ -99,26 +99,9 @@ internal static partial class BootstrapKeys
 
     private static string LettersOf(string name) => string.Concat(name.Where(char.IsAsciiLetter)).ToUpperInvariant();
 
-    // Allows one typo after the first letter: an insertion, a deletion, a substitution or a transposition.
-    private static bool Resembles(string typed, string name)
-    {
-        int prefix = typed.AsSpan().CommonPrefixLength(name);
-        if (prefix == 0)
-        {
-            return false;
-        }
-
-        ReadOnlySpan<char> left = typed.AsSpan(prefix);
-        ReadOnlySpan<char> right = name.AsSpan(prefix);
-        while (!left.IsEmpty && !right.IsEmpty && left[^1] == right[^1])
-        {
-            left = left[..^1];
-            right = right[..^1];
-        }
-
-        bool isTransposed = left.Length == 2 && right.Length == 2 && left[0] == right[1] && left[1] == right[0];
-        return isTransposed || (left.Length <= 1 && right.Length <= 1);
-    }
+    // The first letter must be right.
+    private static bool Resembles(string typed, string name) =>
+        typed.AsSpan().CommonPrefixLength(name) > 0 && ServerTags.IsWithinOneTypo(typed, name);
 
     [GeneratedRegex("^DATA($|DIR|FOLDER|PATH)", Matching, matchTimeoutMilliseconds: -1)]
     private static partial Regex DataWord();

@@ -155,7 +155,9 @@ public sealed partial class UnsetMemberTests
         [property: JsonNumberHandling(JsonNumberHandling.AllowReadingFromString)] decimal Discount = 0,
         [property: JsonConverter(typeof(JsonStringEnumConverter<DayOfWeek>))] DayOfWeek Day = DayOfWeek.Monday)
     {
+#pragma warning disable CA1859 // The serializer creates another class than the initializer.
         public IList<string> Tags { get; set; } = Array.Empty<string>();
+#pragma warning restore CA1859
     }
 
     private sealed record Extensible(int Id)

@@ -13,7 +13,7 @@ public sealed class OperatorExtensionsTests
     [ClassData(typeof(Engines))]
     public async Task Each_operation_works_through_a_follower(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: TestBed.KeepLeader);
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepLeader, engine: engine);
         await cluster.StabilizeAsync();
         LocalServer[] followers = [.. cluster.Servers.Where(server => server != cluster.Leader)];
         LocalServer server = followers[0];

@@ -152,6 +152,24 @@ public sealed class MetricsTests
     }
 
     [Fact]
+    public async Task The_apply_queue_grows_while_the_state_machine_is_blocked()
+    {
+        using MetricRecorder gauge = new("blocked");
+        using Gate gate = new();
+        await using ServerHost server = await TestBed.StartSingleAsync(
+            new StubStateMachine { OnApply = (_, _) => gate.Pass() }, options => options.Name = "blocked");
+        Task first = server.RequestAsync(new ProposeRequest(new byte[1]));
+        await gate.WhenReachedAsync();
+        Task second = server.RequestAsync(new ProposeRequest(new byte[1]));
+
+        await Wait.UntilAsync(() => gauge.Collect().Any(one => one is { Name: "raftsim.apply.queue.depth", Value: > 0 }));
+        gate.Open();
+
+        await Task.WhenAll(first, second).DefaultTimeout();
+        await Wait.UntilAsync(() => gauge.Collect().Any(one => one is { Name: "raftsim.apply.queue.depth", Value: 0 }));
+    }
+
+    [Fact]
     public async Task Syncs_and_queues_are_measured_with_files_and_TCP()
     {
         using MetricRecorder gauge = new("real-");
@@ -173,11 +191,10 @@ public sealed class MetricsTests
 
         foreach (string queue in new[] { "disk.queue", "apply.queue", "inbox" })
         {
-            Assert.True(Assert.Single(shown,
-                measured => measured.Name == $"raftsim.{queue}.depth" && measured.Server == leader.Name).Value >= 0);
+            Assert.Single(shown, measured => measured.Name == $"raftsim.{queue}.depth" && measured.Server == leader.Name);
         }
 
-        Assert.Contains(shown, measured => measured is { Name: "raftsim.transport.queue.depth", Value: >= 0 }
+        Assert.Contains(shown, measured => measured is { Name: "raftsim.transport.queue.depth" }
             && measured.Server == leader.Name && measured.Tags["lane"] is "Control"
             && cluster.Servers.Any(server => server != leader && measured.Tags["peer.address"] is string address
                 && address == server.Address.Value));

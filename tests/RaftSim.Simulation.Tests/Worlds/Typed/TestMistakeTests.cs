@@ -59,6 +59,7 @@ public sealed class TestMistakeTests
         Assert.Contains(test.Coverage.Warnings, warning => warning.Contains("WithInvariant", StringComparison.Ordinal));
     }
 
+#pragma warning disable MA0147 // An async hook is the mistake under test.
     [Fact]
     public async Task A_failing_async_hook_fails_the_test()
     {
@@ -73,7 +74,7 @@ public sealed class TestMistakeTests
 
         AssertEach(failures, failure => Assert.Contains("too late", failure.Message, StringComparison.Ordinal));
 
-        static async void Fail(object argument)
+        static async void Fail(object _)
         {
             await Task.Yield();
             throw new InvalidOperationException("too late");
@@ -95,6 +96,7 @@ public sealed class TestMistakeTests
             isServing = cluster.IsServing();
         }
     }
+#pragma warning restore MA0147
 
     [Fact]
     public void A_service_test_names_a_dropped_invariant_and_a_dropped_state_machine()
