@@ -217,8 +217,7 @@ public class FaultTest<TMachine>(Func<TMachine> createStateMachine) : ITypedFaul
     // The simulator shrinks faster and further than real nodes, if it has the same failure.
     private ScheduleFailure Shrink(ScheduleFailure failure, CancellationToken timeout)
     {
-        if (!failure.IsExact && !timeout.IsCancellationRequested
-            && TryRun(FaultTarget.Simulator, failure.Schedule) is { } simulated
+        if (!failure.IsExact && TryRun(FaultTarget.Simulator, failure.Schedule) is { } simulated
             && TryRun(Target, Shrink(simulated, timeout).Schedule) is { } confirmed)
         {
             return confirmed;

@@ -98,8 +98,10 @@ public static class OperatorExtensions
     // None of these errors has had an effect. A hosted service may run before its application's server has started.
     private static bool IsTooEarly(IOperator server, ErrorReply error) =>
         error.Kind is ServerErrorKind.NoLeader or ServerErrorKind.NotReady
-        || (error is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.Unavailable }
-            && server is ServerHost { Completion.IsCompleted: false });
+        || (error is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.Unavailable } && MayBeStarting(server));
+
+    private static bool MayBeStarting(IOperator server) =>
+        server is ServerHost { Completion.IsCompleted: false } or LocalServer { Host: null or { Completion.IsCompleted: false } };
 
     private static async Task<bool> WriteAsync(
         IOperator server, AutopilotConfig config, ulong? cas, CancellationToken cancellationToken)

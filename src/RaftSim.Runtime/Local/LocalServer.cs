@@ -153,7 +153,6 @@ public sealed partial class LocalServer : IOperator
         Listen();
         IStateMachine? machine = _cluster.StateMachine?.Invoke(Name);
         ListeningTransport listener = _listener!;
-        _listener = null;
         ServerLink link = new();
         ServerHost host = new(
             Options,
@@ -162,7 +161,7 @@ public sealed partial class LocalServer : IOperator
             _cluster.Loggers,
             null,
             new ServerResources(
-                listener.Attach,
+                Attach,
                 completed => ServerResources.OpenDiskOf(Options, _memoryDisk, completed),
                 () => Options.DataFolder ?? _scratch.Path)
             {
@@ -177,6 +176,13 @@ public sealed partial class LocalServer : IOperator
         }
 
         return host;
+
+        // Until the host owns the listener, disposing the cluster must close it.
+        (ITransport, ServerAddress) Attach(Action<Envelope> received)
+        {
+            _listener = null;
+            return listener.Attach(received);
+        }
     }
 
     // The job of the last incarnation may not have returned yet.

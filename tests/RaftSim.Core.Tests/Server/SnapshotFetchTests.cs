@@ -112,6 +112,17 @@ public sealed class SnapshotFetchTests
     }
 
     [Fact]
+    public void A_pause_before_the_first_chunk_does_not_delay_the_retry_as_long()
+    {
+        SnapshotFetch fetch = new(_leader, _last, Duration.Seconds(1), default);
+        MonoTime resumedAt = default(MonoTime) + Duration.Seconds(60);
+
+        fetch.MarkRequested(resumedAt);
+
+        Assert.Equal(Duration.Seconds(4), fetch.RetryAt - resumedAt);
+    }
+
+    [Fact]
     public void One_chunk_is_written_at_a_time()
     {
         StoredSnapshot snapshot = new(new(1, 2), new(7, 8), _last, 64);

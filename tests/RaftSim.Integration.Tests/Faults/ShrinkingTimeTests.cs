@@ -13,16 +13,18 @@ public sealed class ShrinkingTimeTests
     {
         FakeTimeProvider time = new();
         int runs = 0;
+        bool isRealRun = false;
         FaultTest test = new()
         {
             Time = time,
             Target = new("slow nodes", setup =>
             {
                 runs++;
+                isRealRun = true;
                 time.Advance(TimeSpan.FromMinutes(1));
                 return FaultTarget.Builtin(TestTransports.Loopback).Create(setup);
             }),
-            AfterEachStep = _ => Assert.Fail("the check has failed"),
+            AfterEachStep = _ => Assert.False(Interlocked.Exchange(ref isRealRun, false), "the check has failed"),
         };
 
         Exception failure =

@@ -74,7 +74,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     {
         if (hasArrived)
         {
-            _chunkInterval = new(Math.Min((at - _arrivedAt).Nanos, _chunkIntervalMax.Nanos));
+            _chunkInterval = CappedIntervalUntil(at);
             _arrivedAt = at;
         }
 
@@ -86,7 +86,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     /// </summary>
     public void RecordDuplicate(MonoTime at)
     {
-        _chunkInterval = new(Math.Max(_chunkInterval.Nanos, (at - _arrivedAt).Nanos));
+        _chunkInterval = new(Math.Max(_chunkInterval.Nanos, Listening.Elapsed(_arrivedAt, at).Nanos));
         _chunkIntervalMax = new(Math.Max(_chunkIntervalMax.Nanos, _chunkInterval.Nanos));
         _arrivedAt = at;
         _progressAt = at;
@@ -100,7 +100,7 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
     public void MarkRequested(MonoTime at)
     {
         // Until the first chunk shows the link's speed, each retry doubles the wait.
-        Duration backoff = AcceptedChunks == 0 ? at - _arrivedAt : _chunkInterval * 4;
+        Duration backoff = AcceptedChunks == 0 ? CappedIntervalUntil(at) : _chunkInterval * 4;
         RetryAt = at + timeout + backoff;
     }
 
@@ -159,4 +159,6 @@ internal sealed class SnapshotFetch(ServerId from, LogPosition last, Duration ti
 
     /// <summary>Records that the store has written the chunk.</summary>
     public void MarkWritten() => IsChunkBeingWritten = false;
+
+    private Duration CappedIntervalUntil(MonoTime at) => new(Math.Min((at - _arrivedAt).Nanos, _chunkIntervalMax.Nanos));
 }

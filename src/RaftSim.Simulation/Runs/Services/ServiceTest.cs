@@ -85,9 +85,9 @@ public sealed class ServiceTest<TMachine>
     public SimCampaign Run(int seeds = 100, ulong firstSeed = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
-        if (_hasCopies && _invariants.Length == 0)
+        if (_hasCopies)
         {
-            Warn("this test has no invariant: Always and InOrder return a copy, so call Run on that");
+            Warn("this test lacks an invariant: Always and InOrder return a copy, so call Run on that");
         }
 
         SimCampaign campaign = new();
@@ -126,6 +126,7 @@ public sealed class ServiceTest<TMachine>
     {
         ServiceTest<TMachine> copy = (ServiceTest<TMachine>)MemberwiseClone();
         copy._invariants = [.. _invariants, invariant];
+        copy._hasCopies = false;
         _hasCopies = true;
         return copy;
     }

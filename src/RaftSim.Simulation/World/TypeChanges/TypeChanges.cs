@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using RaftSim.Server;
 
@@ -216,7 +217,7 @@ internal sealed class TypeChanges
         // The older version may ignore a member of a request on purpose.
         foreach (MemberShape member in added.Where(member => _use == Use.Data || !older.Accepts(member.Json!.Name)))
         {
-            CheckAdded(member, newer, EmbedAs(member));
+            CheckAdded(member, older, newer, EmbedAs(member));
         }
 
         // The other new members stay unset, because they could require the version in place of this one.
@@ -255,7 +256,7 @@ internal sealed class TypeChanges
         }
     }
 
-    private void CheckAdded(MemberShape member, TypeShape newer, Embed embed)
+    private void CheckAdded(MemberShape member, TypeShape older, TypeShape newer, Embed embed)
     {
         JsonPropertyInfo json = member.Json!;
         string name = $"{newer.Name}.{member.Name}";
@@ -274,7 +275,7 @@ internal sealed class TypeChanges
             JsonNode? value = JsonSamples.Of(newer.ConvertedShapeOf(member));
             RequireVersion($"{name} is new, and is written even if it is not set", embed(value));
         }
-        else if (_use == Use.Command)
+        else if (_use == Use.Command && older.Info.UnmappedMemberHandling != JsonUnmappedMemberHandling.Skip)
         {
             _newMembers.Add(member, newer, IsGuarded(embed(JsonSamples.OtherThanDefault(member, newer))));
         }

@@ -50,6 +50,17 @@ public sealed class OperatorExtensionsTests
         Assert.Single((await health.DefaultTimeout()).Servers);
     }
 
+    [Fact]
+    public async Task A_read_waits_for_a_local_cluster_that_has_not_started()
+    {
+        await using LocalCluster cluster = new(new() { Servers = 1 });
+        Task<AutopilotState> health = cluster.Servers[0].GetHealthAsync();
+
+        await cluster.StartAsync().DefaultTimeout();
+
+        Assert.Single((await health.DefaultTimeout()).Servers);
+    }
+
     [Theory]
     [InlineData(ServerErrorKind.NoLeader, 2)]
     [InlineData(ServerErrorKind.OutcomeUnknown, 1)]

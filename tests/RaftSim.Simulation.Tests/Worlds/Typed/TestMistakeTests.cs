@@ -110,7 +110,7 @@ public sealed class TestMistakeTests
 
         test.Run(seeds: 1);
 
-        Assert.Matches("^this test has no invariant.*\nAdjust has dropped SimpleStateMachine", string.Join('\n', warnings));
+        Assert.Matches("^this test lacks an invariant.*\nAdjust has dropped SimpleStateMachine", string.Join('\n', warnings));
     }
 
     private static SimpleStateMachine NewDepot() => Depot.With([], nameof(Parcels.First));
