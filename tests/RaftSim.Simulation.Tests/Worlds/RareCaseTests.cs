@@ -25,6 +25,24 @@ public sealed class RareCaseTests
         Assert.True(budget.CanLoseDisk(0));
     }
 
+    // An unhealthy voter among an odd number is demoted first, but never the leader.
+    [Fact]
+    public void A_leader_with_a_full_disk_promotes_the_standby_of_its_zone()
+    {
+        SimWorld world = PolicyWorlds.Start("servers 6;zones 3", adjust: (_, options) => options with
+        {
+            SegmentBytes = 4_096, AutopilotStateInterval = Duration.Milliseconds(100),
+            AutopilotReconcileInterval = Duration.Milliseconds(200),
+        });
+        int leader = world.AwaitLeader();
+        Assert.Equal(3, world.Status(leader).Configuration.VoterCount);
+
+        world.FillDisk(leader, isFull: true);
+        world.Propose(leader, new byte[20_000]);
+
+        world.Await(() => world.Status(leader) is { Role: RaftRole.Leader, Configuration.VoterCount: 4 }, "the promotion");
+    }
+
     // A leader that gets a request in the step of its election does not count its earlier time against a session.
     [Fact]
     public void A_request_in_the_step_of_an_election_expires_no_session()

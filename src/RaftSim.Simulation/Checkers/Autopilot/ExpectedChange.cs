@@ -48,8 +48,9 @@ internal sealed record ExpectedChange(string Checker, string Reason)
             return null;
         }
 
-        ModelMember? found =
-            Array.Find(view.Voters, one => !one.IsHealthy && view.CanDemote(one) && MustDemote(one, view.ZoneOf(one)));
+        // Autopilot never demotes the leader, which steps down by itself if its disk stalls.
+        ModelMember? found = Array.Find(
+            view.Voters, one => !one.IsHealthy && one != view.Leader && view.CanDemote(one) && MustDemote(one, view.ZoneOf(one)));
         return found is null ? null : $"{found.Id} is unhealthy and still votes";
 
         bool MustDemote(ModelMember one, ModelMember[] zone) =>
