@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging.Abstractions;
 using RaftSim.DotNext;
 using RaftSim.Raft;
 using static RaftSim.Raft.ConfigurationChangeKind;
@@ -80,13 +79,9 @@ public sealed class NonVoterReplicationTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(1);
         SteppedServer replica = await cluster.AddNonVoterAsync();
         DotNextNode leader = cluster.Leader.Node;
-        Assert.True(await replica.Node.ObserveTermAsync(1_000).DefaultTimeout());
-        await using RpcClient client = new(
-            new(cluster.Leader.Host.Options, leader.Connections, NullLoggerFactory.Instance), cluster.Leader.Name, replica.Name);
 
-        await new NonVoterReplicator(leader, leader.Log.ElectedTerm, TimeSpan.Zero, () => cluster.Now)
-            .RunAsync(await client.OpenAsync(CancellationToken.None), CancellationToken.None)
-            .DefaultTimeout();
+        Assert.True(await replica.Node.ObserveTermAsync(1_000).DefaultTimeout());
+        await cluster.WithoutStepsUntilAsync(() => leader.Term >= 1_000);
 
         Assert.Equal((1_000, false), (leader.Term, leader.IsLeaderIn(1_000)));
     }
