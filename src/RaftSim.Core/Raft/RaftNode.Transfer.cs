@@ -32,7 +32,7 @@ public sealed partial class RaftNode
             return Refused(ProposeResult.TransferInProgress, _transferTarget);
         }
 
-        ServerId chosen = target ?? FindSuccessor()?.Id ?? default;
+        ServerId chosen = target ?? FindSuccessor() ?? default;
         ProposeResult result = ValidateTarget(chosen, isExplicit: target is not null);
         if (result != ProposeResult.Accepted)
         {
@@ -65,26 +65,14 @@ public sealed partial class RaftNode
     }
 
     // Returns the voter with the highest match index, among those that have replied recently.
-    private Progress? FindSuccessor()
+    private ServerId? FindSuccessor()
     {
-        Progress? best = null;
-        foreach (Progress p in _progress)
-        {
-            bool isInContact = p.HasReplied && _now - p.LastContact < _options.ElectionTimeout;
-            if (p.IsVoter && isInContact && (best is null || IsBetterSuccessor(p, best)))
-            {
-                best = p;
-            }
-        }
-
-        return best;
+        IEnumerable<ProgressStatus> candidates =
+            from progress in GetProgress()
+            where FindProgress(progress.Server)!.IsVoter && _now - progress.LastContact < _options.ElectionTimeout
+            select progress;
+        return SuccessorRule.Choose(candidates, _options.HeartbeatInterval);
     }
-
-    // In an idle cluster, a server that has just died still has the whole log. Replies to the same heartbeat count as equally
-    // recent, or the farthest server would always win.
-    private bool IsBetterSuccessor(Progress one, Progress other) => one.Match == other.Match
-        ? one.LastContact - other.LastContact > _options.HeartbeatInterval / 2
-        : one.Match > other.Match;
 
     // Only a server with the complete log is asked to campaign; any other would lose the election. The request is resent on every
     // heartbeat reply, because the message may be lost.
@@ -111,7 +99,7 @@ public sealed partial class RaftNode
     {
         if (FindSuccessor() is { } successor)
         {
-            PostTimeoutNow(successor.Id);
+            PostTimeoutNow(successor);
         }
     }
 

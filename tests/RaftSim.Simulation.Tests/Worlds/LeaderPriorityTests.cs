@@ -50,6 +50,23 @@ public sealed class LeaderPriorityTests
         AssertMoves(world, leader: 3, seconds: 1);
     }
 
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_graceful_stop_does_not_prefer_the_farther_of_equal_voters(ulong seed)
+    {
+        Assert.False(SuccessorWith(far: 0) == 0 && SuccessorWith(far: 1) == 1, "the farther voter leads, whichever it is");
+
+        int SuccessorWith(int far)
+        {
+            SimWorld world = Start("servers 3; leader-priority 1 s2", seed);
+            world.Links.DelayLink(2, far, Duration.Milliseconds(5));
+            world.RunFor(Duration.Seconds(1));
+            world.Shutdown(2);
+            world.Await(() => world.Leader is 0 or 1, "a successor");
+            return world.AwaitLeader();
+        }
+    }
+
     [Fact]
     public void Equal_priorities_do_not_move_leadership()
     {

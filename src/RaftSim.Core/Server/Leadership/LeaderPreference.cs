@@ -116,15 +116,16 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
         SortedSet<ServerId> stopping = probe.Reservations.AllAt(now);
         IReadOnlyList<ProgressStatus> followers = self.Raft.GetProgress();
         MonoTime? latestContact = followers.Max(static follower => follower.LastContact);
-        IEnumerable<ServerId?> ranked =
+        IEnumerable<IGrouping<int, ProgressStatus>> byPriority =
             from progress in followers
             let server = state.Find(progress.Server)
             where server is { Health.Healthy: true } && MayLead(server) && !IsBeingReplaced(server, state)
             where latestContact - progress.LastContact <= self.Options.HeartbeatInterval * MissedHeartbeatsMax
             where !stopping.Contains(progress.Server) && !_problems.ContainsKey(progress.Server)
-            orderby PriorityOf(server) descending, progress.Match descending, progress.LastContact descending
-            select (ServerId?)progress.Server;
-        return ranked.FirstOrDefault();
+            group progress by PriorityOf(server);
+        return byPriority.MaxBy(static peers => peers.Key) is { } preferred
+            ? SuccessorRule.Choose(preferred, self.Options.HeartbeatInterval)
+            : null;
     }
 
     /// <summary>Adds when each server with a higher priority will lead, or why it does not.</summary>

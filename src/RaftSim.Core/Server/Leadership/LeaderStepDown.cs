@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 
 namespace RaftSim.Server;
 
@@ -35,10 +36,8 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
     }
 
     // Autopilot reports a server that has just died as healthy, so the engine's progress decides among those.
-    private ServerId? FindSuccessor(AutopilotState? state) => self.Raft.GetProgress()
-        .Where(progress => IsEligible(state?.Find(progress.Server)))
-        .OrderByDescending(static progress => (progress.Match, progress.LastContact))
-        .Select(static progress => (ServerId?)progress.Server).FirstOrDefault();
+    private ServerId? FindSuccessor(AutopilotState? state) => SuccessorRule.Choose(
+        self.Raft.GetProgress().Where(progress => IsEligible(state?.Find(progress.Server))), self.Options.HeartbeatInterval);
 
     // Healthy implies that no divergence was detected.
     private static bool IsEligible(AutopilotServerState? server) => server is { State: RaftState.Voter, Health.Healthy: true };
