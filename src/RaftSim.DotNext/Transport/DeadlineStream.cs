@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Connections;
+using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
@@ -10,7 +11,7 @@ namespace RaftSim.DotNext;
 /// <param name="inner">The connection.</param>
 /// <param name="timeouts">The timeouts.</param>
 /// <param name="isClient">Whether this end sends the requests.</param>
-internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool isClient) : Stream
+internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool isClient) : AsyncByteStream
 {
     private readonly CancellationTokenSource _deadline = new();
     private long _requestBytes;
@@ -20,25 +21,6 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
 
     /// <summary>Cancelled when a timeout has expired.</summary>
     public CancellationToken Expired => _deadline.Token;
-
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override long Length => inner.Length;
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => inner.Position;
-        set => inner.Position = value;
-    }
 
     /// <inheritdoc/>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -93,12 +75,6 @@ internal sealed class DeadlineStream(Stream inner, RpcTimeouts timeouts, bool is
 
     /// <inheritdoc/>
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException("only asynchronous");
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => inner.Seek(offset, origin);
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => inner.SetLength(value);
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

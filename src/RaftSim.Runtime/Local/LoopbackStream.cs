@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 namespace RaftSim.Runtime;
 
 /// <summary>One end of a stream within this process.</summary>
-internal sealed class LoopbackStream : Stream
+internal sealed class LoopbackStream : AsyncByteStream
 {
     private readonly PipeReader _reader;
     private readonly PipeWriter _writer;
@@ -22,25 +22,6 @@ internal sealed class LoopbackStream : Stream
     /// <summary>Called once, when this end is disposed.</summary>
     public Action? Disposed { private get; set; }
 
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override long Length => _input.Length;
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => _input.Position;
-        set => _input.Position = value;
-    }
-
     /// <summary>Creates the two ends of a stream.</summary>
     public static (LoopbackStream Near, LoopbackStream Far) Connect(PipeOptions? options = null)
     {
@@ -54,34 +35,14 @@ internal sealed class LoopbackStream : Stream
         _input.ReadAsync(buffer, cancellationToken);
 
     /// <inheritdoc/>
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        _input.ReadAsync(buffer, offset, count, cancellationToken);
-
-    /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => _input.Read(buffer, offset, count);
-
-    /// <inheritdoc/>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _output.WriteAsync(buffer, cancellationToken);
-
-    /// <inheritdoc/>
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        _output.WriteAsync(buffer, offset, count, cancellationToken);
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => _output.Write(buffer, offset, count);
 
     /// <inheritdoc/>
     public override void Flush() => _output.Flush();
 
     /// <inheritdoc/>
     public override Task FlushAsync(CancellationToken cancellationToken) => _output.FlushAsync(cancellationToken);
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => _input.Seek(offset, origin);
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => _input.SetLength(value);
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

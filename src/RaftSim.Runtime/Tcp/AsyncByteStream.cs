@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>A duplex stream that cannot seek or buffer. A subclass implements only the asynchronous read and write.</summary>
+/// <summary>A duplex stream that cannot seek. A subclass needs to implement only the asynchronous read and write.</summary>
 internal abstract class AsyncByteStream : Stream
 {
     public override bool CanRead => true;
@@ -38,6 +38,7 @@ internal abstract class AsyncByteStream : Stream
         // Every write is sent at once.
     }
 
+    // Stream would call Flush on the thread pool.
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public override long Seek(long offset, SeekOrigin origin) => throw NotSeekable();

@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// The stream under an SslStream. Ciphertext goes to the socket, or to a buffer that the caller then sends as one non-blocking
 /// batch.
 /// </summary>
-internal sealed class TlsInnerStream(PolledSocket socket) : Stream
+internal sealed class TlsInnerStream(PolledSocket socket) : AsyncByteStream
 {
     // A buffer that has grown beyond this in a burst is released afterwards.
     private const int RetainedBytesMax = 1 << 20;
@@ -36,25 +36,6 @@ internal sealed class TlsInnerStream(PolledSocket socket) : Stream
         }
     }
 
-    /// <inheritdoc/>
-    public override bool CanRead => true;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => true;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
-
-    /// <inheritdoc/>
-    public override long Length => throw NotSeekable();
-
-    /// <inheritdoc/>
-    public override long Position
-    {
-        get => throw NotSeekable();
-        set => throw NotSeekable();
-    }
-
     /// <summary>Empties the buffer, and redirects all further writes to it.</summary>
     public void StartBuffering()
     {
@@ -77,10 +58,6 @@ internal sealed class TlsInnerStream(PolledSocket socket) : Stream
         HasEnded |= count == 0 && !buffer.IsEmpty;
         return count;
     }
-
-    /// <inheritdoc/>
-    public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <inheritdoc/>
     public override int Read(Span<byte> buffer) => socket.Receive(buffer);
@@ -121,26 +98,6 @@ internal sealed class TlsInnerStream(PolledSocket socket) : Stream
 
         await socket.SendAsync(buffer, cancellationToken).ConfigureAwait(false);
     }
-
-    /// <inheritdoc/>
-    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
-        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
-
-    /// <summary>Does nothing. The base class would call <see cref="Flush"/> on the thread pool.</summary>
-    public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw NotSeekable();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw NotSeekable();
-
-    private static InvalidOperationException NotSeekable() => new("a connection has no length and no position");
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)
