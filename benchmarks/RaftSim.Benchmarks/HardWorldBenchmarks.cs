@@ -6,8 +6,7 @@ namespace RaftSim.Benchmarks;
 /// <summary>
 /// Measures campaign worlds and large clusters, with all checkers. One operation is one simulated second.
 /// </summary>
-[WarmupCount(2)]
-[IterationCount(7)]
+[Iterations(warmup: 2, measured: 7)]
 public class HardWorldBenchmarks
 {
     private const int Seeds = 20;

@@ -5,7 +5,7 @@ using BenchmarkDotNet.Attributes;
 namespace RaftSim.Benchmarks;
 
 /// <summary>Measures the throughput of the API of an <see cref="OperatorCluster"/>.</summary>
-[InvocationCount(1, 1), WarmupCount(20), IterationCount(30)]
+[InvocationCount(1, 1), Iterations(warmup: 20, measured: 30)]
 public class OperatorBenchmarks : IAsyncDisposable
 {
     private const string Configuration = "/v1/operator/autopilot/configuration";

@@ -5,7 +5,7 @@ using RaftSim.Runtime;
 namespace RaftSim.Benchmarks;
 
 /// <summary>Measures how long the API of an <see cref="OperatorCluster"/> takes to show that a follower has died.</summary>
-[InvocationCount(1, 1), WarmupCount(1), IterationCount(8)]
+[InvocationCount(1, 1), Iterations(warmup: 1, measured: 8)]
 public class OperatorFailureBenchmarks : IAsyncDisposable
 {
     private OperatorCluster _cluster = null!;

@@ -6,8 +6,7 @@ namespace RaftSim.Benchmarks;
 /// Recovers a 256 MB write-ahead log, as a server does at startup. One operation is one MB (a million bytes) of log, so
 /// operations per second are MB/s.
 /// </summary>
-[WarmupCount(2)]
-[IterationCount(7)]
+[Iterations(warmup: 2, measured: 7)]
 [InvocationCount(1, 1)]
 public class RecoveryBenchmarks
 {

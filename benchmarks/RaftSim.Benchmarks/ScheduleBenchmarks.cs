@@ -7,8 +7,7 @@ using RaftSim.Testing;
 namespace RaftSim.Benchmarks;
 
 /// <summary>Measures fault properties on the simulator, with the default schedules. One operation is one schedule.</summary>
-[WarmupCount(2)]
-[IterationCount(5)]
+[Iterations(warmup: 2, measured: 5)]
 public class ScheduleBenchmarks
 {
     private const int Schedules = 20;

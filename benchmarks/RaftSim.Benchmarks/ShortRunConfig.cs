@@ -20,8 +20,13 @@ internal sealed class ShortRunConfig : ManualConfig
         // The toolchain's default timeout of 5 minutes per row would abort the whole run on a slow machine.
         InProcessEmitToolchain toolchain = new(TimeSpan.FromDays(1), logOutput: true);
 
+        // BenchmarkDotNet ignores --job if there is a default job.
+        if (!HasJobOption)
+        {
+            AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
+        }
+
         // A mutator changes the job that the command line names, and adds none.
-        AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
         AddJob(Job.Default.WithToolchain(toolchain).AsMutator());
         AddValidator(JitOptimizationsValidator.FailOnError);
         AddDiagnoser(new MemoryDiagnoser(new MemoryDiagnoserConfig(displayGenColumns: false)));
@@ -31,4 +36,8 @@ internal sealed class ShortRunConfig : ManualConfig
         AddLogger(ConsoleLogger.Default);
         AddExporter(MarkdownExporter.GitHub);
     }
+
+    /// <summary>Whether the command line names a job, such as --job Dry.</summary>
+    public static bool HasJobOption =>
+        Environment.GetCommandLineArgs().Any(static argument => argument.Split('=')[0] is "--job" or "-j");
 }

@@ -5,8 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Benchmarks;
 
 /// <summary>Compares the commit throughput over WebSockets with that over TCP, with an fsync for every write.</summary>
-[WarmupCount(6)]
-[IterationCount(15)]
+[Iterations(warmup: 6, measured: 15)]
 [InvocationCount(1, 1)]
 [GroupBenchmarksBy(BenchmarkLogicalGroupRule.ByParams, BenchmarkLogicalGroupRule.ByCategory)]
 public class TransportBenchmarks : IAsyncDisposable

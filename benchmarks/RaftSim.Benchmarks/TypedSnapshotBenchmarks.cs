@@ -13,8 +13,7 @@ namespace RaftSim.Benchmarks;
 /// </summary>
 [MemoryDiagnoser(displayGenColumns: false)]
 [GroupBenchmarksBy(BenchmarkLogicalGroupRule.ByCategory)]
-[WarmupCount(3)]
-[IterationCount(10)]
+[Iterations(warmup: 3, measured: 10)]
 public partial class TypedSnapshotBenchmarks
 {
     private IStore _store = null!;
