@@ -17,15 +17,16 @@ internal sealed class EtcdCluster : ICluster
     private readonly PutRequest _write;
     private readonly RangeRequest _read;
 
-    public EtcdCluster(string program, string directory, byte[] key, byte[] value, int members = 3)
+    public EtcdCluster(string program, string directory, byte[] key, byte[] value, int members = 3, MemberNetwork? network = null)
     {
         _program = program;
         _directory = directory;
+        Network = network;
         _members = new ChildProcess?[members];
         int[] ports = Ports.Free(2 * members);
         _clientPorts = ports[..members];
         _peerPorts = ports[members..];
-        _channels = [.. _clientPorts.Select(static port => Channels.To(port))];
+        _channels = [.. _clientPorts.Select((port, member) => Channels.To(port, host: HostOf(member)))];
         _write = new() { Key = ByteString.CopyFrom(key), Value = ByteString.CopyFrom(value) };
         _read = new() { Key = _write.Key };
     }
@@ -33,6 +34,8 @@ internal sealed class EtcdCluster : ICluster
     public string Name => "etcd";
 
     public int Size => _members.Length;
+
+    public MemberNetwork? Network { get; }
 
     public IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes =>
         [("gRPC", (member, clients, duration) => Load.MeasureAsync(clients, duration, () => WriteAsync(member, default)))];
@@ -80,13 +83,15 @@ internal sealed class EtcdCluster : ICluster
 
     public ChildProcess? ProcessOf(int member) => _members[member];
 
+    private string HostOf(int member) => Network?.HostOf(member) ?? "127.0.0.1";
+
     public void Restart(int member)
     {
-        string client = $"http://127.0.0.1:{_clientPorts[member]}";
-        string peer = $"http://127.0.0.1:{_peerPorts[member]}";
-        string all = string.Join(',', _peerPorts.Select((port, i) => $"m{i}=http://127.0.0.1:{port}"));
-        _members[member] = new ChildProcess(
-            _program,
+        string client = $"http://{HostOf(member)}:{_clientPorts[member]}";
+        string peer = $"http://{HostOf(member)}:{_peerPorts[member]}";
+        string all = string.Join(',', _peerPorts.Select((port, i) => $"m{i}=http://{HostOf(i)}:{port}"));
+        string[] arguments =
+        [
             "--name", $"m{member}",
             "--data-dir", Path.Combine(_directory, $"m{member}"),
             "--listen-client-urls", client,
@@ -97,12 +102,14 @@ internal sealed class EtcdCluster : ICluster
 
             // etcd keeps every version of a value. With large ones, it would reach its default of 2 GiB and refuse writes.
             "--quota-backend-bytes", "8589934592",
-            "--log-level", "error");
+            "--log-level", "error",
+        ];
+        _members[member] = Network?.Start(member, _program, arguments) ?? new(_program, arguments);
     }
 
     public ValueTask DisposeAsync()
     {
-        foreach (IDisposable? part in _channels.Concat<IDisposable?>(_members))
+        foreach (IDisposable? part in _channels.Concat<IDisposable?>(_members).Append(Network))
         {
             part?.Dispose();
         }

@@ -11,6 +11,9 @@ internal enum LeaderFailure
 
     /// <summary>It stops responding, like a lost machine.</summary>
     Silent,
+
+    /// <summary>It goes on running, but all its packets are lost.</summary>
+    Disconnected,
 }
 
 /// <summary>Measures one failover of a cluster.</summary>
@@ -29,14 +32,23 @@ internal static class Failover
         }
 
         int leader = await cluster.LeaderAsync();
-        ChildProcess process = cluster.ProcessOf(leader)!;
-        Action fail = failure == LeaderFailure.Killed ? process.Kill : process.Pause;
-        Action recover = failure == LeaderFailure.Killed ? () => cluster.Restart(leader) : process.Resume;
+        (Action fail, Action recover) = ActionsFor(failure, cluster, leader);
         fail();
         TimeSpan time = await TimeNextCommitAsync(cluster, [.. Enumerable.Range(0, cluster.Size).Except([leader])]);
         recover();
         await AwaitWriteAsync(cluster, leader);
         return time.TotalMilliseconds;
+    }
+
+    private static (Action Fail, Action Recover) ActionsFor(LeaderFailure failure, ICluster cluster, int leader)
+    {
+        ChildProcess process = cluster.ProcessOf(leader)!;
+        return failure switch
+        {
+            LeaderFailure.Killed => (process.Kill, () => cluster.Restart(leader)),
+            LeaderFailure.Silent => (process.Pause, process.Resume),
+            _ => (() => cluster.Network!.Cut(leader), () => cluster.Network!.Connect(leader)),
+        };
     }
 
     private static async Task<TimeSpan> TimeNextCommitAsync(ICluster cluster, int[] members)

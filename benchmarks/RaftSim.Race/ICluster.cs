@@ -9,6 +9,9 @@ internal interface ICluster : IAsyncDisposable
     /// <summary>The number of members.</summary>
     int Size { get; }
 
+    /// <summary>The members' network; <see langword="null"/> if they run on loopback.</summary>
+    MemberNetwork? Network { get; }
+
     /// <summary>The named client modes for writing through a member, each with its measurement function.</summary>
     IReadOnlyList<(string Mode, Func<int, int, TimeSpan, Task<Load>> Measure)> WriteModes { get; }
 

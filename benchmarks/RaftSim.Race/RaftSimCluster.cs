@@ -37,12 +37,15 @@ internal sealed class RaftSimCluster : ICluster
     /// The directory of the certificate for all ports, which then also need a token; <see langword="null"/> for neither.
     /// </param>
     /// <param name="members">The number of servers.</param>
+    /// <param name="network">The members' network, which the cluster disposes.</param>
     public RaftSimCluster(
-        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null, int members = 3)
+        string name, string? program, string directory, byte[] key, byte[] value, string? certificates = null, int members = 3,
+        MemberNetwork? network = null)
     {
         Name = name;
         _program = program ?? typeof(Program).Assembly.Location;
         _directory = directory;
+        Network = network;
         _certificates = certificates;
 
         // Older builds support only the default size, and accept no size argument.
@@ -52,8 +55,8 @@ internal sealed class RaftSimCluster : ICluster
         int[] ports = Ports.Free(2 * members);
         _clientPorts = ports[..members];
         _raftPorts = ports[members..];
-        _channels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
-        _remoteChannels = [.. _clientPorts.Select(port => Channels.To(port, certificates))];
+        _channels = [.. _clientPorts.Select((port, member) => Channels.To(port, certificates, HostOf(member)))];
+        _remoteChannels = [.. _clientPorts.Select((port, member) => Channels.To(port, certificates, HostOf(member)))];
         _remote =
         [
             .. _remoteChannels.Select(channel =>
@@ -68,6 +71,8 @@ internal sealed class RaftSimCluster : ICluster
     public string Name { get; }
 
     public int Size => _members.Length;
+
+    public MemberNetwork? Network { get; }
 
     /// <summary>Whether the servers run on DotNext instead of the built-in engine.</summary>
     public bool UsesDotNext { get; init; }
@@ -148,20 +153,22 @@ internal sealed class RaftSimCluster : ICluster
 
     public ChildProcess? ProcessOf(int member) => _members[member];
 
+    private string HostOf(int member) => Network?.HostOf(member) ?? "127.0.0.1";
+
     public void Restart(int member)
     {
-        string peers = string.Join(',', _raftPorts.Select((port, i) => $"s{i}=127.0.0.1:{port}"));
-        _members[member] = new ChildProcess(
-            "dotnet",
-            [
-                _program,
-                UsesDotNext ? "dotnext-member" : "member",
-                $"s{member}",
-                peers,
-                $"127.0.0.1:{_clientPorts[member]}",
-                Path.Combine(_directory, $"{Name} {member}"),
-                .. _certificates is null ? Array.Empty<string>() : [_certificates],
-            ]);
+        string peers = string.Join(',', _raftPorts.Select((port, i) => $"s{i}={HostOf(i)}:{port}"));
+        string[] arguments =
+        [
+            _program,
+            UsesDotNext ? "dotnext-member" : "member",
+            $"s{member}",
+            peers,
+            $"{HostOf(member)}:{_clientPorts[member]}",
+            Path.Combine(_directory, $"{Name} {member}"),
+            .. _certificates is null ? Array.Empty<string>() : [_certificates],
+        ];
+        _members[member] = Network?.Start(member, "dotnet", arguments) ?? new("dotnet", arguments);
     }
 
     public async ValueTask DisposeAsync()
@@ -171,7 +178,7 @@ internal sealed class RaftSimCluster : ICluster
             await remote.DisposeAsync();
         }
 
-        foreach (IDisposable? part in _channels.Concat(_remoteChannels).Concat<IDisposable?>(_members))
+        foreach (IDisposable? part in _channels.Concat(_remoteChannels).Concat<IDisposable?>(_members).Append(Network))
         {
             part?.Dispose();
         }

@@ -40,16 +40,16 @@ internal sealed class Report(TextWriter output)
         PrintRates("commits/s", settings, result, baseline, subject, cluster => cluster.WriteModes.Select(mode => mode.Mode));
         if (settings.Kills > 0)
         {
-            PrintFailovers(LeaderFailure.Killed, result, [baseline, subject]);
+            PrintFailovers("all turns", LeaderFailure.Killed, result, [baseline, subject]);
         }
     }
 
     /// <summary>Prints the failover times of clusters of one size, also relative to the first.</summary>
-    public void PrintFailovers(LeaderFailure failure, RaceResult result, ICluster[] clusters)
+    public void PrintFailovers(string turns, LeaderFailure failure, RaceResult result, ICluster[] clusters)
     {
-        string leader = failure == LeaderFailure.Killed ? "killed" : "silent";
+        string leader = failure.ToString().ToLowerInvariant();
         Write($"");
-        Write($"| {clusters[0].Size} servers, leader {leader} until the next commit | median ms | spread | ratio |");
+        Write($"| {clusters[0].Size} servers, leader {leader} until the next commit, {turns} | median ms | spread | ratio |");
         Write($"|---|---|---|---|");
         foreach (ICluster cluster in clusters)
         {

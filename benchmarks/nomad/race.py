@@ -22,12 +22,24 @@ WORK = [
     ("a page of 20", 16, "GET", "/v1/vars?prefix=app/&per_page=20"),
     ("autopilot's health", 64, "GET", "/v1/operator/autopilot/health")]
 
+# A cluster is warm once its speed has stopped rising: none of the last windows is clearly faster than the best one before them.
+WINDOW_SECONDS = 4
+STEADY_WINDOWS = 4
+RISE_TOLERANCE = 1.05
+
 
 class Load(NamedTuple):
     """The requests per second of one measurement, and two percentiles of their latency in ms."""
     rate: float
     p50: float
     p99: float
+
+
+class WarmUp(NamedTuple):
+    """A new cluster's puts per second in its first window and when warm, and the seconds for which they rose."""
+    cold: float
+    warm: float
+    seconds: int
 
 
 class PlainNomad(NomadCluster):
@@ -92,6 +104,17 @@ def measure(cluster: Cluster, seconds: int, callers: int, *request: str) -> Load
     return Load(*map(float, report.splitlines()[-1].split()))
 
 
+def warm_up(cluster: Cluster, callers: int, *request: str) -> list[float]:
+    """Loads a cluster until it is warm, and returns the requests per second of each window."""
+    rates: list[float] = []
+    while True:
+        rates.append(measure(cluster, WINDOW_SECONDS, callers, *request).rate)
+        earlier, latest = rates[:-STEADY_WINDOWS], rates[-STEADY_WINDOWS:]
+        if earlier and max(latest) <= max(earlier) * RISE_TOLERANCE:
+            print(f"{cluster.folder.name} is warm for {request[0]} {request[1]}:", *map(round, rates), file=sys.stderr)
+            return rates
+
+
 def milliseconds(cluster, program):
     start = time.perf_counter()
     assert cluster.run(cluster.roles["leader"], ["var", "get", "app/00001"], program).status == "exit 0"
@@ -135,22 +158,21 @@ def race_starts(clusters, given):
         print(f"| {' '.join(flags) or 'defaults'} | {' | '.join(cells)} |", flush=True)
 
 
-def measure_warm_up(cluster: Cluster) -> tuple[float, float]:
-    """Returns a new cluster's puts per second in its first 10 s of load, and after 30 s of load."""
+def measure_warm_up(cluster: Cluster) -> WarmUp:
     cluster.start()
     await_first_write(cluster)
-    cold, _, warm = (measure(cluster, seconds, 64, "PUT", VARIABLE, BODY) for seconds in (10, 20, 5))
+    rates = warm_up(cluster, 64, "PUT", VARIABLE, BODY)
     discard(cluster)
-    return cold.rate, warm.rate
+    return WarmUp(rates[0], median(rates[-STEADY_WINDOWS:]), (len(rates) - STEADY_WINDOWS) * WINDOW_SECONDS)
 
 
 def race_cold(clusters: list[Cluster], given: argparse.Namespace) -> None:
     turns = [[measure_warm_up(cluster) for cluster in clusters] for _ in range(given.turns)]
-    print_header(["puts/s of 64 clients", "first 10 s", "after 30 s", "ratio"])
+    print_header(["puts/s of 64 clients", f"first {WINDOW_SECONDS} s", "warm", "ratio", "warm after"])
     for cluster, runs in zip(clusters, zip(*turns)):
-        cold_rates, warm_rates = zip(*runs)
-        ratio = median(cold / warm for cold, warm in runs)
-        print(f"| `{cluster.folder.name}` | {median(cold_rates):,.0f} | {median(warm_rates):,.0f} | {ratio:.2f} |")
+        cold, warm, seconds = map(median, zip(*runs))
+        ratio = median(run.cold / run.warm for run in runs)
+        print(f"| `{cluster.folder.name}` | {cold:,.0f} | {warm:,.0f} | {ratio:.2f} | {seconds:.0f} s |")
 
 
 def format_latency(loads: tuple[Load, ...]) -> str:
@@ -167,10 +189,11 @@ def race(clusters, given):
         cluster.start()
         fill(cluster)
 
-    # The just-in-time compiler needs this time while all processors are busy.
+    # Nomad has no just-in-time compiler, and starts warm.
+    distinct_requests = dict.fromkeys(tuple(request) for _, _, *request in WORK)
     for cluster in ours:
-        for _, *work in WORK:
-            measure(cluster, 4, *work)
+        for request in distinct_requests:
+            warm_up(cluster, 64, *request)
     print_header(["with p50 / p99 in ms", "clients", "Nomad, requests/s", *(f"`{cluster.folder.name}`" for cluster in ours)])
     for title, *work in WORK:
         turns = [[measure(cluster, 1, *work) for cluster in clusters] for _ in range(given.turns)]
