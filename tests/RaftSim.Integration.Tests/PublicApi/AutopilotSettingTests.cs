@@ -54,13 +54,16 @@ public sealed class AutopilotSettingTests
             ("set-config: AutopilotConfigCommands.cs", AutopilotConfigCommands.Options.Any(one => one.Name == name)),
             ("the server's flag: KnownSettings.cs", KnownSettings.Common.Any(one => one.Key == name)),
             ("storage inspect: EntrySummary.cs", EntrySummary.Of(config).Any(one => one.Name == name)),
-            .. _lists.Select(path => (path, Golden.Read(path).Contains(name, StringComparison.Ordinal))),
+            ("the UI's switches: cost.js", value is not bool || IsInFile("src/RaftSim.Http/Ui/Page/cost.js")),
+            .. _lists.Select(path => (path, IsInFile(path))),
         ];
 
         string[] lacking = [.. places.Where(one => !one.HasIt).Select(one => one.Place)];
         Assert.True(lacking.Length == 0, $"{name} is missing from:\n{string.Join('\n', lacking)}");
 
         bool HasValue(string text) => text.Contains($"\"{name}\":{json}", StringComparison.Ordinal);
+
+        bool IsInFile(string path) => Golden.Read(path).Contains(name, StringComparison.Ordinal);
 
         bool IsInSchema(string schema) => ApiOperation.Component("schemas", schema)["properties"]![name] is not null;
     }
