@@ -47,15 +47,10 @@ internal sealed record ApiOperation(IReadOnlyList<(string Method, string Path)> 
         .. ReadDocument()["paths"]!.AsObject()
             .SelectMany(static path => Follow(path.Value).AsObject()
                 .Select(method => (Method: method.Key.ToUpperInvariant(), Path: path.Key, Node: method.Value!)))
-            .SelectMany(static route => AliasOf(route.Path) is { } alias ? [route, route with { Path = alias }] : new[] { route })
             .GroupBy(static route => (string)(route.Node["x-same-as"] ?? route.Node["operationId"])!, StringComparer.Ordinal)
             .Select(static same => new ApiOperation(
                 [.. same.Select(static route => (route.Method, route.Path))], same.First().Node)),
     ];
-
-    /// <summary>Returns the path without <c>/v1</c> if that is served too. The document lists each operation once.</summary>
-    public static string? AliasOf(string path) =>
-        path.StartsWith("/v1/operator/autopilot/", StringComparison.Ordinal) ? path["/v1".Length..] : null;
 
     /// <summary>Returns the target of a reference, or the node itself if it is none.</summary>
     public static JsonNode Follow(JsonNode? node) => (string?)node!["$ref"] is { } reference

@@ -7,7 +7,6 @@ using Microsoft.OpenApi;
 using Microsoft.OpenApi.Reader;
 using RaftSim.Autopilot;
 using RaftSim.Http;
-using RaftSim.Integration.Tests.Documents;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Variables;
@@ -51,16 +50,14 @@ public sealed class OpenApiTests
             .Select(endpoint => endpoint.DisplayName!).Where(name => name.StartsWith('/') && !name.EndsWith('*'))];
         await using ApiServer api = await ApiServer.StartAsync(new FakeOperator());
         ParsedDocument described = await ParsedDocument.ReadAsync(api);
-        string[] aliases = [.. described.Paths.Select(ApiOperation.AliasOf).OfType<string>()];
-        Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Concat(aliases).Order(StringComparer.Ordinal));
+        Assert.Equal(routes.Order(StringComparer.Ordinal), described.Paths.Order(StringComparer.Ordinal));
 
         foreach (string path in NonEmpty(routes))
         {
             foreach (string method in _methods)
             {
                 bool isServed = (await api.SendAsync(method, path)).Status is not (404 or 405);
-                bool isDescribed = described.Has(aliases.Contains(path) ? $"/v1{path}" : path, method);
-                Assert.True(isServed == isDescribed, $"{method} {path}: served {isServed}");
+                Assert.True(isServed == described.Has(path, method), $"{method} {path}: served {isServed}");
             }
         }
     }

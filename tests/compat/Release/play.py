@@ -6,7 +6,10 @@ import signal
 import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from functools import reduce
+from operator import getitem
 from pathlib import Path
+from typing import Any
 
 from clusters import ENVIRONMENT, MANAGEMENT, RaftSimCluster
 
@@ -79,12 +82,27 @@ def fields_of(value, path=""):
     return {field for part in value for field in fields_of(part, f"{path}[]")} | {path} if isinstance(value, list) else {path}
 
 
+def inline_references(document: dict[str, Any]) -> None:
+    """An OpenAPI document means the same whether it has its path items and responses in place, or refers to them."""
+    def follow(node: dict[str, Any]) -> dict[str, Any]:
+        return reduce(getitem, node["$ref"].split("/")[1:], document) if "$ref" in node else node
+
+    document["paths"] = {path: follow(item) for path, item in document["paths"].items()}
+    for item in document["paths"].values():
+        for operation in item.values():
+            operation["responses"] = {status: follow(response) for status, response in operation["responses"].items()}
+    document["components"].pop("pathItems", None)
+
+
 def outcome(code, body):
     try:
         # Keys that are ids differ between clusters.
-        return code, fields_of(json.loads(re.sub(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "ID", body))), body
+        value = json.loads(re.sub(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", "ID", body))
     except ValueError:
         return code, set(), body
+    if isinstance(value, dict) and "openapi" in value:
+        inline_references(value)
+    return code, fields_of(value), body
 
 
 class Build(RaftSimCluster):
