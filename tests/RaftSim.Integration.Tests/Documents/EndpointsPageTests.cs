@@ -180,7 +180,9 @@ public sealed class EndpointsPageTests
     private static string TypeOf(JsonNode schema) => schema switch
     {
         _ when (string?)schema["$ref"] is { } reference => reference.Split('/')[^1].ToLowerInvariant(),
-        _ when schema["enum"] is JsonArray values => string.Join(" or ", values.Select(Code)),
+        _ when schema["enum"] is JsonArray values => values.GetValues<string>().Contains("true", StringComparer.Ordinal)
+            ? "boolean"
+            : string.Join(" or ", values.Select(Code)),
         _ when schema["items"] is { } item => $"list of {TypeOf(item)}s",
         _ => schema["type"] is JsonArray types ? string.Join(" or ", types.GetValues<string>()) : Text(schema["type"]),
     };
