@@ -3,11 +3,11 @@ using BenchmarkDotNet.Jobs;
 
 namespace RaftSim.Benchmarks;
 
-/// <summary>Sets the iteration counts of a class. Unlike BenchmarkDotNet's attributes, it does not override --job.</summary>
+/// <summary>Sets the iteration counts of a class. Unlike BenchmarkDotNet's attributes, it yields to the command line.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class IterationsAttribute(int warmup, int measured) : Attribute, IConfigSource
 {
-    public IConfig Config => ShortRunConfig.HasJobOption
+    public IConfig Config => ShortRunConfig.HasOption("--job", "-j", "--warmupCount", "--iterationCount")
         ? ManualConfig.CreateEmpty()
         : ManualConfig.CreateEmpty().AddJob(Job.Default.WithWarmupCount(warmup).WithIterationCount(measured).AsMutator());
 }

@@ -21,7 +21,7 @@ internal sealed class ShortRunConfig : ManualConfig
         InProcessEmitToolchain toolchain = new(TimeSpan.FromDays(1), logOutput: true);
 
         // BenchmarkDotNet ignores --job if there is a default job.
-        if (!HasJobOption)
+        if (!HasOption("--job", "-j"))
         {
             AddJob(Job.Default.WithWarmupCount(5).WithIterationCount(15).AsDefault());
         }
@@ -37,7 +37,7 @@ internal sealed class ShortRunConfig : ManualConfig
         AddExporter(MarkdownExporter.GitHub);
     }
 
-    /// <summary>Whether the command line names a job, such as --job Dry.</summary>
-    public static bool HasJobOption =>
-        Environment.GetCommandLineArgs().Any(static argument => argument.Split('=')[0] is "--job" or "-j");
+    /// <summary>Whether the command line has one of these options.</summary>
+    public static bool HasOption(params string[] names) => Environment.GetCommandLineArgs()
+        .Any(argument => names.Contains(argument.Split('=')[0], StringComparer.OrdinalIgnoreCase));
 }
