@@ -71,7 +71,7 @@ public sealed partial class RaftNode
             from progress in GetProgress()
             where FindProgress(progress.Server)!.IsVoter && _now - progress.LastContact < _options.ElectionTimeout
             select progress;
-        return SuccessorRule.Choose(candidates, _options.HeartbeatInterval);
+        return TransferTargetSelector.Choose(candidates, _options.HeartbeatInterval);
     }
 
     // Only a server with the complete log is asked to campaign; any other would lose the election. The request is resent on every

@@ -124,7 +124,7 @@ internal sealed class LeaderPreference(ThisServer self, MemberDirectory members,
             where !stopping.Contains(progress.Server) && !_problems.ContainsKey(progress.Server)
             group progress by PriorityOf(server);
         return byPriority.MaxBy(static peers => peers.Key) is { } preferred
-            ? SuccessorRule.Choose(preferred, self.Options.HeartbeatInterval)
+            ? TransferTargetSelector.Choose(preferred, self.Options.HeartbeatInterval)
             : null;
     }
 

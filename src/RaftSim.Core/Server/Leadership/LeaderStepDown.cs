@@ -36,7 +36,7 @@ internal sealed class LeaderStepDown(ThisServer self, Reporter events, MemberDir
     }
 
     // Autopilot reports a server that has just died as healthy, so the engine's progress decides among those.
-    private ServerId? FindSuccessor(AutopilotState? state) => SuccessorRule.Choose(
+    private ServerId? FindSuccessor(AutopilotState? state) => TransferTargetSelector.Choose(
         self.Raft.GetProgress().Where(progress => IsEligible(state?.Find(progress.Server))), self.Options.HeartbeatInterval);
 
     // Healthy implies that no divergence was detected.

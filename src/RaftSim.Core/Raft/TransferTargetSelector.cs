@@ -1,7 +1,7 @@
 namespace RaftSim.Raft;
 
 /// <summary>Chooses the target of a leadership transfer by the followers' progress.</summary>
-internal static class SuccessorRule
+internal static class TransferTargetSelector
 {
     /// <summary>Returns the candidate with the highest match index; <see langword="null"/> if there is no candidate.</summary>
     public static ServerId? Choose(IEnumerable<ProgressStatus> candidates, Duration heartbeatInterval)
