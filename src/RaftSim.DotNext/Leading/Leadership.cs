@@ -203,20 +203,17 @@ internal sealed class Leadership(
             ? node.ProgressOf(name)
             : null;
 
-    // Returns the responsive voter with the highest match index. In an idle cluster, one that has just died still has that index.
+    // Returns the responsive voter with the highest match index; the default if there is none.
     private ServerId FindTransferTarget(MonoTime now)
     {
-        (ServerId Id, (long Match, MonoTime RespondedAt) Rank) best = (default, (-1, default));
-        foreach (ConfiguredServer server in Configuration.Servers)
-        {
-            MemberProgress? progress = server.Suffrage == Suffrage.Voter ? ProgressOfCandidate(server) : null;
-            if (progress is { RespondedAt: { } respondedAt }
-                && now - respondedAt <= _options.ElectionTimeout && (progress.Match, respondedAt).CompareTo(best.Rank) > 0)
-            {
-                best = (server.Id, (progress.Match, respondedAt));
-            }
-        }
+        IEnumerable<ProgressStatus> candidates =
+            from progress in GetProgress()
+            where CanLead(progress.Server)
+            where now - progress.LastContact <= _options.ElectionTimeout
+            select progress;
+        return TransferTargetSelector.Choose(candidates, _options.HeartbeatInterval) ?? default;
 
-        return best.Id;
+        bool CanLead(ServerId id) => Configuration.TryFind(id, out ConfiguredServer server)
+            && server.Suffrage == Suffrage.Voter && ProgressOfCandidate(server) is not null;
     }
 }

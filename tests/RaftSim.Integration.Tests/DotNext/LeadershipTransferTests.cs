@@ -68,11 +68,27 @@ public sealed class LeadershipTransferTests
     [Theory]
     [InlineData(2, 3)]
     [InlineData(3, 2)]
-    public async Task Among_equal_logs_the_successor_is_the_voter_that_has_responded_last(int stopped, int expected)
+    public async Task Among_equal_logs_a_voter_that_has_missed_heartbeats_is_no_successor(int stopped, int expected)
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(stopped);
         await cluster.AwaitRequestsAsync(expected);
+
+        Assert.Equal(cluster[expected].Id, Transfer(cluster, null).Server);
+    }
+
+    // The heartbeat interval is 25 ms.
+    [Theory]
+    [InlineData(10, 2)]
+    [InlineData(25, 3)]
+    public async Task Responses_within_half_a_heartbeat_interval_count_as_equally_recent(int millisLater, int expected)
+    {
+        await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
+        await cluster.BlockRequestsAsync(2, 3);
+
+        cluster.Leader.Node.ProgressOf(cluster[2].Name)!.RecordResponse(ackedIndex: 0);
+        cluster.Advance(Duration.Milliseconds(millisLater));
+        cluster.Leader.Node.ProgressOf(cluster[3].Name)!.RecordResponse(ackedIndex: 0);
 
         Assert.Equal(cluster[expected].Id, Transfer(cluster, null).Server);
     }
