@@ -51,6 +51,35 @@ public sealed class LeaderPriorityTests
     }
 
     [Theory]
+    [InlineData("servers 3", 1, 2)]
+    [InlineData("servers 3", 2, 1)]
+    [InlineData("servers 5; leader-priority 3 s0; leader-priority 2 s2; leader-priority 1 s3", 2, 3)]
+    public void A_transfer_without_a_target_chooses_again_if_its_voter_has_just_died(string scenario, int dead, int expected)
+    {
+        SimWorld world = Start(scenario);
+        world.TransferTo(0);
+        world.RunFor(Duration.Seconds(5));
+
+        world.Kill(dead);
+        world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(null, null));
+
+        AssertStays(world, leader: expected, seconds: 60);
+    }
+
+    [Fact]
+    public void A_transfer_without_a_target_succeeds_if_its_first_choice_wins_during_the_second_attempt()
+    {
+        SimWorld world = Start("servers 5; leader-priority 3 s0; leader-priority 2 s2; leader-priority 1 s3");
+        world.Links.DelayLink(0, 2, Duration.Milliseconds(1100));
+        world.Links.DelayLink(0, 3, Duration.Milliseconds(300));
+
+        TransferLeadershipReply reply = world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(null, null));
+
+        Assert.Equal(world.Status(2).Self, reply.To);
+        AssertStays(world, leader: 2, seconds: 60);
+    }
+
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void A_graceful_stop_does_not_prefer_the_farther_of_equal_voters(ulong seed)
     {

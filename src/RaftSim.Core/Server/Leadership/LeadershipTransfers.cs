@@ -86,6 +86,11 @@ internal sealed class LeadershipTransfers(
         }
         else if (!stillLeads && !raft.Leader.IsNone)
         {
+            if (AcceptsAnyVoter(pending) && raft.Leader != self.Id)
+            {
+                _target = raft.Leader;
+            }
+
             // The first announcement may have been lost, or the election may have taken several terms.
             preference.AnnounceChoice(_target, raft.Term, now);
             _transfer = null;
@@ -101,6 +106,11 @@ internal sealed class LeadershipTransfers(
         if (_attempts < AttemptsMax)
         {
             _attempts++;
+            if (AcceptsAnyVoter(pending) && TryChooseAgain(now))
+            {
+                return;
+            }
+
             ProposeOutcome outcome = self.Raft.TransferLeadership(_target, now);
             if (outcome.IsAccepted)
             {
@@ -113,6 +123,22 @@ internal sealed class LeadershipTransfers(
         _transfer = null;
         clients.Complete(pending, Failed(error));
     }
+
+    // The voter that was chosen for the last attempt may have died.
+    private bool TryChooseAgain(MonoTime now)
+    {
+        ProposeOutcome outcome = self.Raft.TransferLeadership(preference.ChooseSuccessor(autopilot.State, now), now);
+        if (outcome.IsAccepted)
+        {
+            _target = outcome.Server;
+            preference.AnnounceChoice(_target, outcome.Term.Next, now);
+        }
+
+        return outcome.IsAccepted;
+    }
+
+    private static bool AcceptsAnyVoter(PendingRequest pending) =>
+        pending.Request is TransferLeadershipRequest { Id: null, Address: null };
 
     private TransferLeadershipReply TransferredTo(ServerId to) => new(self.Id, self.Options.Address, to, members.AddressOf(to));
 
