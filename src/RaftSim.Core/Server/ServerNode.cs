@@ -251,6 +251,9 @@ public sealed class ServerNode
     /// <summary>Whether this server's state was found to diverge from that of the others.</summary>
     internal Divergence Divergence => _reports.Checksums.Latest.Divergence;
 
+    /// <summary>Whether the log has run out of space, and no retry has succeeded yet.</summary>
+    internal bool IsDiskFull => _log.IsDiskFull;
+
     /// <inheritdoc cref="SnapshotTaker.Failure"/>
     internal string? SnapshotFailure => _snapshots.Failure;
 

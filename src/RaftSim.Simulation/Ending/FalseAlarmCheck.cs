@@ -27,7 +27,8 @@ internal sealed class FalseAlarmCheck(SimWorld world)
     /// <summary>Moves leadership, and runs the world until the new leader's autopilot has a state.</summary>
     public void Check()
     {
-        if (world.ServerCount == 1 || !world.RunUntil(IsHealthy, _bound))
+        LogIndex committed = world.Committed;
+        if (world.ServerCount == 1 || !world.RunUntil(() => IsHealthy() && HaveDisksRecovered(committed), _bound))
         {
             return;
         }
@@ -71,6 +72,11 @@ internal sealed class FalseAlarmCheck(SimWorld world)
     private bool IsHealthy() => world.Leader is int leader && world.Node(leader).AutopilotState is { Healthy: true }
         && world.Node(leader).State.Autopilot is { MaxTrailingLogs: >= TrailingLogsMin } settings
         && settings.LastContactThreshold >= world.Servers[leader].Options.HeartbeatInterval * ThresholdHeartbeatsMin;
+
+    // A stalled write, or the backoff after a full disk, outlasts its fault. The leader's state may be too old to show that.
+    private bool HaveDisksRecovered(LogIndex committed) => Enumerable.Range(0, world.ServerCount)
+        .Where(server => world.IsPresent(server) && world.IsUp(server))
+        .All(server => !world.Node(server).IsDiskFull && world.Status(server).DurableIndex >= committed);
 
     private AutopilotState? FirstAfter(Term term) =>
         world.Leader is int leader && world.Status(leader).Term > term ? world.Node(leader).AutopilotState : null;

@@ -72,6 +72,36 @@ public sealed class PlantedDefectTests
         Assert.StartsWith($"leadership moved from server {leader} ", why, StringComparison.Ordinal);
     }
 
+    // The old leader's state is up to 2 s old, so it may not show a fault whose effect outlasts it.
+    [Theory]
+    [InlineData(FaultKind.FullDisk)]
+    [InlineData(FaultKind.StalledDisk)]
+    public void The_check_for_false_alarms_waits_until_every_disk_has_recovered(FaultKind fault)
+    {
+        SimOptions shortSegments = new() { Configure = static (_, options) => options with { SegmentBytes = 4_096 } };
+        for (int millis = 0; millis < 7_000; millis += 500)
+        {
+            SimWorld world = new(seed: 626, servers: 3, shortSegments);
+            int leader = world.AwaitLeader();
+            int follower = world.Next(leader);
+            world.RunFor(Duration.Seconds(5));
+            world.FillDisk(follower, isFull: fault == FaultKind.FullDisk);
+            if (fault == FaultKind.StalledDisk)
+            {
+                world.StallDisk(follower, Duration.Seconds(7));
+            }
+
+            world.Commit(leader, new string('x', 20_000));
+            world.RunFor(Duration.Milliseconds(millis));
+            world.FillDisk(follower, isFull: false);
+
+            FalseAlarmCheck check = new(world);
+            check.Check();
+
+            Assert.True(check.HasChecked);
+        }
+    }
+
     [Fact]
     public void Virtual_time_that_stops_advancing_is_detected()
     {
