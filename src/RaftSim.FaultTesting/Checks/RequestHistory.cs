@@ -44,7 +44,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>Returns what a response tells about its request.</summary>
     public static RequestOutcome OutcomeOf(ServerReply reply) => reply switch
     {
-        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } => RequestOutcome.Unknown,
+        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone } => RequestOutcome.Unknown,
         ErrorReply => RequestOutcome.Failed,
         _ => RequestOutcome.Succeeded,
     };

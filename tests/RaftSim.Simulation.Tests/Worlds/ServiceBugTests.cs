@@ -72,4 +72,24 @@ public sealed class ServiceBugTests
 
         Assert.Empty(test.Coverage.NeverApplied);
     }
+
+    // s2 forwards the second increment, and gets no response. The client gives up, and its third increment evicts that result.
+    // s2 then forwards the command to the next leader, which responds with SessionGone.
+    [Fact]
+    public Task A_command_whose_result_was_evicted_may_have_been_applied()
+    {
+        FaultTest<Store> test = StoreTest.Of(Bug.None, FaultTarget.Simulator);
+        FaultStep increment = test.Command(new Increment());
+
+        return test.RunAsync(new(servers: 3, seed: 1,
+        [
+            FaultStep.TransferLeadership(0),
+            FaultStep.Wait(500),
+            FaultStep.Clients([increment, FaultStep.Wait(200), increment.Via(2), increment]),
+            FaultStep.Wait(100),
+            FaultStep.Block(0, 2),
+            FaultStep.Wait(900),
+            FaultStep.TransferLeadership(1),
+        ]));
+    }
 }

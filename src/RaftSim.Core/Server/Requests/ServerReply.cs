@@ -127,8 +127,8 @@ public enum ServerErrorKind : byte
     NotLeader = 6,
 
     /// <summary>
-    /// The client session is not open, or has evicted the result for this sequence number. This request changed nothing, but if
-    /// the command was sent before, it may have been applied then.
+    /// The client session is not open, or has evicted the result for this sequence number. The command may have been applied
+    /// before, also if its client sent it only once: a server that forwards it retries, too.
     /// </summary>
     SessionGone = 7,
 }

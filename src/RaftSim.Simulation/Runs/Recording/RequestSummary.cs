@@ -32,7 +32,7 @@ internal static class RequestSummary
     {
         null => request.IsLost ? RequestOutcome.Lost : RequestOutcome.Pending,
         CommandReply => RequestOutcome.Acknowledged,
-        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown } => RequestOutcome.Unknown,
+        ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone } => RequestOutcome.Unknown,
         ErrorReply => RequestOutcome.Rejected,
         _ => RequestOutcome.Replied,
     };
