@@ -362,7 +362,7 @@ internal sealed class DotNextNode : IAsyncDisposable
         if (Interlocked.Exchange(ref _cluster, null) is { } cluster)
         {
             await cluster.StopAsync(CancellationToken.None).ConfigureAwait(false);
-            await cluster.DisposeAsync().ConfigureAwait(false);
+            await cluster.DisposeAndObserveAsync().ConfigureAwait(false);
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class RpcClient : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _idleNode.DisposeAsync().ConfigureAwait(false);
+        await _idleNode.DisposeAndObserveAsync().ConfigureAwait(false);
         _state.Dispose();
     }
 
