@@ -52,7 +52,8 @@ public sealed class LeadershipTests
 
         Assert.Equal(["s1", "s2"], Members(rig));
         Assert.Equal(1, rig.Self.Raft.Configuration.VoterCount);
-        Assert.Contains(rig.Events, static happened => happened.Code.Reason == ReasonCode.NotListed);
+        ServerEvent refusal = Assert.Single(rig.Events, static happened => happened.Code.Reason == ReasonCode.NotListed);
+        Assert.EndsWith("start it with --join", refusal.Text, StringComparison.Ordinal);
     }
 
     [Theory]

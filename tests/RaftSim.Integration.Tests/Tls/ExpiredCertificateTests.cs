@@ -37,6 +37,13 @@ public sealed class ExpiredCertificateTests : IDisposable
         _authority.Write(files, to: TimeSpan.FromDays(100));
         Assert.True(certificates.Reload());
         Assert.StartsWith("Safe", await CheckAsync(api, 0, $"-wait 80s {leader.Name}"), StringComparison.Ordinal);
+
+        _calendar.DaysAhead = 200;
+        LocalServer[] others = [.. cluster.Servers.Except([leader])];
+        await others[0].KillAsync();
+        Assert.Matches(
+            "^Warning.*the quorum is 2.*certificate expired at",
+            await CheckAsync(api, 0, $"-pre-stop -wait 80s {others[1].Name}"));
     }
 
     [Fact]

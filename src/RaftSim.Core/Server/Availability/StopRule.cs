@@ -39,15 +39,12 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         ServerId first = expired.First(Remains);
         string reason = $"{NameOf(first)} cannot open connections, because {servers[first].CertificateProblem}; renewing the "
             + "files repairs that without a restart";
+        StopVerdict refusal =
+            verdict.IsSafe ? StopVerdict.NotYet(reason) : verdict with { Reason = $"{verdict.Reason}; {reason}" };
 
         // A server that has restarted with a new certificate cannot rejoin such a majority, so a hook would wait in vain.
         bool isFutile = voters.Length - expired.Length < quorum && !Remaining.Any(id => servers[id].IsStopping);
-        if (check.IsHook && (verdict.AllowsStop || isFutile))
-        {
-            return new(StopVerdictKind.Warning, reason);
-        }
-
-        return verdict.IsSafe ? StopVerdict.NotYet(reason) : verdict with { Reason = $"{verdict.Reason}; {reason}" };
+        return check.IsHook && (verdict.AllowsStop || isFutile) ? new(StopVerdictKind.Warning, refusal.Reason) : refusal;
     }
 
     private StopVerdict CheckAvailability()

@@ -31,10 +31,12 @@ internal sealed class Admission(
 
         string joiner = $"{announcement.Name} at {envelope.FromAddress}";
         bool isKnown = IsPeerOrFormerMember(envelope);
-        if (!(isKnown || isJoinRequest) || !string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
+        bool isInRegion = string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal);
+        if (!(isKnown || isJoinRequest) || !isInRegion)
         {
+            string advice = isInRegion ? "; to add it, start it with --join" : "";
             Reject(envelope, announcement, ReasonCode.NotListed,
-                $"{joiner} in region {announcement.Region} is not one of the initial peers: it is not admitted");
+                $"{joiner} in region {announcement.Region} is not one of the initial peers: it is not admitted{advice}");
             return false;
         }
 
