@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace RaftSim.TestUtilities;
@@ -198,6 +199,68 @@ public static partial class Parcels
 
     public sealed record Crate(int Count) : RenamedKind(Count);
 
+    // The next four change a type inside a get-only list.
+    public sealed class Order : IParcel<Order>
+    {
+        public IList<First> Lines { get; } = [];
+
+        public static Order Create(int count) => new() { Lines = { First.Create(count) } };
+
+        public int GetCount() => Lines.Sum(line => line.Count);
+    }
+
+    public sealed class RenamedLines : IParcel<RenamedLines>
+    {
+        public IList<RenamedMember> Lines { get; } = [];
+
+        public static RenamedLines Create(int count) => new() { Lines = { RenamedMember.Create(count) } };
+
+        public int GetCount() => Lines.Sum(line => line.Amount);
+    }
+
+    public sealed class NotedLines : IParcel<NotedLines>
+    {
+        public IList<OptionalMembers> Lines { get; } = [];
+
+        public static NotedLines Create(int count) => new() { Lines = { new("a", count, Size.Large, "fragile") } };
+
+        public int GetCount() => Lines.Sum(line => line.Count);
+    }
+
+    public sealed class UnreadLines : IParcel<UnreadLines>
+    {
+        public IList<PromotedLine> Lines { get; } = [];
+
+        public static UnreadLines Create(int count) => new() { Lines = { new("a", count, Size.Large) } };
+
+        public int GetCount() => Lines.Sum(line => line.Count);
+    }
+
+    public sealed record PromotedLine(string Name, int Count, Size Size, Promotion? Promotion = null);
+
+    public abstract record Promotion;
+
+    // Its client sends null, and a total shows whether the converter has read that.
+    public sealed record ConvertedNull(
+        string Name, int Count, Size Size, [property: JsonConverter(typeof(NullAsEmpty))] string? Text = null, int Fee = 0)
+        : IParcel<ConvertedNull>
+    {
+        public static ConvertedNull Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Text is null ? 0 : Count;
+    }
+
+    public sealed class NullAsEmpty : JsonConverter<string>
+    {
+        public override bool HandleNull => true;
+
+        public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            reader.GetString() ?? "";
+
+        public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value);
+    }
+
     [JsonSerializable(typeof(List<First>)), JsonSerializable(typeof(List<OptionalMembers>))]
     [JsonSerializable(typeof(List<OtherDefault>)), JsonSerializable(typeof(List<RequiredMember>))]
     [JsonSerializable(typeof(List<InitializedMember>)), JsonSerializable(typeof(List<RemovedMember>))]
@@ -207,6 +270,8 @@ public static partial class Parcels
     [JsonSerializable(typeof(List<OneKind>)), JsonSerializable(typeof(List<AddedKind>))]
     [JsonSerializable(typeof(List<RenamedKind>)), JsonSerializable(typeof(List<Discounted>))]
     [JsonSerializable(typeof(List<OneCopy>)), JsonSerializable(typeof(List<TwoCopies>))]
-    [JsonSerializable(typeof(List<RequiredCopies>))]
+    [JsonSerializable(typeof(List<RequiredCopies>)), JsonSerializable(typeof(List<ConvertedNull>))]
+    [JsonSerializable(typeof(List<Order>)), JsonSerializable(typeof(List<RenamedLines>))]
+    [JsonSerializable(typeof(List<NotedLines>)), JsonSerializable(typeof(List<UnreadLines>))]
     public sealed partial class ParcelJson : JsonSerializerContext;
 }

@@ -14,6 +14,7 @@ ENGINE, PART, OLDER_HOST, NEWER_HOST = sys.argv[1:]
 SERVERS = (1, 2, 3)
 ALL_ROLES = "State,Command,CommandResult,Query,QueryResult,Event"
 SEGMENTS = "server/log-*.seg" if ENGINE == "dotnext" else "log-*.seg"
+COMPACTION = ["--Raft:SnapshotEntries=100", "--Raft:TrailingEntries=0", "--Raft:SegmentBytes=4096"]
 UPGRADE_ADVICE = "upgrade this server"
 
 # The roles that change, and their older and newer type. A client in the server's process has that server's queries and results.
@@ -26,6 +27,7 @@ SAFE = [
     (ALL_ROLES, "First", "WiderType"),
     (ALL_ROLES, "First", "AddedValue"),
     (ALL_ROLES, "OneKind", "AddedKind"),
+    ("Command", "First", "ConvertedNull"),
 ]
 
 # The older and newer type of a command. They are deployed without snapshots, so that each restart replays the log.
@@ -41,6 +43,7 @@ UNSAFE = [
     ("Command", "First", "RenamedMember", "'Count'"),
     ("Command", "First", "OtherType", "$.Count"),
     ("Command", "OneKind", "RenamedKind", "'box'"),
+    ("Command", "Order", "RenamedLines", "'Count'"),
 ]
 running = {}
 
@@ -106,6 +109,15 @@ class Cluster:
             assert status == 200, f"{ENGINE}: a write through s{server} gets {status}: {body}"
             self.total += 1
 
+    def compact(self, version):
+        segments = [segment for server in SERVERS for segment in Path(f"s{server}").glob(SEGMENTS)]
+        assert segments
+        for server in SERVERS:
+            self.deploy([*version, *COMPACTION], server)
+        while any(segment.exists() for segment in segments):
+            assert self.total < 20_000, f"{ENGINE}: the old segments are not deleted"
+            self.write(*SERVERS)
+
     def check(self):
         for server in SERVERS:
             wait_until(f"s{server} has a leader", lambda asked=server: request(asked, "GET", "/total")[0] == 200)
@@ -135,7 +147,7 @@ def await_stop(server, *texts):
     assert "skip the command" not in log(server)
 
 
-def play_safe(roles, *types, snapshot_entries=5, others=(2, 3)):
+def play_safe(roles, *types, snapshot_entries=5):
     older, newer = versions(roles, *types)
     cluster = Cluster(older, snapshot_entries)
     cluster.write(*SERVERS * 4)
@@ -144,7 +156,7 @@ def play_safe(roles, *types, snapshot_entries=5, others=(2, 3)):
         for leader in (2, 1):
             lead(leader)
             cluster.write(*SERVERS * 2)
-        for server in others:
+        for server in (2, 3):
             cluster.deploy(version, server)
             cluster.write(*SERVERS)
         cluster.check()
@@ -160,21 +172,24 @@ def play_unsafe(role, older_type, newer_type, error):
     cluster.start(newer, 1)
     await_stop(1, error, UPGRADE_ADVICE if role == "Command" else "snapshot")
     cluster.deploy(older, 1)
+    lead(1)
     cluster.check()
     print(f"{ENGINE}: {newer_type} in {role} stops the first server, which goes back with all data", flush=True)
 
 
-def play_unguarded_command():
-    older, newer = versions("Command", "First", "InitializedMember")
+def play_unguarded_command(older_type, newer_type, error):
+    older, newer = versions("Command", older_type, newer_type)
     cluster = Cluster(older, snapshot_entries=1000)
     cluster.deploy(newer, 1)
     lead(1)
     cluster.write(1)
     for server in (2, 3):
-        await_stop(server, "'Limit'", UPGRADE_ADVICE)
+        await_stop(server, error, UPGRADE_ADVICE)
     cluster.deploy(newer, 2, 3)
-    cluster.check()
-    print(f"{ENGINE}: a new command without CodeVersion stops the old servers, and their advice works", flush=True)
+    for server in (2, 3):
+        lead(server)
+        cluster.check()
+    print(f"{ENGINE}: {newer_type} without CodeVersion stops the old servers, and their advice works", flush=True)
 
 
 def play_dropped_member():
@@ -198,13 +213,7 @@ def play_compaction():
     for server in SERVERS:
         cluster.write(*SERVERS)
         cluster.deploy(newer, server)
-    segments = [segment for server in SERVERS for segment in Path(f"s{server}").glob(SEGMENTS)]
-    assert segments
-    for server in SERVERS:
-        cluster.deploy([*newer, "--Raft:SnapshotEntries=100", "--Raft:TrailingEntries=0", "--Raft:SegmentBytes=4096"], server)
-    while any(segment.exists() for segment in segments):
-        assert cluster.total < 20_000, f"{ENGINE}: the old segments are not deleted"
-        cluster.write(*SERVERS)
+    cluster.compact(newer)
     _, changed = versions("Command", "OneCopy", "TwoCopies")
     for server in SERVERS:
         cluster.deploy(changed, server)
@@ -217,6 +226,27 @@ def play_compaction():
     lead(3)
     cluster.check()
     print(f"{ENGINE}: the entries of the last release are compacted, after {cluster.total} writes", flush=True)
+
+
+def play_dropped_lines():
+    """Follows UPGRADING.md for a log whose commands the newer version can read only in part."""
+    older, newer = versions("Command", "Order", "RenamedLines")
+    cluster = Cluster(older, snapshot_entries=1000)
+    cluster.write(*SERVERS)
+    cluster.start(newer, 1)
+    await_stop(1, "without RenamedLines.Lines", "RAFTSIM_DROP_MEMBERS=")
+    os.environ["RAFTSIM_DROP_MEMBERS"] = re.search(r"RAFTSIM_DROP_MEMBERS=(\S+)", log(1))[1]
+    stop(2, 3)
+    cluster.deploy(newer, *SERVERS)
+    cluster.total = 0
+    cluster.check()
+    wait_until("s1 warns", lambda: "is applied without RenamedLines.Lines" in log(1))
+    cluster.compact(newer)
+    del os.environ["RAFTSIM_DROP_MEMBERS"]
+    for server in SERVERS:
+        cluster.deploy(newer, server)
+    cluster.check()
+    print(f"{ENGINE}: the variable starts a log with unreadable lines, and is not needed after compaction", flush=True)
 
 
 def terms():
@@ -252,18 +282,18 @@ try:
         for row in SAFE:
             play_safe(*row)
         play_safe("Command", "First", "OptionalMembers", snapshot_entries=1000)
-
-        # Once the last server of 0.7.0 has gone, the log keeps 0.00, which that release cannot skip: see UPGRADING.md.
-        play_safe("Command", "First", "Discounted", snapshot_entries=1000, others=(2, 3) if OLDER_HOST == NEWER_HOST else (2,))
+        play_safe("Command", "First", "Discounted", snapshot_entries=1000)
     elif PART == "defaults":
         for row in CHANGED_DEFAULTS:
             play_safe("Command", *row, snapshot_entries=1000)
     elif PART == "compaction":
         play_compaction()
+        play_dropped_lines()
     elif PART == "unsafe":
         for row in UNSAFE:
             play_unsafe(*row)
-        play_unguarded_command()
+        play_unguarded_command("First", "InitializedMember", "'Limit'")
+        play_unguarded_command("Order", "NotedLines", "'Note'")
         play_dropped_member()
     else:
         play_large()

@@ -19,6 +19,9 @@ namespace RaftSim.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, bool>? isSignal = null)
 {
+    internal const string UpgradeAdvice = "another version of the program has accepted this command, so upgrade this server. "
+        + "If it has the newest version, go back to the previous one until the new one accepts the old commands";
+
     private readonly ArrayBufferWriter<byte> _queryResult = new();
     private readonly SortedDictionary<ulong, ISnapshotSource> _exports = [];
     private (ulong Number, ISnapshotSource Source)? _captured;
@@ -50,7 +53,8 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
         }
         catch (Exception e) when (IsFailure(e))
         {
-            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{AdviceFor(entry)}", e);
+            string advice = e is PartialCommandException ? "" : AdviceFor(entry);
+            throw new InvariantException($"the state machine failed at index {entry.Index}: {e.Message}{advice}", e);
         }
     }
 
@@ -212,8 +216,7 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
     // has applied it, and skipping it would lose an acknowledged write.
     private string AdviceFor(in AppliedEntry entry) =>
         machine.WakingAt is null && SessionMachine.IsForMachine(entry, default) && IsRejected(entry)
-            ? "; another version of the program has accepted this command, so upgrade this server. If it has the newest version, "
-                + "go back to the previous one until the new one accepts the old commands"
+            ? $"; {UpgradeAdvice}"
             : SkipHint(entry);
 
     private bool IsRejected(in AppliedEntry entry)

@@ -175,8 +175,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private RootType Describe(JsonTypeInfo info)
     {
         TypeShape shape = _shapes.Find(info.Type)!;
-        bool hasRepairs = _repairing is not null && JsonReadOptions.HasRepairs(shape, _shapes);
-        return new(shape, hasRepairs, hasRepairs && RepairTrial.IsNeeded(shape, _shapes), _typeCheck.HasDerivedTypes(shape));
+        bool hasRepairs = _repairing is not null && JsonReadOptions.HasRepairs(shape);
+        return new(shape, hasRepairs, hasRepairs && RepairTrial.IsNeeded(shape), _typeCheck.HasDerivedTypes(shape));
     }
 
     private JsonTypeInfo<T> InfoOf<T>() => _context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>

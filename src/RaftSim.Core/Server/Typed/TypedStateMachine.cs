@@ -398,9 +398,26 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
         catch (Exception e) when (e is not OutOfMemoryException && _serializer.HasRepairs<TCommand>())
         {
-            // Release 0.5.0 accepted any JSON for a read-only member, and such a command must not stop every server.
-            return _serializer.WithoutRepairs.ReadRequest<TCommand>(command);
+            return ReadPartlyIfAllowed(command, entry.Index, e);
         }
+    }
+
+    // Release 0.5.0 accepted any JSON for a read-only member, and releases up to 0.8.0 ran on after a change of its type. Only
+    // an operator can tell such a log from one whose data another version would read.
+    private TCommand ReadPartlyIfAllowed(ReadOnlyMemory<byte> command, LogIndex index, Exception cause)
+    {
+        // If this throws, too, the variable would not help.
+        TCommand partial = _serializer.WithoutRepairs.ReadRequest<TCommand>(command);
+        string name = DroppedMembers.NameOfCommands(Contract.Command!);
+        string lost = string.Join(", ", JsonReadOptions.DescribeRepairs(Contract.Command!));
+        if (!DroppedMembers.Allowed.Contains(name))
+        {
+            throw new PartialCommandException(name, lost, cause);
+        }
+
+        WarnOnce(name, $"{DroppedMembers.Variable} has {name}, so the command at index {index}, and each later one that cannot "
+            + $"be read whole, is applied without {lost}: {cause.Message}");
+        return partial;
     }
 
     private T Read<T>(ReadOnlyMemory<byte> request) =>

@@ -30,9 +30,20 @@ internal class StateHolder<T>(T state, RaftSerializer? serializer = null)
         return State;
     }
 
-    public T ApplyJson(string command)
+    /// <summary>Returns the entry that a leader with these types appends for a command.</summary>
+    public AppliedEntry Log(string command, bool respellsDefaults = false)
     {
-        Apply(new(new(1), new(1), default, default, Encoding.UTF8.GetBytes(command)), new ArrayBufferWriter<byte>());
+        byte[] sent = Encoding.UTF8.GetBytes(command);
+        ValidateCommand(sent);
+        ShortenedCommand? parts = Shorten(sent, respellsDefaults);
+        return new(new(1), new(1), default, default, parts?.Payload ?? sent) { Shortened = parts };
+    }
+
+    public T ApplyJson(string command) => ApplyEntry(new(new(1), new(1), default, default, Encoding.UTF8.GetBytes(command)));
+
+    public T ApplyEntry(in AppliedEntry entry)
+    {
+        Apply(entry, new ArrayBufferWriter<byte>());
         return State;
     }
 

@@ -143,16 +143,6 @@ public sealed class TypedRoundTripTests
         Assert.Same(root, Assert.Single(root.Children).Next);
     }
 
-    [Theory]
-    [InlineData("""{"Items":[null]}""")]
-    [InlineData("""{"Items":7}""")]
-    public void A_malformed_get_only_member_is_refused_but_does_not_poison_an_old_log(string command)
-    {
-        StateHolder<Basket> machine = new(new());
-        Assert.Throws<JsonException>(() => machine.ValidateCommand(Encoding.UTF8.GetBytes(command)));
-        Assert.Empty(machine.ApplyJson(command).Items);
-    }
-
     private static void AssertSurvives<T>(T value, Action<T> check)
     {
         string json = JsonSerializer.Serialize(value, typeof(T), ShapeJson.Default);

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -124,25 +123,14 @@ public sealed partial class UnsetMemberTests
 
     private static string PayloadOf(string command) => Shorten<Order>(command) is { } parts ? TextOf(parts.Payload) : command;
 
-    private static ShortenedCommand? Shorten<T>(string command, bool respellsDefaults = false)
-    {
-        StateHolder<T> machine = new(default!, OrderJson.Default);
-        machine.ValidateCommand(Encoding.UTF8.GetBytes(command));
-        return machine.Shorten(Encoding.UTF8.GetBytes(command), respellsDefaults);
-    }
+    private static StateHolder<T> MachineFor<T>() => new(default!, OrderJson.Default);
 
-    private static AppliedEntry EntryOf(string sale)
-    {
-        ShortenedCommand parts = Shorten<Sale>(sale)!;
-        return new(new(1), new(1), default, default, parts.Payload) { Shortened = parts };
-    }
+    private static ShortenedCommand? Shorten<T>(string command, bool respellsDefaults = false) =>
+        MachineFor<T>().Log(command, respellsDefaults).Shortened;
 
-    private static T ApplySale<T>(string sale)
-    {
-        StateHolder<T> machine = new(default!, OrderJson.Default);
-        machine.Apply(EntryOf(sale), new ArrayBufferWriter<byte>());
-        return machine.Value;
-    }
+    private static AppliedEntry EntryOf(string sale) => MachineFor<Sale>().Log(sale);
+
+    private static T ApplySale<T>(string sale) => MachineFor<T>().ApplyEntry(EntryOf(sale));
 
     private record struct Money(decimal Amount, string? Currency);
 

@@ -40,6 +40,9 @@ public sealed class TypeChangeTests
     [InlineData(TypeRole.Command, nameof(OptionalMembers), nameof(OtherDefault), "OptionalMembers.Limit changes from 10 to 20")]
     [InlineData(TypeRole.Command, nameof(RequiredMember), nameof(OptionalMembers), "RequiredMember.Fee changes from none to 0")]
     [InlineData(TypeRole.State, nameof(WiderType), nameof(First), "WiderType.Count changes from Int64 to Int32")]
+    [InlineData(TypeRole.Command, nameof(Order), nameof(RenamedLines), Renamed)]
+    [InlineData(TypeRole.Command, nameof(Order), nameof(UnreadLines), "does not read Order.Lines at all")]
+    [InlineData(TypeRole.State, nameof(Order), nameof(UnreadLines), "does not read Order.Lines at all")]
     public async Task The_upgrade_test_fails_by_name_exactly_for_an_unsafe_change(
         TypeRole role, string older, string newer, string verdict)
     {
@@ -62,6 +65,7 @@ public sealed class TypeChangeTests
     [Theory]
     [InlineData(nameof(OptionalMembers))]
     [InlineData(nameof(Discounted))]
+    [InlineData(nameof(ConvertedNull))]
     public async Task Unset_optional_members_are_applied_by_the_older_version(string newer)
     {
         SimpleStateMachine Newer() => Depot.With([TypeRole.Command], newer);

@@ -46,8 +46,7 @@ internal sealed class SchemaDrift
         ? null
         : $"{_firstRename}. If that member was renamed, give it [JsonPropertyName] with the stored name. The version that has "
             + "saved the snapshot still loads all of it. To drop the data, declare a [JsonIgnore] property with that name, or "
-            + $"set the environment variable {DroppedMembers.Variable}="
-            + string.Join(',', DroppedMembers.Allowed.Concat(_renamed));
+            + $"set the environment variable {DroppedMembers.AssignmentWith(_renamed)}";
 
     /// <summary>The members that were removed, and the new ones that do not get their initial value.</summary>
     public List<string> Warnings { get; } = [];

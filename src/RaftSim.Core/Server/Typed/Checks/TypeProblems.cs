@@ -185,6 +185,11 @@ internal sealed class TypeProblems(TypeShapes shapes)
             {
                 Visit(shapes.Find(member.Type), $"{name}.{member.Name}");
             }
+
+            if (ReadOnlyMembers.Skips(member, shape))
+            {
+                _problems.Add($"{name}.{member.Name} is not read at all, {ReadOnlyMembers.SkipReason}");
+            }
         }
 
         // A custom collection keeps its items in such fields.

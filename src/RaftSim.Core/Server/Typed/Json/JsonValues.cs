@@ -41,9 +41,17 @@ internal static class JsonValues
             return "null"u8.ToArray();
         }
 
+        if (shape is null)
+        {
+            return null;
+        }
+
         try
         {
-            return shape is null ? null : JsonSerializer.SerializeToUtf8Bytes(value, shape.Info);
+            // Reading throws if a converter has written nothing, as it may for a value that the serializer would omit.
+            byte[] json = JsonSerializer.SerializeToUtf8Bytes(value, shape.Info);
+            Utf8JsonReader reader = new(json, new() { MaxDepth = shape.Info.Options.MaxDepth });
+            return reader.Read() && reader.TrySkip() ? json : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -38,8 +38,15 @@ internal sealed class JsonReadOptions
     public JsonSerializerOptions Strict { get; }
 
     /// <summary>Whether the repairs change how a type is read, at any depth.</summary>
-    public static bool HasRepairs(TypeShape shape, TypeShapes shapes) => shape.Reachable(member => member.IsLoaded)
-        .Exists(one => IsStack(one.Info) || one.Members.Any(new ReadOnlyMembers(shapes).AppliesTo));
+    public static bool HasRepairs(TypeShape shape) => DescribeRepairs(shape).Any();
+
+    /// <summary>Names what a value loses if it is read without the repairs.</summary>
+    public static IEnumerable<string> DescribeRepairs(TypeShape shape) =>
+        shape.Reachable(member => member.IsLoaded).SelectMany(RepairsOf);
+
+    private static IEnumerable<string> RepairsOf(TypeShape shape) => IsStack(shape.Info)
+        ? [$"the order of {shape.Name}"]
+        : from member in shape.Members where ReadOnlyMembers.AppliesTo(member, shape) select $"{shape.Name}.{member.Name}";
 
     private static bool IsStack(JsonTypeInfo info) =>
         info.Kind == JsonTypeInfoKind.Enumerable && CollectionItems.IsStack(info.Type);

@@ -9,7 +9,10 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class ReadOnlyMembers(TypeShapes shapes)
 {
-    public bool AppliesTo(MemberShape member)
+    public const string SkipReason =
+        "because it has no public setter, and a type within it cannot be read: correct that type, or add a public setter";
+
+    public static bool AppliesTo(MemberShape member, TypeShape owner)
     {
         if (member.Role is not (MemberRole.NonPublicSetter or MemberRole.Populated))
         {
@@ -22,15 +25,20 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
         }
 
         // A member that cannot be read stays skipped, because it may be a constant.
-        return shapes.Find(member.Type) is { IsOpaque: false } shape
+        return owner.ShapeOf(member) is { IsOpaque: false } shape
             && shape.Reachable(inner => inner.Role == MemberRole.Settable).All(one => UnreadableTypes.ReasonFor(one) is null);
     }
+
+    /// <summary>Whether a whole member is not read, because a type within it cannot be.</summary>
+    public static bool Skips(MemberShape member, TypeShape owner) =>
+        member.Role is MemberRole.NonPublicSetter or MemberRole.Populated
+        && !AppliesTo(member, owner) && !owner.IsPopulatedBySerializer(member);
 
     public void AddSetters(JsonTypeInfo info)
     {
         foreach (JsonPropertyInfo property in info.Properties)
         {
-            if (shapes.Find(info.Type)?.MemberOf(property) is { } member && AppliesTo(member))
+            if (shapes.Find(info.Type) is { } shape && shape.MemberOf(property) is { } member && AppliesTo(member, shape))
             {
                 property.ObjectCreationHandling = JsonObjectCreationHandling.Replace;
                 property.Set = (owner, value) => Assign(member, owner, value);

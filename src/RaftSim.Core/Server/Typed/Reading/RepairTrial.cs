@@ -15,8 +15,8 @@ internal static class RepairTrial
     private const int JsonDepthMax = 1_000;
 
     /// <summary>Whether reading a type runs code of the user that could repair it.</summary>
-    public static bool IsNeeded(TypeShape root, TypeShapes shapes) => root.Reachable(member => member.IsLoaded)
-        .Exists(shape => JsonReadOptions.HasRepairs(shape, shapes) && MayRepair(shape));
+    public static bool IsNeeded(TypeShape root) => root.Reachable(member => member.IsLoaded)
+        .Exists(shape => JsonReadOptions.HasRepairs(shape) && MayRepair(shape));
 
     /// <summary>A contract modifier for the trial. A computed member may read a clock, and all servers must agree.</summary>
     public static void RemoveUnloadedMembers(JsonTypeInfo info, TypeShapes shapes)

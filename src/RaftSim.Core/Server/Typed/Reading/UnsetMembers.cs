@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace RaftSim.Server;
 
@@ -27,11 +26,12 @@ internal static class UnsetMembers
                 return false;
             }
 
-            // 0.00 stays in the payload, or a server that goes back to release 0.7.0 would replay it as 0.
+            // Release 0.7.0 would replay a removed 0.00 as 0, and a removed null without its converter, so these stay.
             MemberDefaults defaults = shape.DefaultsOf(member);
-            if (defaults.IsOtherSpelling(property.Value))
+            if (defaults.IsOtherSpelling(property.Value) || (defaults.IsReadAsOther && defaults.IsUnset(property.Value)))
             {
                 editor.Mark(property.Value);
+                return false;
             }
 
             return IsSkipped(member, shape) || defaults.IsUnset(property.Value);
@@ -102,10 +102,6 @@ internal static class UnsetMembers
         member.Json is not null && (IsSkipped(member, owner) || owner.DefaultsOf(member).Unset is not null);
 
     // The serializer also reads members that have no role here: those of .NET's own types, and those that it populates.
-    private static bool IsSkipped(MemberShape member, TypeShape owner)
-    {
-        JsonObjectCreationHandling handling = member.Json!.ObjectCreationHandling
-            ?? owner.Info.PreferredPropertyObjectCreationHandling ?? owner.Info.Options.PreferredObjectCreationHandling;
-        return !member.IsLoaded && !owner.IsOpaque && handling != JsonObjectCreationHandling.Populate;
-    }
+    private static bool IsSkipped(MemberShape member, TypeShape owner) =>
+        !member.IsLoaded && !owner.IsOpaque && !owner.IsPopulatedBySerializer(member);
 }

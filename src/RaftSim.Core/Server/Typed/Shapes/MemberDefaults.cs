@@ -14,6 +14,9 @@ internal sealed record MemberDefaults
     /// <summary>That value, if it is the same on every server, so that a command can omit it.</summary>
     public byte[]? Unset { get; private init; }
 
+    /// <summary>Whether a converter reads <see cref="Unset"/> as another value than the default, such as null as "".</summary>
+    public bool IsReadAsOther { get; private init; }
+
     /// <summary>
     /// Whether it may be an init-only member with an initializer. The source generator overwrites that value with null or 0 if
     /// JSON lacks the member (dotnet/runtime#84484).
@@ -47,13 +50,15 @@ internal sealed record MemberDefaults
         bool isInitOnlyWithValue = isInitOnly && hasInitializer;
         bool isConstant = parameter is null ? IsConstant(initial, shape) : !isInitOnlyWithValue;
         byte[]? json = JsonValues.TryWrite(ifMissing, shape);
+        byte[]? unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null;
         return new()
         {
             Value = ifMissing,
             ValueAsJson = json is null ? default : JsonElement.Parse(json),
             Shape = shape,
             IfMissing = json,
-            Unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null,
+            Unset = unset,
+            IsReadAsOther = unset is not null && IsChangedByReading(unset, ifMissing, member, shape),
             LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
             InitialProperty = isInitOnlyWithValue ? PropertyOf(member, owner, shape) : null,
         };
@@ -83,6 +88,17 @@ internal sealed record MemberDefaults
 
     private static bool IsReadBack(byte[] json, object value, TypeShape shape) =>
         JsonValues.TryRead(JsonElement.Parse(json), shape, out object? read) && value.Equals(read);
+
+    private static bool IsChangedByReading(byte[] json, object? value, MemberShape member, TypeShape shape)
+    {
+        // The shape of a Nullable<T> may be that of T, whose converter never gets a null.
+        if (shape.Info.Type != member.Type || !JsonValues.TryRead(JsonElement.Parse(json), shape, out object? read))
+        {
+            return false;
+        }
+
+        return value is null or string ? !Equals(value, read) : !JsonValues.AreEqual(value, read, shape);
+    }
 
     private static byte[]? PropertyOf(MemberShape member, TypeShape owner, TypeShape shape)
     {

@@ -102,6 +102,14 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public bool IsMetadata(JsonProperty property) => property.NameEquals("$id"u8)
         || (info.PolymorphismOptions is { } kinds && property.NameEquals(kinds.TypeDiscriminatorPropertyName));
 
+    /// <summary>Whether the user has told System.Text.Json to populate a written member.</summary>
+    public bool IsPopulatedBySerializer(MemberShape member)
+    {
+        JsonObjectCreationHandling handling = member.Json!.ObjectCreationHandling
+            ?? info.PreferredPropertyObjectCreationHandling ?? info.Options.PreferredObjectCreationHandling;
+        return handling == JsonObjectCreationHandling.Populate;
+    }
+
     public TypeShape? ShapeOf(MemberShape member) => shapes.Find(member.Type);
 
     /// <summary>Like <see cref="ShapeOf"/>, but with the member's own converter, such as that for enum names.</summary>
@@ -112,7 +120,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             return ShapeOf(member);
         }
 
-        JsonSerializerOptions options = new(info.Options) { Converters = { converter } };
+        // The first converter for a type wins, and the context may have another one.
+        JsonSerializerOptions options = new(info.Options);
+        options.Converters.Insert(0, converter);
         options.MakeReadOnly();
         return options.TryGetTypeInfo(member.Type, out JsonTypeInfo? converted) ? new(converted, shapes) : null;
     }

@@ -1,0 +1,134 @@
+using System.Text;
+using System.Text.Json;
+using RaftSim.Server;
+using static RaftSim.Core.Tests.Server.Containers;
+using static RaftSim.TestUtilities.Parcels;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Crosses the two tables of docs/reference/TYPED_STATE.md: each change of a type, in each shape that works.</summary>
+public sealed class NestedTypeChangeTests
+{
+    private const string Whole = "^reads 3, 4$";
+    private const string Renamed = "^stops.*Count";
+
+    // The writer's type, the reader's type, and the outcome for a state and for a command. A row that First or OneKind reads
+    // is a rollback, or an old server during the deploy.
+    private static readonly (Type Writer, Type Reader, string State, string Command)[] _changes =
+    [
+        (typeof(First), typeof(OptionalMembers), Whole, Whole),
+        (typeof(OptionalMembers), typeof(First), "^reads 3, 4; warns.*Note", Whole),
+        (typeof(First), typeof(InitializedMember), Whole, Whole),
+        (typeof(InitializedMember), typeof(First), "^reads 3, 4; warns.*Limit", "^stops.*Limit"),
+        (typeof(First), typeof(RequiredMember), Whole, "^stops.*Fee"),
+        (typeof(First), typeof(RemovedMember), "^reads 3, 4; warns.*Name", "^stops.*Name"),
+        (typeof(First), typeof(RenamedMember), Renamed, Renamed),
+        (typeof(First), typeof(KeptJsonName), Whole, Whole),
+        (typeof(KeptJsonName), typeof(First), Whole, Whole),
+        (typeof(First), typeof(OtherType), "^stops.*Count", "^stops.*Count"),
+        (typeof(First), typeof(WiderType), Whole, Whole),
+        (typeof(WiderType), typeof(First), Whole, Whole),
+        (typeof(First), typeof(AddedValue), Whole, Whole),
+        (typeof(AddedValue), typeof(First), Whole, Whole),
+        (typeof(OneKind), typeof(AddedKind), Whole, Whole),
+        (typeof(AddedKind), typeof(OneKind), Whole, Whole),
+        (typeof(OneKind), typeof(RenamedKind), "^stops.*'box'", "^stops.*'box'"),
+
+        // Only an upgrade test finds these.
+        (typeof(First), typeof(ReorderedValues), Whole, Whole),
+        (typeof(OneCopy), typeof(TwoCopies), Whole, Whole),
+    ];
+
+    // What a command may have only if it requires the new version, with the older type and what its error names.
+    private static readonly (Type Writer, object Item, Type Reader, string Name)[] _newValues =
+    [
+        (typeof(OptionalMembers), OptionalMembers.Create(3) with { Note = "fragile" }, typeof(First), "Note"),
+        (typeof(WiderType), WiderType.Create(3) with { Count = long.MaxValue }, typeof(First), "Count"),
+        (typeof(AddedValue), AddedValue.Create(3) with { Size = MoreSizes.Huge }, typeof(First), "Size"),
+        (typeof(AddedKind), new Tube(3), typeof(OneKind), "'tube'"),
+    ];
+
+    private interface IVersion
+    {
+        string Save();
+
+        AppliedEntry Log(object? item = null);
+
+        string Load(string snapshot);
+
+        string Apply(AppliedEntry entry);
+    }
+
+    public static TheoryData<string> ShapeNames => [.. typeof(All<>).GetProperties().Select(shape => shape.Name)];
+
+    [Theory]
+    [MemberData(nameof(ShapeNames))]
+    public void Each_change_has_its_documented_result(string shape) => AssertEach(_changes, change =>
+    {
+        Assert.Matches(change.State, VersionOf(shape, change.Reader).Load(VersionOf(shape, change.Writer).Save()));
+        Assert.Matches(change.Command, VersionOf(shape, change.Reader).Apply(VersionOf(shape, change.Writer).Log()));
+    });
+
+    [Theory]
+    [MemberData(nameof(ShapeNames))]
+    public void A_new_value_without_a_version_stops_the_older_server(string shape) => AssertEach(_newValues, value =>
+        Assert.Matches(
+            $"^stops.*{value.Name}", VersionOf(shape, value.Reader).Apply(VersionOf(shape, value.Writer).Log(value.Item))));
+
+    [Fact]
+    public void A_list_that_is_not_read_is_named_beside_its_cause() => Assert.Collection(
+        Depot.With([TypeRole.Command], nameof(UnreadLines)).FindTypeProblems(),
+        cause => Assert.StartsWith("PromotedLine.Promotion: the type Promotion is abstract", cause, StringComparison.Ordinal),
+        effect => Assert.StartsWith("UnreadLines.Lines is not read at all", effect, StringComparison.Ordinal));
+
+    private static IVersion VersionOf(string shape, Type item)
+    {
+        Type container = typeof(All<>).MakeGenericType(item).GetProperty(shape)!.PropertyType;
+        return (IVersion)Activator.CreateInstance(typeof(Version<,>).MakeGenericType(container, item))!;
+    }
+
+    private sealed class Version<TContainer, TItem> : IVersion
+        where TContainer : IContainer<TItem>
+        where TItem : IParcel<TItem>
+    {
+        private readonly StateHolder<TContainer> _machine =
+            new(RaftSerializer.Json(ContainerJson.Default).Read<TContainer>("{}"u8.ToArray()), ContainerJson.Default);
+
+        public string Save()
+        {
+            Fill(TItem.Create(3));
+            return _machine.TakeSnapshot();
+        }
+
+        public AppliedEntry Log(object? item)
+        {
+            Fill(item is TItem given ? given : TItem.Create(3));
+            return _machine.Log(Encoding.UTF8.GetString(_machine.StateToJson()!));
+        }
+
+        public string Load(string snapshot) => Describe(() => _machine.LoadSnapshot(snapshot));
+
+        public string Apply(AppliedEntry entry) => Describe(() => _machine.ApplyEntry(entry));
+
+        private void Fill(TItem first)
+        {
+            _machine.Value.Add(first);
+            _machine.Value.Add(TItem.Create(4));
+        }
+
+        private string Describe(Func<TContainer> read)
+        {
+            string warnings = "";
+            _machine.OnTypeProblem = warning => warnings += $"; warns: {warning}";
+            try
+            {
+                IEnumerable<int> counts = read().GetItems().Select(item => item.GetCount());
+                return $"reads {string.Join(", ", counts)}{warnings}";
+            }
+            catch (JsonException e)
+            {
+                return $"stops: {e.Message}";
+            }
+        }
+    }
+}
