@@ -27,7 +27,6 @@ SAFE = [
     (ALL_ROLES, "First", "WiderType"),
     (ALL_ROLES, "First", "AddedValue"),
     (ALL_ROLES, "OneKind", "AddedKind"),
-    ("Command", "First", "ConvertedNull"),
 ]
 
 # The older and newer type of a command. They are deployed without snapshots, so that each restart replays the log.

@@ -408,6 +408,14 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     {
         // If this throws, too, the variable would not help.
         TCommand partial = _serializer.WithoutRepairs.ReadRequest<TCommand>(command);
+
+        // The type's own code may have rebuilt those members.
+        using JsonDocument stored = JsonWalker.Parse(command, Contract.Command!);
+        if (JsonValues.Includes(partial, stored.RootElement, Contract.Command!))
+        {
+            return partial;
+        }
+
         string name = DroppedMembers.NameOfCommands(Contract.Command!);
         string lost = string.Join(", ", JsonReadOptions.DescribeRepairs(Contract.Command!));
         if (!DroppedMembers.Allowed.Contains(name))

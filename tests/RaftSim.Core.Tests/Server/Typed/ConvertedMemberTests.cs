@@ -60,15 +60,16 @@ public sealed partial class ConvertedMemberTests
         [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] Bounds Bounds = default,
         int Fee = 0);
 
+    // It delegates to the serializer, which must not call it again.
     private sealed class PlaceholderConverter : JsonConverter<string>
     {
         public override bool HandleNull => true;
 
         public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            reader.GetString() is { Length: > 0 } text ? text : "none";
+            JsonSerializer.Deserialize<string>(ref reader, options) is { Length: > 0 } text ? text : "none";
 
         public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(value);
+            JsonSerializer.Serialize(writer, value, options);
     }
 
     private sealed class RankConverter : JsonConverter<long?>

@@ -15,6 +15,8 @@ namespace RaftSim.Server;
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A constructor without metadata is only left unreported.")]
 internal sealed class TypeProblems(TypeShapes shapes)
 {
+    private const string NotLoaded = "is saved but not loaded: give it a setter, or a parameter in a [JsonConstructor]";
+
     private readonly List<TypeShape> _visited = [];
     private readonly List<string> _problems = [];
 
@@ -94,13 +96,18 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.Unwritten => "is not saved: make its getter public",
         MemberRole.NonPublicSetter when member.IsOmittedAsReadOnly =>
             "is not saved: make its setter public, or remove IgnoreReadOnlyProperties",
-        MemberRole.GetOnly when Varies(owner, member) =>
-            "is saved but not loaded: give it a setter, or a parameter in a [JsonConstructor]",
+        MemberRole.GetOnly when Varies(owner, member) => NotLoaded,
+        MemberRole.Populated when StartsAsNull(owner, member) && Varies(owner, member) => NotLoaded,
+        MemberRole.Populated when owner.ShapeOf(member) is { HasExtensionData: true } =>
+            "is loaded without its extension data: give it a setter",
         MemberRole.Settable or MemberRole.NonPublicSetter when LosesDefault(owner, member) =>
             "is omitted when it is null or zero, and then loads as its initial value: "
             + "add [JsonIgnore(Condition = JsonIgnoreCondition.Never)]",
         _ => null,
     };
+
+    private static bool StartsAsNull(TypeShape owner, MemberShape member) =>
+        owner.Prototype is { } prototype && member.GetInitialValue(prototype) is null;
 
     // With a single constructor, a get-only member is a constant or follows from the parameters, unless it is random.
     private static bool Varies(TypeShape owner, MemberShape member)

@@ -19,6 +19,22 @@ internal static class JsonValues
     public static bool AreEqual(object? one, object? other, TypeShape? shape) =>
         TryWrite(one, shape).AsSpan().SequenceEqual(TryWrite(other, shape));
 
+    /// <summary>Whether a value is written as this JSON, apart from further properties.</summary>
+    public static bool Includes(object? value, JsonElement json, TypeShape shape)
+    {
+        using JsonDocument? written = TryWrite(value, shape) is { } bytes ? JsonWalker.Parse(bytes, shape) : null;
+        return written is not null && Has(written.RootElement, json);
+
+        static bool Has(JsonElement whole, JsonElement part) => (whole.ValueKind, part.ValueKind) switch
+        {
+            (JsonValueKind.Object, JsonValueKind.Object) =>
+                part.EnumerateObject().All(one => whole.TryGetProperty(one.Name, out JsonElement same) && Has(same, one.Value)),
+            (JsonValueKind.Array, JsonValueKind.Array) => whole.GetArrayLength() == part.GetArrayLength()
+                && whole.EnumerateArray().Zip(part.EnumerateArray()).All(static pair => Has(pair.First, pair.Second)),
+            _ => JsonElement.DeepEquals(whole, part),
+        };
+    }
+
     public static bool TryRead(JsonElement json, TypeShape? shape, out object? value)
     {
         try

@@ -30,9 +30,16 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
     }
 
     /// <summary>Whether a whole member is not read, because a type within it cannot be.</summary>
-    public static bool Skips(MemberShape member, TypeShape owner) =>
-        member.Role is MemberRole.NonPublicSetter or MemberRole.Populated
-        && !AppliesTo(member, owner) && !owner.IsPopulatedBySerializer(member);
+    public static bool Skips(MemberShape member, TypeShape owner)
+    {
+        if (member.Role is not (MemberRole.NonPublicSetter or MemberRole.Populated) || AppliesTo(member, owner))
+        {
+            return false;
+        }
+
+        // The serializer cannot populate an array or an immutable collection.
+        return !owner.IsPopulatedBySerializer(member) || owner.ShapeOf(member)?.Info.CreateObject is null;
+    }
 
     public void AddSetters(JsonTypeInfo info)
     {

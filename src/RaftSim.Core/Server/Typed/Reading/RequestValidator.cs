@@ -13,7 +13,9 @@ internal static class RequestValidator
     {
         foreach (JsonPropertyInfo property in info.Properties.Where(IsRequired))
         {
+            // The serializer demands a setter even for a get-only property that the constructor sets.
             property.IsRequired = true;
+            property.Set ??= property.AssociatedParameter is null ? null : static (_, _) => { };
         }
     }
 

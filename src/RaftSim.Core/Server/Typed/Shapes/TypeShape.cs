@@ -120,11 +120,13 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             return ShapeOf(member);
         }
 
-        // The first converter for a type wins, and the context may have another one.
+        // The first converter for a type wins. It must not stay in the options, or one that delegates would call itself.
         JsonSerializerOptions options = new(info.Options);
         options.Converters.Insert(0, converter);
+        JsonTypeInfo? converted = options.TypeInfoResolver!.GetTypeInfo(member.Type, options);
+        options.Converters.RemoveAt(0);
         options.MakeReadOnly();
-        return options.TryGetTypeInfo(member.Type, out JsonTypeInfo? converted) ? new(converted, shapes) : null;
+        return converted is null ? null : new(converted, shapes);
     }
 
     public MemberDefaults DefaultsOf(MemberShape member) => _defaults.GetOrAdd(member, MemberDefaults.Of, this);
