@@ -41,14 +41,6 @@ WebApplication CreateNode(int number)
 
 async Task WaitForHealthyVotersAsync(int count)
 {
-    using PeriodicTimer poll = new(TimeSpan.FromMilliseconds(500));
-    while (await poll.WaitForNextTickAsync())
-    {
-        AutopilotState health = await server.GetHealthAsync();
-        if (health.Healthy && health.Voters.Count == count)
-        {
-            Console.WriteLine($"{count} healthy voters, failure tolerance {health.FailureTolerance}");
-            return;
-        }
-    }
+    AutopilotState health = await server.WaitForHealthAsync(report => report.Healthy && report.Voters.Count == count);
+    Console.WriteLine($"{count} healthy voters, failure tolerance {health.FailureTolerance}");
 }

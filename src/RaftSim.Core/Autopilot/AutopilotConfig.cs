@@ -41,7 +41,8 @@ public sealed record AutopilotConfig
     public ulong MinQuorum { get; init; }
 
     /// <summary>
-    /// How long a server must be healthy before it is promoted. Any value is stored; Nomad's default: 10 s.
+    /// How long a server must be healthy before it is promoted. Any value is stored; Nomad's default: 10 s. Until a leader has
+    /// led for this long, it promotes healthy servers at once, as raft-autopilot does.
     /// </summary>
     [Description("How long a server must be healthy before it is promoted")]
     public Duration ServerStabilizationTime { get; init; } = Duration.Seconds(10);

@@ -23,6 +23,7 @@ public static class ServerTraits
     /// <summary>The tag with the time for which a failed server stays in the Raft configuration.</summary>
     internal const string PruneDelayTag = "ap_prune_delay";
 
+    internal const string VersionRule = "must be X, X.Y or X.Y.Z, such as 1.4.0";
     internal const string PriorityRule = "must be a whole number from -1000 to 1000";
     internal const string PruneDelayRule = "must be a duration from 0s to 720h";
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftSim.Autopilot;
 using RaftSim.Server;
 
@@ -5,13 +6,11 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// Autopilot and membership in process, through any server. While the server starts or its cluster has no leader, a call is
-/// retried for 15 s. Cancellation ends the wait, but a write may still be applied.
+/// retried for 15 s. The last attempt runs to its end, so the call can take some seconds longer. Cancellation ends the wait,
+/// but a write may still be applied.
 /// </summary>
 public static class OperatorExtensions
 {
-    private static readonly TimeSpan _retryTime = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan _retryInterval = TimeSpan.FromMilliseconds(50);
-
     /// <summary>Returns autopilot's configuration, with the index for <see cref="TrySetAutopilotAsync"/>.</summary>
     /// <param name="server">Any server of the cluster.</param>
     /// <param name="stale">Whether to read that server's own state, which needs no leader and may be outdated.</param>
@@ -48,6 +47,22 @@ public static class OperatorExtensions
         return (await SendAsync<AutopilotHealthReply>(server, request, cancellationToken).ConfigureAwait(false)).State!;
     }
 
+    /// <summary>
+    /// Reads health reports, also through elections, and returns the first that meets a condition. A report may predate the last
+    /// fault, so wait for that fault's effect before you wait for the recovery.
+    /// </summary>
+    /// <param name="server">Any server of the cluster that keeps running.</param>
+    /// <param name="condition">What the report must show.</param>
+    /// <param name="limit">How long to wait. Default: 2 minutes. Asking for an explanation takes up to 2 s more.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <param name="conditionText">Supplied by the compiler.</param>
+    /// <exception cref="TimeoutException">It has the condition, the last report and autopilot's explanation.</exception>
+    /// <exception cref="RaftRequestException">The server has stopped.</exception>
+    public static Task<AutopilotState> WaitForHealthAsync(
+        this IOperator server, Func<AutopilotState, bool> condition, Duration? limit = null,
+        CancellationToken cancellationToken = default, [CallerArgumentExpression(nameof(condition))] string conditionText = "") =>
+        WaitAsync(server, new(condition, conditionText, limit), TimeProvider.System, cancellationToken);
+
     /// <summary>Returns the peers: the latest Raft configuration.</summary>
     /// <inheritdoc cref="GetAutopilotAsync"/>
     public static Task<RaftConfigurationReply> GetRaftConfigurationAsync(
@@ -79,26 +94,77 @@ public static class OperatorExtensions
         long startedAt = time.GetTimestamp();
         while (true)
         {
-            ServerReply reply = await server.RequestAsync(request, cancellationToken).ConfigureAwait(false) switch
-            {
-                AutopilotHealthReply { State: null } => new ErrorReply(ServerErrorKind.NotReady, "autopilot has not run yet"),
-                ErrorReply { Kind: ServerErrorKind.NotFound } missing when request is GetAutopilotConfigRequest =>
-                    missing with { Kind = ServerErrorKind.NotReady },
-                var other => other,
-            };
-            if (reply is not ErrorReply error || !IsTooEarly(server, error) || time.GetElapsedTime(startedAt) >= _retryTime)
+            ServerReply reply = await AttemptAsync(server, request, cancellationToken).ConfigureAwait(false);
+            bool isLate = time.GetElapsedTime(startedAt) >= OperatorRetries.Time;
+            if (reply is not ErrorReply error || !IsTooEarly(server, error) || isLate)
             {
                 return reply;
             }
 
-            await Task.Delay(_retryInterval, time, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(OperatorRetries.Interval.ToTimeSpan(), time, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    internal static async Task<AutopilotState> WaitAsync(
+        IOperator server, HealthWait wait, TimeProvider time, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(server);
+        using CancellationTokenSource limit = new(wait.Limit.ToTimeSpan(), time);
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            while (true)
+            {
+                ServerReply reply = await AttemptAsync(server, new GetAutopilotHealthRequest(), end.Token).ConfigureAwait(false);
+                if (wait.Observe(reply) is { } report)
+                {
+                    return report;
+                }
+
+                if (reply is ErrorReply { Forwarded: false } error && IsUnavailable(error) && !MayBeStarting(server))
+                {
+                    throw RaftRequestException.Of(error);
+                }
+
+                await Task.Delay(HealthWait.Interval.ToTimeSpan(), time, end.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            ServerReply? explanation = await TryExplainAsync(server, time, cancellationToken).ConfigureAwait(false);
+            throw new TimeoutException(wait.DescribeTimeout(explanation));
+        }
+    }
+
+    private static async Task<ServerReply?> TryExplainAsync(
+        IOperator server, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using CancellationTokenSource limit = new(HealthWait.ExplanationTimeout.ToTimeSpan(), time);
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            return await AttemptAsync(server, new GetAutopilotExplanationRequest(), end.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // No failure may hide the timeout.
+            cancellationToken.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+
+    // A user's IOperator may ignore the token.
+    private static async Task<ServerReply> AttemptAsync(IOperator server, ServerRequest request, CancellationToken token) =>
+        OperatorRetries.Normalize(request, await server.RequestAsync(request, token).WaitAsync(token).ConfigureAwait(false));
 
     // None of these errors has had an effect. A hosted service may run before its application's server has started.
     private static bool IsTooEarly(IOperator server, ErrorReply error) =>
         error.Kind is ServerErrorKind.NoLeader or ServerErrorKind.NotReady
-        || (error is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.Unavailable } && MayBeStarting(server));
+        || (IsUnavailable(error) && MayBeStarting(server));
+
+    private static bool IsUnavailable(ErrorReply error) =>
+        error is { Kind: ServerErrorKind.Refused, Reason: ReasonCode.Unavailable };
 
     private static bool MayBeStarting(IOperator server) =>
         server is ServerHost { Completion.IsCompleted: false } or LocalServer { Host: null or { Completion.IsCompleted: false } };

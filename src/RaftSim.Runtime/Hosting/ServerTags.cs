@@ -8,9 +8,6 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class ServerTags
 {
-    /// <summary>The validation message for an invalid upgrade version.</summary>
-    public const string VersionRule = "must be X, X.Y or X.Y.Z, such as 1.4.0";
-
     // Each tag that autopilot reads, its typed setting, and the letters of keys that may be meant as it.
     private static readonly (string Tag, string Setting, string[] Similar)[] _known =
     [
@@ -29,7 +26,7 @@ internal static class ServerTags
     {
         if (options.UpgradeVersion is { Length: > 0 } version && !UpgradeVersion.IsCustom(version))
         {
-            yield return $"UpgradeVersion \"{version}\": {VersionRule}";
+            yield return $"UpgradeVersion \"{version}\": {ServerTraits.VersionRule}";
         }
 
         if (!ServerTraits.IsPriority(options.LeaderPriority))
@@ -103,7 +100,7 @@ internal static class ServerTags
                     ServerTraits.NonVoterTag when ServerTraits.MarksReadReplica(value) => null,
                     _ when !string.Equals(value, announced[tag], StringComparison.Ordinal) => $"{setting} overrides it",
                     ServerTraits.NonVoterTag when value is not "0" && !bool.TryParse(value, out _) => "must be true or false",
-                    ServerTraits.VersionTag when !UpgradeVersion.IsCustom(value) => VersionRule,
+                    ServerTraits.VersionTag when !UpgradeVersion.IsCustom(value) => ServerTraits.VersionRule,
                     ServerTraits.PriorityTag when ServerTraits.ParsePriority(value) is null => ServerTraits.PriorityRule,
                     ServerTraits.PruneDelayTag when ServerTraits.ParsePruneDelay(value) is null => ServerTraits.PruneDelayRule,
                     _ => null,

@@ -126,7 +126,7 @@ internal static class ServerSettings
         Items(values, setting, servers, static zone => zone.Length > 0, "must not be empty");
 
     private static string[] Versions(SettingValues values, Setting setting, int servers) =>
-        Items(values, setting, servers, UpgradeVersion.IsCustom, ServerTags.VersionRule);
+        Items(values, setting, servers, UpgradeVersion.IsCustom, ServerTraits.VersionRule);
 
     private static string[] Items(SettingValues values, Setting setting, int servers, Predicate<string> isValid, string rule)
     {

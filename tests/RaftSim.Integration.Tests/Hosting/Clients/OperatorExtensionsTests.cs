@@ -82,16 +82,67 @@ public sealed class OperatorExtensionsTests
         Assert.Equal((error, expected), (await reply.DefaultTimeout(), attempts));
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_wait_outlasts_an_election_but_not_its_server(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
+        LocalServer follower = cluster.Servers.First(server => server != leader);
+        ServerId dead = leader.Status.Id;
+        Task<AutopilotState> failed = follower.WaitForHealthAsync(health => health.Find(dead) is { Health.Healthy: false });
+
+        await leader.KillAsync().DefaultTimeout();
+
+        Assert.Equal(0, (await failed.DefaultTimeout()).FailureTolerance);
+        await Assert.ThrowsAsync<RaftRequestException>(() => leader.WaitForHealthAsync(_ => true).DefaultTimeout());
+    }
+
+    [Theory]
+    [InlineData("replies", "autopilot explains: the problem")]
+    [InlineData("throws", "no explanation")]
+    [InlineData("hangs", "no explanation")]
+    public async Task A_wait_times_out_with_or_without_an_explanation(string behaviour, string expected)
+    {
+        FakeTimeProvider time = new();
+        TaskCompletionSource asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        StubOperator server = new(async (request, _) =>
+        {
+            if (request is GetAutopilotHealthRequest)
+            {
+                return new AutopilotHealthReply(new() { FailureTolerance = 4 });
+            }
+
+            asked.SetResult();
+            return behaviour switch
+            {
+                "replies" => new AutopilotExplanationReply(new() { Problem = "the problem" }),
+                "throws" => throw new IOException(),
+                _ => await new TaskCompletionSource<ServerReply>().Task,
+            };
+        });
+
+        Task wait = OperatorExtensions.WaitAsync(server, new(_ => false, "the condition", limit: null), time, default);
+        time.Advance(TimeSpan.FromMinutes(2));
+        await asked.Task.DefaultTimeout();
+        time.Advance(TimeSpan.FromSeconds(2));
+
+        Exception? timeout = await Record.ExceptionAsync(() => wait).DefaultTimeout();
+        Assert.Matches($"(?s)the condition.*FailureTolerance 4.*{expected}", Assert.IsType<TimeoutException>(timeout).Message);
+    }
+
     [Fact]
     public async Task Cancellation_ends_the_wait()
     {
         await using ServerHost server = TestBed.Single();
         using CancellationTokenSource cancellation = new();
         Task health = server.GetHealthAsync(cancellation.Token);
+        Task wait = server.WaitForHealthAsync(_ => true, cancellationToken: cancellation.Token);
 
         await cancellation.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => health.DefaultTimeout());
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => wait.DefaultTimeout());
     }
 
     [Fact]

@@ -1,0 +1,17 @@
+namespace RaftSim.Server;
+
+/// <summary>The retries of autopilot's operations, which are the same on real servers and in the simulator.</summary>
+internal static class OperatorRetries
+{
+    public static readonly Duration Time = Duration.Seconds(15);
+    public static readonly Duration Interval = Duration.Milliseconds(50);
+
+    /// <summary>Turns the empty result of a new leader or a new cluster into an error that is retried.</summary>
+    public static ServerReply Normalize(ServerRequest request, ServerReply reply) => reply switch
+    {
+        AutopilotHealthReply { State: null } => new ErrorReply(ServerErrorKind.NotReady, "autopilot has not run yet"),
+        ErrorReply { Kind: ServerErrorKind.NotFound } missing when request is GetAutopilotConfigRequest =>
+            missing with { Kind = ServerErrorKind.NotReady },
+        _ => reply,
+    };
+}
