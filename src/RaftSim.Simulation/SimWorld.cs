@@ -10,7 +10,8 @@ namespace RaftSim.Simulation;
 /// A complete cluster in virtual time: real servers on a simulated network, disks and clocks, with checkers that watch
 /// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or let
 /// <see cref="Run"/> inject faults and generate requests. If an invariant is violated,
-/// <see cref="SimulationFailedException"/> is thrown.
+/// <see cref="SimulationFailedException"/> is thrown. <see cref="SimOperatorExtensions"/> has autopilot's operations. The servers
+/// begin at s0, while those of a <c>LocalCluster</c> begin at s1.
 /// </summary>
 /// <remarks>This class is a facade. Its parts own their state, and reach each other through it.</remarks>
 public sealed class SimWorld
@@ -104,7 +105,8 @@ public sealed class SimWorld
     public LogIndex Committed => Checkers.History.Last;
 
     /// <summary>
-    /// The running server that is leader in the highest term; <see langword="null"/> if no running server leads.
+    /// The running server that is leader in the highest term; <see langword="null"/> if no running server leads. It may
+    /// be cut off, and not know that yet.
     /// </summary>
     public int? Leader
     {
@@ -587,6 +589,14 @@ public sealed class SimWorld
     public void Admit() => Membership.Admit();
 
     /// <summary>
+    /// Starts one newcomer, which asks the running servers to join, and returns its number. No time passes. Throws
+    /// <see cref="InvalidOperationException"/> without <see cref="SimOptions.Newcomers"/> or
+    /// <see cref="SimOptions.NewcomersJoin"/>.
+    /// </summary>
+    /// <param name="server">The number of the newcomer. Default: the lowest that has not been added.</param>
+    public int AddServer(int? server = null) => Membership.AddNewcomer(server);
+
+    /// <summary>
     /// Kills a server if it is up, and starts it with <see cref="SimOptions.UpgradedStateMachine"/>. Throws
     /// <see cref="InvalidOperationException"/> if that option is not set.
     /// </summary>
@@ -600,8 +610,7 @@ public sealed class SimWorld
     /// <summary>
     /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down. Servers are
     /// numbered from 0, and named s0, s1 and so on. The reply needs time: <c>world.RunUntil(() => sent.IsOver, limit)</c>.
-    /// Autopilot takes <see cref="GetAutopilotConfigRequest"/>, <see cref="SetAutopilotConfigRequest"/> and
-    /// <see cref="GetAutopilotHealthRequest"/>.
+    /// For autopilot, <see cref="SimOperatorExtensions"/> does both.
     /// </summary>
     public SimRequest Request(int server, ServerRequest request) => Calls.Request(server, request);
 

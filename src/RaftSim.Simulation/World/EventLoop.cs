@@ -12,6 +12,10 @@ internal sealed class EventLoop(SimWorld world)
     private long _instant;
     private int _eventsAtInstant;
     private long _events;
+    private int _depth;
+
+    /// <summary>Whether the caller is within an event, or within the condition of <see cref="RunUntil"/>.</summary>
+    public bool IsRunning => _depth > 0;
 
     /// <inheritdoc cref="SimWorld.Events"/>
     public long Events => _events;
@@ -26,15 +30,7 @@ internal sealed class EventLoop(SimWorld world)
     public void RunFor(Duration span)
     {
         Rule.RequireNotNegative(span, nameof(span));
-        long until = checked(world.Timeline.Now + span.Nanos);
-        ThrowIfViolated();
-        RunChecked(() =>
-        {
-            while (TryAdvance(until, out SimEvent next))
-            {
-                Dispatch(next);
-            }
-        });
+        RunUntil(static () => false, span);
     }
 
     /// <inheritdoc cref="SimWorld.RunUntil"/>
@@ -44,16 +40,24 @@ internal sealed class EventLoop(SimWorld world)
         Rule.RequireNotNegative(limit, nameof(limit));
         long until = checked(world.Timeline.Now + limit.Nanos);
         ThrowIfViolated();
-        bool holds = condition();
-        RunChecked(() =>
+        _depth++;
+        try
         {
-            while (!holds && TryAdvance(until, out SimEvent next))
+            bool holds = condition();
+            RunChecked(() =>
             {
-                Dispatch(next);
-                holds = condition();
-            }
-        });
-        return holds;
+                while (!holds && TryAdvance(until, out SimEvent next))
+                {
+                    Dispatch(next);
+                    holds = condition();
+                }
+            });
+            return holds;
+        }
+        finally
+        {
+            _depth--;
+        }
     }
 
     // Mixes an event into the trace hash: its time, kind, server and summary.

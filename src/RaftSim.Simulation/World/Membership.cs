@@ -154,6 +154,27 @@ internal sealed class Membership(SimWorld world)
             server.Options with { Peers = [world.Addresses.Peers[server.Number]], Join = member.IsNone ? [] : [member] };
     }
 
+    /// <inheritdoc cref="SimWorld.AddServer"/>
+    public int AddNewcomer(int? server)
+    {
+        int[] waiting = [.. from one in world.Servers where one.Presence == Presence.NotYetAdded select one.Number];
+        if (waiting.Length == 0)
+        {
+            throw new InvalidOperationException($"no newcomer is left to add: SimOptions.Newcomers is {world.Options.Newcomers}");
+        }
+
+        if (!world.Options.NewcomersJoin)
+        {
+            throw new InvalidOperationException("AddServer needs SimOptions.NewcomersJoin = true");
+        }
+
+        int added = server ?? waiting[0];
+        string rule = $"must be one of the SimOptions.Newcomers that are left: {string.Join(", ", waiting)}";
+        Rule.Require(waiting.Contains(added), nameof(server), added, rule);
+        AddServer(added);
+        return added;
+    }
+
     /// <summary>Starts a joining server, which sends join requests to the running members.</summary>
     public void AddServer(int server) =>
         AddServer(server, [.. world.Servers.Where(other => other.IsUp).Select(other => other.Options.Address)]);

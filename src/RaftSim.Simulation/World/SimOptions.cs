@@ -62,13 +62,18 @@ public sealed record SimOptions
     /// </summary>
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
-    /// <summary>Changes the options of a server, by its number, before it starts. Default: leaves them as they are.</summary>
+    /// <summary>
+    /// Changes the options of a server, by its number, before it starts. Use <c>with</c>, or
+    /// <see cref="SimServerExtensions.WithRedundancyZone"/>, <see cref="SimServerExtensions.WithUpgradeVersion"/>,
+    /// <see cref="SimServerExtensions.WithNonVotingServer"/>, <see cref="SimServerExtensions.WithLeaderPriority"/> and
+    /// <see cref="SimServerExtensions.WithPruneDelay"/>. Default: leaves them as they are.
+    /// </summary>
     public Func<int, ServerOptions, ServerOptions> Configure { get; init; } = (_, options) => options;
 
     /// <summary>
     /// The number of joining servers, which start later. They have the highest numbers; the others form the cluster. They are
-    /// added during <see cref="SimWorld.Run"/>, or by <see cref="SimWorld.Admit()"/>. Must be less than the total number of
-    /// servers; default 0.
+    /// added during <see cref="SimWorld.Run"/>, or by <see cref="SimWorld.AddServer"/> or <see cref="SimWorld.Admit()"/>. They
+    /// count among the world's servers, and must be fewer than those; default 0.
     /// </summary>
     public int Newcomers { get; init; }
 

@@ -52,7 +52,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     [InlineData("README.md", 0, "## Host a service")]
     [InlineData(Page, 1, null)]
     [InlineData("docs/guides/LOCK_SERVICE.md", 0, null)]
-    [InlineData("docs/guides/SIMULATION.md", 1, "`CrashEnumeration`")]
+    [InlineData("docs/guides/SIMULATION.md", 0, "`CrashEnumeration`")]
     public async Task The_examples_run(string page, int firstBlock, string? end)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());
