@@ -46,7 +46,7 @@ public sealed class SimWorld
 
     private readonly SortedSet<string> _sometimes = new(StringComparer.Ordinal);
 
-    /// <summary>Creates a world and starts all of its servers, with empty disks.</summary>
+    /// <summary>Creates a world and starts its servers with empty disks, except <see cref="SimOptions.Newcomers"/>.</summary>
     /// <param name="seed">The seed, which decides everything.</param>
     /// <param name="servers">The number of servers, from 1 to <see cref="ServersMax"/>; default 3.</param>
     /// <param name="options">The configuration of the world. Default: a fault-free world.</param>
@@ -590,8 +590,8 @@ public sealed class SimWorld
 
     /// <summary>
     /// Starts one newcomer, which asks the running servers to join, and returns its number. No time passes. Throws
-    /// <see cref="InvalidOperationException"/> without <see cref="SimOptions.Newcomers"/> or
-    /// <see cref="SimOptions.NewcomersJoin"/>.
+    /// <see cref="InvalidOperationException"/> unless both <see cref="SimOptions.Newcomers"/> and
+    /// <see cref="SimOptions.NewcomersJoin"/> are set.
     /// </summary>
     /// <param name="server">The number of the newcomer. Default: the lowest that has not been added.</param>
     public int AddServer(int? server = null) => Membership.AddNewcomer(server);
@@ -610,7 +610,8 @@ public sealed class SimWorld
     /// <summary>
     /// Sends a request to a server that is up; throws <see cref="InvalidOperationException"/> if it is down. Servers are
     /// numbered from 0, and named s0, s1 and so on. The reply needs time: <c>world.RunUntil(() => sent.IsOver, limit)</c>.
-    /// For autopilot, <see cref="SimOperatorExtensions"/> does both.
+    /// For autopilot, <see cref="SimOperatorExtensions"/> does both. To move leadership, send a
+    /// <see cref="TransferLeadershipRequest"/>.
     /// </summary>
     public SimRequest Request(int server, ServerRequest request) => Calls.Request(server, request);
 

@@ -63,7 +63,7 @@ public sealed record SimOptions
     public Func<ulong, byte[]>? LeaderJob { get; init; }
 
     /// <summary>
-    /// Changes the options of a server, by its number, before it starts. Use <c>with</c>, or
+    /// Changes the options of a server, by its number, once before its first start. Use <c>with</c>, or
     /// <see cref="SimServerExtensions.WithRedundancyZone"/>, <see cref="SimServerExtensions.WithUpgradeVersion"/>,
     /// <see cref="SimServerExtensions.WithNonVotingServer"/>, <see cref="SimServerExtensions.WithLeaderPriority"/> and
     /// <see cref="SimServerExtensions.WithPruneDelay"/>. Default: leaves them as they are.

@@ -17,7 +17,8 @@ public static class SimServerExtensions
 
     /// <summary>
     /// Sets the version (X, X.Y or X.Y.Z) that an upgrade migration compares. It needs
-    /// <see cref="AutopilotConfig.EnableCustomUpgrades"/>. A simulated server without one has version 0.1.0.
+    /// <see cref="AutopilotConfig.EnableCustomUpgrades"/>. A simulated server without one has version 0.1.0. A server keeps its
+    /// version, so give the newer one to <see cref="SimOptions.Newcomers"/>.
     /// </summary>
     public static ServerOptions WithUpgradeVersion(this ServerOptions options, string? version)
     {

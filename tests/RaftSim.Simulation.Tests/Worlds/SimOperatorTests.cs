@@ -74,7 +74,7 @@ public sealed class SimOperatorTests
         world.Kill(0);
         world.Kill(1);
         Assert.Matches("^seed 7, at .*server 0 is down", ErrorOf(() => world.GetHealth(via: 0)));
-        Assert.Matches("SetAutopilotConfigRequest failed with NoLeader", ErrorOf(() => world.SetAutopilot(new())));
+        Assert.Matches("s0 down, s1 down: SetAutopilot.* failed with NoLeader", ErrorOf(() => world.SetAutopilot(new())));
         Assert.Equal(3, world.GetRaftConfiguration(stale: true).Servers.Count);
     }
 

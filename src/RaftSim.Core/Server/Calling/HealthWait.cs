@@ -54,7 +54,8 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
 
     private static string Describe(AutopilotServerState state) =>
         $"  {NameOf(state.Server.Name, state.Server.Id)}: {state.State}, {state.Server.NodeStatus}, "
-        + (state.Health.Healthy ? "healthy" : "unhealthy");
+        + (state.Health.Healthy ? "healthy" : "unhealthy")
+        + string.Concat(state.Server.Meta.Select(static tag => $", {tag.Key}={tag.Value}"));
 
     private static IEnumerable<string> Describe(AutopilotExplanation explanation) =>
     [

@@ -10,7 +10,8 @@ internal sealed class OperatorClient(SimWorld world, int? via)
 {
     private const int RetryElectionTimeouts = 15;
 
-    private string Context => $"seed {world.Seed}, at {world.Now.Rounded()}";
+    private string Context => $"seed {world.Seed}, at {world.Now.Rounded()}" + string.Concat(
+        from server in world.Servers where !server.IsUp && world.IsPresent(server.Number) select $", s{server.Number} down");
 
     public T Send<T>(ServerRequest request)
         where T : ServerReply
