@@ -83,6 +83,6 @@ public static class SimOperatorExtensions
         return ClientOf(world, via).Send<SetAutopilotConfigReply>(new SetAutopilotConfigRequest(config, cas)).Applied;
     }
 
-    private static OperatorClient ClientOf(SimWorld world, int? via) =>
+    private static SimOperatorClient ClientOf(SimWorld world, int? via) =>
         new(world ?? throw new ArgumentNullException(nameof(world)), via);
 }
