@@ -129,11 +129,11 @@ public static class OperatorExtensions
                 await Task.Delay(HealthWait.Interval.ToTimeSpan(), time, end.Token).ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        catch (OperationCanceledException e) when (end.IsCancellationRequested)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ServerReply? explanation = await TryExplainAsync(server, time, cancellationToken).ConfigureAwait(false);
-            throw new TimeoutException(wait.DescribeTimeout(explanation));
+            throw new TimeoutException(wait.DescribeTimeout(explanation), e);
         }
     }
 

@@ -31,10 +31,9 @@ internal sealed class Admission(
 
         string joiner = $"{announcement.Name} at {envelope.FromAddress}";
         bool isKnown = IsPeerOrFormerMember(envelope);
-        bool isInRegion = string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal);
-        if (!(isKnown || isJoinRequest) || !isInRegion)
+        if (!(isKnown || isJoinRequest) || !IsInRegion(announcement))
         {
-            string advice = isInRegion ? "; to add it, start it with --join" : "";
+            string advice = IsInRegion(announcement) ? "; to add it, start it with --join" : "";
             Reject(envelope, announcement, ReasonCode.NotListed,
                 $"{joiner} in region {announcement.Region} is not one of the initial peers: it is not admitted{advice}");
             return false;
@@ -88,6 +87,9 @@ internal sealed class Admission(
 
         return isAdded;
     }
+
+    private bool IsInRegion(Announcement announcement) =>
+        string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal);
 
     // Rejects a server that is too old to apply a command in the log, and would halt there.
     private bool CheckVersion(in Envelope envelope, Announcement announcement, string joiner)

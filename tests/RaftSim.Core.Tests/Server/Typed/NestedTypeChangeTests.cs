@@ -100,7 +100,7 @@ public sealed class NestedTypeChangeTests
             return _machine.TakeSnapshot();
         }
 
-        public AppliedEntry Log(object? item)
+        public AppliedEntry Log(object? item = null)
         {
             Fill(item is TItem given ? given : TItem.Create(3));
             return _machine.Log(Encoding.UTF8.GetString(_machine.StateToJson()!));
