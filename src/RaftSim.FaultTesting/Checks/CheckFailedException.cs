@@ -4,6 +4,10 @@ namespace RaftSim.Testing;
 /// <param name="describe">Returns the message. Most failures are discarded by shrinking, so it runs only on demand.</param>
 internal sealed class CheckFailedException(Func<string> describe) : Exception
 {
+    /// <summary>Ends a message about the user's code that has not finished.</summary>
+    public const string EscapeHint =
+        ". On the simulator, it may have escaped the simulation to the thread pool, as CancelAsync and Parallel.ForEachAsync do";
+
     private readonly Lazy<string> _message = new(describe);
 
     public CheckFailedException(string message) : this(() => message) { }

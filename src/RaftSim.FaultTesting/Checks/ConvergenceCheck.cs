@@ -53,7 +53,8 @@ internal sealed class ConvergenceCheck(ScheduleRun run)
             int called = run.Operations.Calls;
             await run.RequireAsync(
                 "a client did not complete its operation",
-                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called));
+                () => Task.FromResult(run.Operations.AreDone || run.Operations.Calls > called),
+                CheckFailedException.EscapeHint);
         }
     }
 

@@ -136,7 +136,7 @@ internal sealed class ScheduleRun
     }
 
     /// <summary>Retries an attempt until it succeeds. Fails the run if that takes longer than any recovery should.</summary>
-    public async Task RequireAsync(string failure, Func<Task<bool>> attempt)
+    public async Task RequireAsync(string failure, Func<Task<bool>> attempt, string hint = "")
     {
         long end = _now + RecoveryTimeoutMilliseconds;
         while (!await attempt())
@@ -149,7 +149,7 @@ internal sealed class ScheduleRun
                     .Select(static one => $"\n  {one.View}, {one.State.Role}, last index {one.State.LastIndex}, "
                         + $"applied {one.State.Applied}, healthy: {one.View.IsHealthy}");
                 throw new CheckFailedException(
-                    $"{failure} within {RecoveryTimeoutMilliseconds / 1_000} s{string.Concat(servers)}");
+                    $"{failure} within {RecoveryTimeoutMilliseconds / 1_000} s{hint}{string.Concat(servers)}");
             }
 
             await TickAsync();

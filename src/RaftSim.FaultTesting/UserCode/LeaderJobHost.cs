@@ -65,7 +65,8 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
         if (!HaveReturned)
         {
             throw new CheckFailedException(
-                $"the leader job still runs {GracePeriodSeconds} s after it was cancelled. Pass its token to every wait");
+                $"the leader job still runs {GracePeriodSeconds} s after it was cancelled. Pass its token to every wait"
+                + CheckFailedException.EscapeHint);
         }
     }
 
