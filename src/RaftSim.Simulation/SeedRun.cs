@@ -41,6 +41,11 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Whether enough disks were intact at the end of the faults.</summary>
     public bool IsRecoverable { get; private set; } = true;
 
+    public RecoveryDelays Delays { get; } = new(world);
+
+    /// <inheritdoc cref="SimulationResult.Unchecked"/>
+    public IReadOnlyList<string> Unchecked { get; private set; } = [];
+
     /// <summary>The kinds of faults that can be injected in this world.</summary>
     public IReadOnlyList<FaultKind> RequestedKinds => world.Membership.IsHeterogeneous || !Plan.IsSwarm
         ? Plan.KindsOf(world.Seed)
@@ -93,9 +98,18 @@ internal sealed class SeedRun(SimWorld world)
             }
 
             CompareResults();
-            if (recovers && world.Has(Profile.Swarm) && !world.HasUserMachine)
+
+            // The remaining checks stop servers, which must not count as a requested fault.
+            FaultKind[] missing = FindMissingFaults();
+            if (recovers && world.Has(Profile.Swarm) && !world.HasUserMachine
+                && CanCheck("stops and services without faults", Delays.AdmissionObstacle ?? Delays.HealthReportObstacle))
             {
                 RunFaultFreeChecks();
+            }
+
+            if (missing.Length > 0)
+            {
+                world.Fail(MissingFaults.Name, MissingFaults.Describe(missing, world));
             }
         }
         catch (SimulationFailedException)
@@ -104,6 +118,17 @@ internal sealed class SeedRun(SimWorld world)
         }
 
         return world.Result;
+    }
+
+    /// <summary>Returns whether a check of liveness has no obstacle. Otherwise the result will name both.</summary>
+    public bool CanCheck(string subject, string? obstacle)
+    {
+        if (obstacle is not null)
+        {
+            Unchecked = [.. Unchecked, $"{subject}, because {obstacle}"];
+        }
+
+        return obstacle is null;
     }
 
     /// <summary>Returns per-checker coverage: whether each checker had anything to check.</summary>
@@ -242,7 +267,9 @@ internal sealed class SeedRun(SimWorld world)
         // A fatal command stops a cluster until all of its servers are back.
         bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
             && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
-        _duringFaults = expectsProgress && world.Has(Profile.Checked) ? new LivenessUnderFaults(world) : null;
+        bool isChecked = expectsProgress && world.Has(Profile.Checked)
+            && CanCheck("progress under faults", LivenessUnderFaults.FindObstacle(world));
+        _duringFaults = isChecked ? new LivenessUnderFaults(world) : null;
         UnderFaults = _duringFaults;
         world.RunFor(Length);
         world.Checkers.Times.End();
@@ -264,12 +291,12 @@ internal sealed class SeedRun(SimWorld world)
         WakeUpCheck.Require(world);
         world.Checkers.Jobs?.RequireRunning();
         Driver!.Finish();
-        if (world.Options.OldRelease is not null)
+        if (world.Options.OldRelease is not null && _liveness.HasAllServers)
         {
             new NewFeatureCheck(world).Require();
         }
 
-        if (!world.HasUserMachine)
+        if (!world.HasUserMachine && _liveness.HasAllServers)
         {
             new OperatorRequestCheck(world).Require();
         }
@@ -289,7 +316,6 @@ internal sealed class SeedRun(SimWorld world)
             world.Checkers.Find<FinalChecksumCheck>()?.Run();
         }
 
-        RequireInjectedFaults();
         RequireLatencies();
     }
 
@@ -312,21 +338,9 @@ internal sealed class SeedRun(SimWorld world)
             : Duration.Zero;
 
     // A fault that was requested by name but never injected would make the run pass vacuously.
-    private void RequireInjectedFaults()
-    {
-        if (Plan.IsSwarm || world.Filter.IsFiltering)
-        {
-            return;
-        }
-
-        foreach (FaultKind kind in Plan.Kinds)
-        {
-            if (world.Faults[kind] == 0)
-            {
-                world.Fail("never-struck", $"{FaultCounts.NameOf(kind)} was requested, but never occurred within {Length}");
-            }
-        }
-    }
+    private FaultKind[] FindMissingFaults() => Plan.IsSwarm || world.Filter.IsFiltering || world.Options.IsInCampaign
+        ? []
+        : [.. Plan.Kinds.Where(kind => world.Faults[kind] == 0)];
 
     // Servers are compared when they have applied everything. One that takes too long to catch up is excluded.
     private void RequireSameResults()

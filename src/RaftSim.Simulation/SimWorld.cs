@@ -147,6 +147,7 @@ public sealed class SimWorld
         Acknowledged = Calls.Acknowledged,
         Faults = Faults,
         IsRecoverable = Runner.IsRecoverable,
+        Unchecked = Runner.Unchecked,
         Asked = Runner.RequestedKinds,
         Traits = Description.DescribeTraits(),
         Reached = Checkers.States.Reached,

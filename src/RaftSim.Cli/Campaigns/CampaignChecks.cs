@@ -2,6 +2,7 @@ using System.Globalization;
 using RaftSim.Cli.Commands;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Campaigns;
+using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Cli.Campaigns;
 
@@ -10,7 +11,7 @@ namespace RaftSim.Cli.Campaigns;
 /// </summary>
 internal static class CampaignChecks
 {
-    // With at least this many seeds, each kind of fault must have been injected in some world.
+    // With at least this many seeds, each kind of "all" must have been injected in some world.
     private const ulong CoverageSeedsMin = 300;
 
     // A report names at most this many ranges of missing seeds.
@@ -39,15 +40,16 @@ internal static class CampaignChecks
     /// </summary>
     public static int CheckCoverage(SimulationRequest request, SimCampaign campaign, Action<string> report)
     {
-        // If a fault was never injected in this many worlds, the run has not shown that the cluster survives it. With a custom
+        // If a fault was never injected in any world, the run has not shown that the cluster survives it. With a custom
         // number of servers or zones, some of the swarm's fault kinds cannot be injected.
         bool isDefaultShape = request is { Servers: null, Zones: null };
-        bool expectsAllFaults = campaign.Worlds >= CoverageSeedsMin && (isDefaultShape || !request.Faults.IsSwarm);
+        bool expectsAllFaults = !request.Faults.IsSwarm || (isDefaultShape && campaign.Worlds >= CoverageSeedsMin);
         IReadOnlyList<FaultKind> neverInjected = expectsAllFaults ? campaign.NeverStruck(request.Faults.Kinds) : [];
         if (neverInjected.Count > 0)
         {
-            report(
-                $"FAILED: faults that never occurred in any of these worlds: {Join(neverInjected.Select(FaultCounts.NameOf))}");
+            report(request.Faults.IsSwarm
+                ? $"FAILED: faults that never occurred in any of these worlds: {Join(neverInjected.Select(FaultCounts.NameOf))}"
+                : $"FAILED: {MissingFaults.Name}: {MissingFaults.DescribeCampaign(neverInjected)}");
         }
 
         // The same holds for a state that none of a very large number of worlds has reached.

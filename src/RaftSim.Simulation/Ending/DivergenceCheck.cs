@@ -11,13 +11,14 @@ namespace RaftSim.Simulation.Ending;
 /// </summary>
 internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
 {
-    private static readonly Duration _bound = Duration.Seconds(60);
-
     // The servers whose latest report is that their state has diverged.
     private readonly SortedSet<int> _reportingServers = [];
 
     /// <inheritdoc/>
     public override string Name => "checksums";
+
+    // The leader compares checksums over several health reports.
+    private Duration Bound => Duration.Seconds(60) + (World.Runner.Delays.HealthReport * 3);
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)
@@ -56,10 +57,10 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
 
     private void RequireReports(bool isBusy, string since)
     {
-        Duration end = World.Now + _bound;
+        Duration end = World.Now + Bound;
         while (FirstReportError() is { } error)
         {
-            Require(World.Now < end, $"{_bound} after {since}, {error}");
+            Require(World.Now < end, $"{Bound} after {since}, {error}");
             if (isBusy)
             {
                 World.Request(Members[0], NewCommand());

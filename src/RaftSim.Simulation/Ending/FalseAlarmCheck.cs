@@ -21,6 +21,9 @@ internal sealed class FalseAlarmCheck(SimWorld world)
     private const ulong TrailingLogsMin = 100;
     private static readonly Duration _bound = Duration.Seconds(10);
 
+    // Later appends queue behind a delayed one, so a long delay would be a fault that outlasts this check.
+    private static readonly Duration _delayMax = Duration.Milliseconds(100);
+
     /// <summary>Whether leadership was moved in a healthy cluster.</summary>
     public bool HasChecked { get; private set; }
 
@@ -37,7 +40,8 @@ internal sealed class FalseAlarmCheck(SimWorld world)
         Term term = world.Status(old).Term;
 
         // The first entry reaches one server a little later than autopilot's first stats request.
-        Verdict delayed = Verdict.Delay(world.Servers[old].Options.AutopilotStateInterval / 20);
+        Duration delay = world.Servers[old].Options.AutopilotStateInterval / 20;
+        Verdict delayed = Verdict.Delay(delay < _delayMax ? delay : _delayMax);
         Func<int, int, Envelope, Verdict>? rule = world.Network.Rule;
         world.Network.Rule ??= (_, to, envelope) =>
             to == old && envelope.Message is { Kind: ServerMessageKind.Raft, Raft.Kind: RaftMessageKind.Append }

@@ -11,7 +11,6 @@ namespace RaftSim.Simulation.Ending;
 /// </summary>
 internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
 {
-    private static readonly Duration _bound = Duration.Seconds(60);
     private static readonly Duration _retryInterval = Duration.Milliseconds(250);
 
     private readonly Draw _draw = Draw.Of(world.Seed, RandomStream.FaultFreeResponses);
@@ -21,6 +20,8 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
+
+    private Duration Bound => Duration.Seconds(60) + world.Runner.Delays.Admission + world.Runner.Delays.HealthReport;
 
     /// <summary>Runs the world, and throws <see cref="SimulationFailedException"/> at a wrong reply.</summary>
     public void Check()
@@ -44,7 +45,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
             SendNoOpRequests(leader, follower);
             ChangeCluster(
                 leader, follower, [.. followers.Where(server => world.Status(leader).Configuration.IsVoter(IdOf(server)))]);
-            world.RunUntil(() => IsStable(present), _bound);
+            world.RunUntil(() => IsStable(present), Bound);
         }
     }
 
@@ -142,7 +143,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     private void ShutDown(int server)
     {
         world.Shutdown(server);
-        world.RunUntil(() => !world.IsUp(server), _bound);
+        world.RunUntil(() => !world.IsUp(server), Bound);
     }
 
     // Another server must detect that this one is down, and then that it is back.
@@ -179,7 +180,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     {
         world.At(server).RestartsAfterStop = false;
         Require(world.Request(server, new LeaveRequest()));
-        world.RunUntil(() => !world.IsUp(server), _bound);
+        world.RunUntil(() => !world.IsUp(server), Bound);
         world.Restart(server);
         Readmit(server, member);
     }
@@ -244,11 +245,11 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
         int server, Func<ServerRequest> createRequest, Func<ServerReply?, bool> isExpected, string expectation,
         int tries = int.MaxValue)
     {
-        Duration end = world.Now + _bound;
+        Duration end = world.Now + Bound;
         for (int tried = 0; tried < tries && world.Now < end; tried++)
         {
             SimRequest request = world.Request(server, createRequest());
-            if (world.RunUntil(() => request.IsOver, _bound) && isExpected(request.Reply))
+            if (world.RunUntil(() => request.IsOver, Bound) && isExpected(request.Reply))
             {
                 return;
             }

@@ -7,13 +7,14 @@ namespace RaftSim.Simulation.Ending;
 /// <summary>Requires equal checksums after the faults, or that injected divergence is reported in time.</summary>
 internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
 {
-    private static readonly Duration _bound = Duration.Seconds(60);
-
     /// <inheritdoc/>
     public string Name => "checksums";
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
+
+    // The leader compares checksums over several health reports.
+    private Duration Bound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 3);
 
     /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()
@@ -25,9 +26,9 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
         }
 
         HasJudged = true;
-        if (!world.RunUntil(() => ReportError() is null, _bound))
+        if (!world.RunUntil(() => ReportError() is null, Bound))
         {
-            world.Fail(Name, $"{_bound} after the faults, {ReportError()}");
+            world.Fail(Name, $"{Bound} after the faults, {ReportError()}");
         }
     }
 

@@ -15,21 +15,9 @@ namespace RaftSim.Simulation.Ending;
 /// <param name="world">The world; its faults must have ended.</param>
 internal sealed class Liveness(SimWorld world)
 {
-    // Ten times the longest election timeout, because votes may split repeatedly.
-    private readonly Duration _leaderBound = Duration.Seconds(20) * SlowdownOf(world);
-    private readonly Duration _probeBound = Duration.Seconds(30) * SlowdownOf(world);
+    private static readonly Duration _backlogBound = Duration.Seconds(300);
 
-    private readonly Duration _backlogBound = Duration.Seconds(300) * SlowdownOf(world);
-
-    // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
-    // of autopilot each.
-    private readonly Duration _membershipBound = (Duration.Seconds(180) * SlowdownOf(world)) + StabilizationOf(world);
-
-    // The next announcement and the next health reports take a few seconds.
-    private readonly Duration _statusBound = Duration.Seconds(30) * SlowdownOf(world);
-    private readonly Duration _catchUpBound = Duration.Seconds(60) * SlowdownOf(world);
-    private readonly Duration _replyBound = Duration.Seconds(30) * SlowdownOf(world);
-
+    private readonly RecoveryDelays _delays = world.Runner.Delays;
     private readonly VoterPolicyCheck _policy = new(world);
     private readonly FalseAlarmCheck _alarms = new(world);
 
@@ -37,6 +25,7 @@ internal sealed class Liveness(SimWorld world)
 
     // The index of the first request that may still be pending.
     private int _firstPending;
+    private bool _expectsPromotions;
 
     private static readonly Duration _pollInterval = Duration.Milliseconds(1);
 
@@ -51,28 +40,48 @@ internal sealed class Liveness(SimWorld world)
     /// <summary>Whether there were zones.</summary>
     public bool HasCheckedZones => _policy.HasCheckedZones;
 
+    /// <summary>False if the settings keep a server out of the cluster.</summary>
+    public bool HasAllServers { get; private set; } = true;
+
     /// <summary>Runs the world until every condition has held. Fails the world when one does not hold in time.</summary>
     public void Check()
     {
-        Require(HasLeader, _leaderBound, "no leader has committed an entry of its term");
+        Require(HasLeader, LeaderBound, "no leader has committed an entry of its term");
         foreach (int server in Servers)
         {
             Probe(server);
         }
 
-        // A pending request may be a removal, which would change the voter set that is checked next.
-        RequireReplies();
-        if (!world.Has(Profile.Checked))
+        if (Servers.Where(IsLockedOut).ToArray() is [int lockedOut, ..])
         {
-            return;
+            HasAllServers = world.Runner.CanCheck($"the return of s{lockedOut}, and what follows it", _delays.AdmissionObstacle);
         }
 
+        // A pending request may be a removal, which would change the voter set that is checked next.
+        RequireReplies();
+        if (HasAllServers && world.Has(Profile.Checked))
+        {
+            CheckMembership();
+        }
+    }
+
+    private void CheckMembership()
+    {
+        _expectsPromotions = world.Runner.CanCheck("which servers vote and lead", _delays.PromotionObstacle);
         RequireVoters("not every server has exactly the expected servers as voters");
-        Require(AllAlive, _statusBound, "the leader does not consider every server alive");
-        RequireVersionsReported();
-        Require(AllCaughtUp, _catchUpBound, "not every server has all committed entries");
-        RequireStableVoters();
-        RequirePreferredLeader();
+        if (world.Runner.CanCheck("the final health report", _delays.HealthReportObstacle))
+        {
+            Require(AllAlive, StatusBound, "the leader does not consider every server alive");
+            RequireVersionsReported();
+        }
+
+        Require(AllCaughtUp, CatchUpBound, "not every server has all committed entries");
+        if (_expectsPromotions)
+        {
+            RequireStableVoters();
+            RequirePreferredLeader();
+        }
+
         _alarms.Check();
         Transfer();
         RequireReplies();
@@ -84,34 +93,50 @@ internal sealed class Liveness(SimWorld world)
 
     private IEnumerable<int> Servers => Enumerable.Range(0, world.ServerCount).Where(world.IsPresent);
 
-    // The bounds are for the default timeouts, and a scenario may set longer ones.
-    private static long SlowdownOf(SimWorld world) => world.Runner.Backend?.Scenario.Cluster.Timing.SlowdownFactor ?? 1;
+    // Ten times the longest election timeout, because votes may split repeatedly.
+    private Duration LeaderBound => Duration.Seconds(20) + _delays.Election;
 
-    private static Duration StabilizationOf(SimWorld world) =>
-        world.Runner.Backend?.Scenario.Cluster.Settings?.ServerStabilizationTime ?? Duration.Zero;
+    private Duration ProbeBound => Duration.Seconds(30) + _delays.Admission + _delays.Reply;
+
+    // Detecting a failure, removing a server's former identity, joining, stabilizing and promoting take several rounds
+    // of autopilot each.
+    private Duration MembershipBound => Duration.Seconds(180) + _delays.Promotion;
+
+    // The next announcement and the next health reports take a few seconds.
+    private Duration StatusBound => Duration.Seconds(30) + _delays.HealthReport;
+
+    private Duration CatchUpBound => Duration.Seconds(60) + _delays.Election;
+
+    private Duration ReplyBound => Duration.Seconds(30) + _delays.Reply;
+
+    // Whether the leader's configuration has this server's former disk or address, which will never count as failed.
+    private bool IsLockedOut(int server) => _delays.AdmissionObstacle is not null && world.Leader is int leader
+        && world.Status(leader).Configuration.Servers.ToArray()
+            .Any(member => (member.Disk == world.DiskOf(server)) != (member.Address == world.AddressOf(server)));
 
     private void RequireVoters(string message)
     {
-        if (Await(VotersAreCorrect, _membershipBound))
+        if (Await(VotersAreCorrect, MembershipBound))
         {
             return;
         }
 
-        (string name, string reason) = world.Membership.IsHeterogeneous ? _policy.FindViolation() : ("", "");
+        (string name, string reason) =
+            world.Membership.IsHeterogeneous && _expectsPromotions ? _policy.FindViolation() : ("", "");
         world.Fail(
             name.Length > 0 ? name : Name,
-            $"{_membershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {Describe(world)}");
+            $"{MembershipBound.Rounded()} after all faults ended, {(reason.Length > 0 ? reason : message)}: {Describe(world)}");
     }
 
     private void RequireVersionsReported()
     {
-        if (!Await(() => _policy.MetadataError().Length == 0, _statusBound))
+        if (!Await(() => _policy.MetadataError().Length == 0, StatusBound))
         {
             world.Fail(ExpectedChange.Upgrade,
-                $"{_statusBound.Rounded()} after all faults ended, {_policy.MetadataError()}: {Describe(world)}");
+                $"{StatusBound.Rounded()} after all faults ended, {_policy.MetadataError()}: {Describe(world)}");
         }
 
-        HasCheckedUpgrade = world.Versions.IsUpgraded || world.Options.Newcomers > 0;
+        HasCheckedUpgrade = _expectsPromotions && (world.Versions.IsUpgraded || world.Options.Newcomers > 0);
     }
 
     // Requires that a correct voter set does not change again: the policy must not oscillate. Only a delayed request for a
@@ -139,9 +164,9 @@ internal sealed class Liveness(SimWorld world)
     // A hold or a backoff lasts up to 32 rounds, and each leader on the way may have one.
     private void RequirePreferredLeader()
     {
-        if (world.Servers[0].Options is { ReconciliationEnabled: true } options && !IsLeaderPreferred())
+        if (!IsLeaderPreferred())
         {
-            Duration wait = (options.AutopilotReconcileInterval * 32) + _statusBound + StabilizationOf(world);
+            Duration wait = (world.Servers[0].Options.AutopilotReconcileInterval * 32) + StatusBound + _delays.Stabilization;
             Require(IsLeaderPreferred, wait * world.ServerCount, "the voter with the highest priority does not lead");
         }
     }
@@ -172,15 +197,15 @@ internal sealed class Liveness(SimWorld world)
 
         TransferUnderLoad transfer = new(world);
         bool PollTransfer() => transfer.TryTransfer() || (transfer.IsRefused && !VotersAreCorrect());
-        bool TryMoveLeadership() => world.RunUntil(PollTransfer, _leaderBound) && transfer.TryTransfer();
+        bool TryMoveLeadership() => world.RunUntil(PollTransfer, LeaderBound) && transfer.TryTransfer();
         while (!TryMoveLeadership())
         {
             if (VotersAreCorrect())
             {
-                world.Fail(Name, $"leadership did not move in one election within {_leaderBound.Rounded()}: {transfer.Reply}");
+                world.Fail(Name, $"leadership did not move in one election within {LeaderBound.Rounded()}: {transfer.Reply}");
             }
 
-            Require(VotersAreCorrect, _membershipBound, "after a late removal not every server votes again");
+            Require(VotersAreCorrect, MembershipBound, "after a late removal not every server votes again");
         }
     }
 
@@ -197,12 +222,13 @@ internal sealed class Liveness(SimWorld world)
                     probe = world.Call(server, new ProposeRequest(Encoding.UTF8.GetBytes($"probe {world.Requests.Count}")));
                 }
 
-                return probe?.Reply is CommandReply;
+                return probe?.Reply is CommandReply || (hasFailed && IsLockedOut(server));
             },
-            _probeBound);
+            ProbeBound);
         if (!succeeded)
         {
-            world.Fail(Name, $"no command succeeded through server {server} within {_probeBound.Rounded()}: {probe?.Reply}");
+            string reply = probe?.Reply?.ToString() ?? $"the last one has no reply: {Describe(world)}";
+            world.Fail(Name, $"no command succeeded through server {server} within {ProbeBound.Rounded()}: {reply}");
         }
     }
 
@@ -263,9 +289,9 @@ internal sealed class Liveness(SimWorld world)
     // Returns whether all servers are voters in the configuration of every server, not just in the leader's.
     private bool VotersAreCorrect()
     {
-        if (world.Membership.IsHeterogeneous)
+        if (world.Membership.IsHeterogeneous || !_expectsPromotions)
         {
-            return _policy.RemoveRetiredAndCheck();
+            return _policy.RemoveRetiredAndCheck(_expectsPromotions);
         }
 
         // The leader's configuration is checked first, because that is fast and usually enough to return false.
@@ -331,19 +357,22 @@ internal sealed class Liveness(SimWorld world)
     {
         bool isRestoring = world.Requests.Skip(_firstPending).Any(static request => request is
             { IsOver: false, Request: RestoreSnapshotRequest { Step.Verb: RestoreVerb.Verify or RestoreVerb.Commit } });
-        Require(AllReplied, isRestoring ? _replyBound * 2 : _replyBound, "a request has no reply");
+        Require(AllReplied, isRestoring ? ReplyBound * 2 : ReplyBound, "a request has no reply");
     }
 
     private bool AllReplied()
     {
-        while (_firstPending < world.Requests.Count
-            && world.Requests[_firstPending] is { IsOver: true } or { Request: WaitRequest })
+        while (_firstPending < world.Requests.Count && !IsAwaited(world.Requests[_firstPending]))
         {
             _firstPending++;
         }
 
         return _firstPending == world.Requests.Count;
     }
+
+    // A server that is locked out gets a new request to join after each reply.
+    private bool IsAwaited(SimRequest sent) =>
+        !sent.IsOver && sent.Request is not WaitRequest && (HasAllServers || sent.Request is not JoinRequest);
 
     /// <summary>Describes the Raft status of every server.</summary>
     internal static string Describe(SimWorld world)

@@ -13,14 +13,14 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     // Some checks cost much memory or time for each server.
     private const int ServersMax = 15;
 
-    // A server that autopilot removes while it restarts needs several autopilot rounds to return.
-    private static readonly Duration _bound = Duration.Seconds(180);
-
     /// <inheritdoc/>
     public abstract string Name { get; }
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
+
+    // A server that autopilot removes while it restarts needs several autopilot rounds to return.
+    private Duration Bound => Duration.Seconds(180) + world.Runner.Delays.Promotion + world.Runner.Delays.Reply;
 
     protected static Duration PollInterval => Duration.Milliseconds(100);
 
@@ -65,14 +65,14 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
     protected ServerReply Retry(int server, Func<ServerRequest> create, Func<ServerReply?, bool> isExpected)
     {
         SimRequest? sent = null;
-        Duration end = world.Now + _bound;
+        Duration end = world.Now + Bound;
         while (world.Now < end)
         {
             world.Addresses.RepairPeerLists();
             if (world.IsUp(server))
             {
                 sent = world.Request(server, create());
-                if (world.RunUntil(() => sent.IsOver, _bound) && isExpected(sent.Reply))
+                if (world.RunUntil(() => sent.IsOver, Bound) && isExpected(sent.Reply))
                 {
                     return sent.Reply!;
                 }
@@ -81,7 +81,7 @@ internal abstract class ServiceCheck(SimWorld world) : IChecker
             world.RunFor(PollInterval);
         }
 
-        world.Fail(Name, $"for {_bound} without faults, server {server} gives no correct reply to {sent?.Request}; the last one "
+        world.Fail(Name, $"for {Bound} without faults, server {server} gives no correct reply to {sent?.Request}; the last one "
             + $"was {sent?.Reply?.ToString() ?? "none"}: {Liveness.Describe(world)}");
         return null!;
     }

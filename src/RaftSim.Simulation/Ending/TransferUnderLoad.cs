@@ -46,11 +46,11 @@ internal sealed class TransferUnderLoad(SimWorld world)
         return false;
     }
 
-    // Returns the next server after the leader. In a world with zones or joining servers it is the next voter.
+    // Returns the next voter after the leader.
     private int Next(int leader)
     {
         int next = (leader + 1) % world.ServerCount;
-        for (int i = 1; world.Membership.IsHeterogeneous && i < world.ServerCount; i++)
+        for (int i = 1; i < world.ServerCount; i++)
         {
             int server = (leader + i) % world.ServerCount;
             if (world.IsPresent(server) && world.Status(leader).Configuration.IsVoter(world.Status(server).Self))

@@ -40,11 +40,12 @@ internal sealed class VoterPolicyCheck(SimWorld world)
 
     /// <summary>
     /// Requests the removal of a retired server, if the leader's configuration still has one.
-    /// Returns whether every server's configuration has exactly the servers that are present, with the correct suffrage.
+    /// Returns whether every server's configuration has exactly the servers that are present, with the same suffrage.
     /// </summary>
-    public bool RemoveRetiredAndCheck()
+    /// <param name="checksPolicy">Whether that suffrage must also follow the policy.</param>
+    public bool RemoveRetiredAndCheck(bool checksPolicy)
     {
-        if (world.Leader is not int leader || RemoveNextRetired(leader) || FindViolation().Reason.Length > 0)
+        if (world.Leader is not int leader || RemoveNextRetired(leader) || (checksPolicy && FindViolation().Reason.Length > 0))
         {
             return false;
         }

@@ -167,6 +167,11 @@ internal sealed class Observer(SimWorld world)
             check(observation);
         }
 
+        if (!observation.Now.TransferTarget.IsNone)
+        {
+            server.TransferTerm = observation.Now.Term;
+        }
+
         if (!world.IsClone(server.Number))
         {
             world.Runner.UnderFaults?.Observe(observation);

@@ -16,7 +16,7 @@ internal sealed class Processes(SimWorld world)
     private static readonly Duration _refusalDelayMax = Duration.Milliseconds(30);
     private static readonly Duration _skipDowntime = Duration.Milliseconds(300);
 
-    public SimServer NewServer(int number, ListedPeer[] peers) => NewServer(number, world.Options.Configure(number, new()
+    public static ServerOptions DefaultOptions(int number, ListedPeer[] peers) => new()
     {
         Name = $"s{number}",
         Address = Addresses.FirstAddressOf(number),
@@ -29,7 +29,10 @@ internal sealed class Processes(SimWorld world)
 
         // Longer than the default of servers. Another value would change the run of every seed.
         RpcHoldTimeout = Duration.Seconds(5),
-    }));
+    };
+
+    public SimServer NewServer(int number, ListedPeer[] peers) =>
+        NewServer(number, world.Options.Configure(number, DefaultOptions(number, peers)));
 
     public SimServer NewServer(int number, ServerOptions options)
     {

@@ -102,6 +102,9 @@ public sealed record SimOptions
     /// <summary>Creates additional checkers that need their world.</summary>
     internal Func<SimWorld, IChecker[]> CheckersOf { get; init; } = static _ => [];
 
+    /// <summary>Whether a campaign requires the named faults of all its worlds together, so that this one need not.</summary>
+    internal bool IsInCampaign { get; init; }
+
     /// <summary>What is checked in the world.</summary>
     internal Profile Profile { get; init; } = Profile.Checked;
 

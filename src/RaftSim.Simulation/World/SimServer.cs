@@ -185,6 +185,9 @@ internal sealed class SimServer(int number, ServerOptions options, SimDisk disk)
     /// <summary>How many of those faults are not visible as partitions: all kinds of slowdown, and flapping links.</summary>
     public int GrayFailures { get; set; }
 
+    /// <summary>The last term in which it has started a leadership transfer.</summary>
+    public Term TransferTerm { get; set; }
+
     /// <summary>The number of the disk operation that began last.</summary>
     public int DiskOperationId { get; set; }
 

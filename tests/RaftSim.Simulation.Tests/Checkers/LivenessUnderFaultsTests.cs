@@ -75,9 +75,7 @@ public sealed class LivenessUnderFaultsTests
             leader, 1, _world.DiskOf(leader), led, deposed, RaftChanges.Role | RaftChanges.Term, new(), led.LastIndex.Next);
         if (hasCalled)
         {
-            RaftStatus calling = led with { TransferTarget = _world.Status(_world.Next(leader)).Self };
-            _checker.Observe(new(
-                leader, 1, _world.DiskOf(leader), led, calling, RaftChanges.Transfer, new(), led.LastIndex.Next));
+            _world.At(leader).TransferTerm = led.Term;
             _checker.Observe(seen);
             return;
         }

@@ -169,19 +169,20 @@ public sealed class PlantedDefectTests
         Assert.Contains("a request has no reply", LivenessFailure(world), StringComparison.Ordinal);
     }
 
-    // A server that does not get its vote back is detected. Here autopilot never runs.
+    // A server that does not get its vote back is detected. Here the leader never learns that it has caught up.
     [Fact]
     public void A_server_without_its_vote_is_detected()
     {
-        SimWorld world = new(seed: 627, options: new SimOptions
-        {
-            Configure = (_, options) => options with { AutopilotReconcileInterval = Duration.Seconds(86_400) },
-        });
+        SimWorld world = new(seed: 627);
         int leader = world.AwaitLeader();
         world.RunFor(Duration.Seconds(20));
         int wiped = world.Next(leader);
         world.Wipe(wiped);
         world.Restart(wiped);
+        world.Network.Rule = (from, _, envelope) => from == wiped && envelope.Message.Kind == ServerMessageKind.Raft
+            && envelope.Message.Raft.Kind == RaftMessageKind.AppendReply
+            ? Verdict.Drop
+            : Verdict.Keep;
         Assert.Contains("not every server has exactly the expected servers as voters", LivenessFailure(world));
     }
 
@@ -218,9 +219,14 @@ public sealed class PlantedDefectTests
                 InitialAutopilot = options.InitialAutopilot with { EnableRedundancyZones = isZones },
             },
         });
+
+        // The checkers must not know that autopilot never runs.
+        Array.ForEach(world.Servers, one => one.Options = one.Options with { AutopilotReconcileInterval = Duration.Seconds(10) });
         Violation violation = Assert.IsType<Violation>(world.Run(Duration.Seconds(5)).Violation);
         Assert.Equal(checker, violation.Checker);
-        Assert.Contains(why, violation.Explanation, StringComparison.Ordinal);
+        (string name, string reason) = new VoterPolicyCheck(world).FindViolation();
+        Assert.Equal(checker, name);
+        Assert.Contains(why, reason, StringComparison.Ordinal);
     }
 
     // Keeps dead servers in the configuration.

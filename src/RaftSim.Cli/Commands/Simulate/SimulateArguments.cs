@@ -104,8 +104,8 @@ internal sealed record SimulationRequest(
     /// <summary>Creates the world of one seed.</summary>
     public SimWorld CreateWorld(ulong seed, TextWriter? trace = null)
     {
-        SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Adjust ?? (options => options))
-            .AdjustedBy(AdjustOption);
+        SimOptions Prepare(SimOptions drawn) => (Adjust?.Invoke(drawn) ?? drawn) with { IsInCampaign = IsRange };
+        SimWorld world = SwarmWorlds.MakeSwarm(seed, Servers, Zones, Faults, SwarmTraits.None, Prepare).AdjustedBy(AdjustOption);
         world.Trace = trace;
         return IsRange ? world : world.WithRequirements(Requirements);
     }

@@ -39,11 +39,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private readonly long[] _caughtUpAt = new long[world.ServerCount];
     private readonly long[] _followedAt = new long[world.ServerCount];
     private readonly Quorum[] _quorums = new Quorum[world.ServerCount];
-
-    // The last term in which each server started a leadership transfer.
-    private readonly Term[] _transferTerm = new Term[world.ServerCount];
-    private readonly Duration _bound = world.Servers[0].Options.ElectionTimeout * ElectionTimeouts;
-    private Term _newestTerm;
+    private readonly Duration _bound = world.Servers.Max(static server => server.Options.ElectionTimeout) * ElectionTimeouts;
+    private Term _newestTerm = world.Servers.Max(static server => server.Status.Term);
     private long _newestTermAt;
     private ulong _progress;
     private (int Leader, int Incarnation, LogIndex ConfigurationIndex, Configuration Configuration)? _progressOf;
@@ -55,8 +52,9 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     private long _nextPollAt;
     private long _lastPollAt;
 
-    // When the network last lost or delayed too many messages for an election to be certain.
-    private long _unreliableAt;
+    // When the network last lost or delayed too many messages for an election to be certain. Nothing is known of the
+    // time before this checker was created, in which a script may have run.
+    private long _unreliableAt = world.Now.Nanos;
     private int _requests = world.Requests.Count;
 
     /// <summary>Whether a majority was fault-free for a whole bound in which it had something to commit.</summary>
@@ -70,6 +68,16 @@ internal sealed class LivenessUnderFaults(SimWorld world)
 
     /// <summary>Whether all three conditions above were exercised.</summary>
     public bool HasCheckedAll => HasChecked && HasCheckedFollowers && HasCheckedLeaders;
+
+    /// <summary>Returns why no election may ever succeed in a world; <see langword="null"/> if one must.</summary>
+    public static string? FindObstacle(SimWorld world)
+    {
+        // A pre-vote and a vote take a round trip each.
+        Duration roundTrip = (world.Network.Options.DelayMin + world.Network.Options.DelayMean) * 2;
+        return Array.Exists(world.Servers, server => server.Options.ElectionTimeout < roundTrip * 2)
+            ? $"ElectionTimeout is below two round trips of {roundTrip.Rounded()}"
+            : null;
+    }
 
     /// <summary>
     /// Checks the world, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
@@ -102,7 +110,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             if (server.Number == world.Leader)
             {
                 long led = Math.Max(reached, _leaderSince[server.Number]);
-                HasCheckedLeaders |= _transferTerm[server.Number] != server.Status.Term
+                HasCheckedLeaders |= server.TransferTerm != server.Status.Term
                     && now - led > (server.Options.ElectionTimeout * 2).Nanos;
                 RequireFollowers(server, led, now);
             }
@@ -138,13 +146,8 @@ internal sealed class LivenessUnderFaults(SimWorld world)
             _leaderSince[observed.Server] = now;
         }
 
-        if (!observed.Now.TransferTarget.IsNone)
-        {
-            _transferTerm[observed.Server] = observed.Now.Term;
-        }
-
         if (!IsApplicable || observed.Before.Role != RaftRole.Leader || observed.Now.Term == observed.Before.Term
-            || _transferTerm[observed.Server] == observed.Before.Term)
+            || world.At(observed.Server).TransferTerm == observed.Before.Term)
         {
             return;
         }
@@ -324,7 +327,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         && server.DisturbedAt <= now;
 
     private bool Reaches(SimServer from, SimServer to) =>
-        world.Network.Rule is null && !world.Network.IsBlocked(from.Number, to.Number);
+        !world.Network.IsRuleInEffect && !world.Network.IsBlocked(from.Number, to.Number);
 
     private static bool IsUpToDate(SimServer server, SimServer other) => server.Status.LastTerm > other.Status.LastTerm
         || (server.Status.LastTerm == other.Status.LastTerm && server.Status.LastIndex >= other.Status.LastIndex);

@@ -29,7 +29,7 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
 
-    private bool IsApplicable => _count <= ServersMax && world.Network.Rule is null
+    private bool IsApplicable => _count <= ServersMax && !world.Network.IsRuleInEffect
         && world.Network.Options is { DropPerMille: <= 12, SlowPerMille: <= 8, CorruptPerMille: <= 1 };
 
     /// <inheritdoc/>
@@ -55,7 +55,14 @@ internal sealed class Reconnections(SimWorld world) : IChecker
     /// </summary>
     public void Poll(long now)
     {
-        if (now < _nextPollAt || !IsApplicable)
+        if (!IsApplicable)
+        {
+            // The bound starts again when messages are no longer dropped.
+            _leader.Server = -1;
+            return;
+        }
+
+        if (now < _nextPollAt)
         {
             return;
         }

@@ -182,6 +182,7 @@ public sealed partial class SimNetwork
     {
         Verdict verdict = Rule?.Invoke(link.From, link.To, envelope) ?? Verdict.Keep;
         extraDelay = verdict.Late;
+        _ruleDelayEnd = Math.Max(_ruleDelayEnd, _timeline.Now + extraDelay.Nanos);
         if (verdict.IsDropped)
         {
             OnOutcome?.Invoke(link.From, link.To, envelope, "is lost: a rule drops it");

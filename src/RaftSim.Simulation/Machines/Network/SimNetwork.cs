@@ -27,6 +27,7 @@ public sealed partial class SimNetwork
     private readonly SlotPool<Message> _messages = new();
     private readonly WireDecoder _decoder = new();
     private readonly ArrayBufferWriter<byte> _encoded = new();
+    private long _ruleDelayEnd;
 
     internal SimNetwork(Timeline timeline, ulong seed, IReadOnlyList<ServerAddress> addresses, FaultCounts counts)
     {
@@ -62,6 +63,9 @@ public sealed partial class SimNetwork
     /// none.
     /// </summary>
     public Func<int, int, Envelope, Verdict>? Rule { get; set; }
+
+    /// <summary>Whether there is a rule, or a message that one has delayed still holds up its lane.</summary>
+    internal bool IsRuleInEffect => Rule is not null || _timeline.Now < _ruleDelayEnd;
 
     /// <summary>Replaces what a server sends, as if it ran another release or had another state.</summary>
     internal Func<int, Envelope, Envelope>? Rewrite { get; set; }
@@ -137,6 +141,7 @@ public sealed partial class SimNetwork
     public void Heal()
     {
         HealCount++;
+        _ruleDelayEnd = 0;
         Join();
         Slowdown = 1;
         _slowEffect.Set(null);

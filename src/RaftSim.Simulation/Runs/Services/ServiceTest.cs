@@ -1,5 +1,6 @@
 using System.Diagnostics.Contracts;
 using RaftSim.Server;
+using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Services;
 using RaftSim.Simulation.Shrinking;
 
@@ -80,7 +81,7 @@ public sealed class ServiceTest<TMachine>
     /// <param name="firstSeed">The first of them.</param>
     /// <exception cref="SimulationFailedException">
     /// A world failed. It is shrunk, and the message has its seed, the remaining faults, and the commands with their results.
-    /// Or an invariant was not evaluated in any world (a vacuous pass).
+    /// Or an invariant was not evaluated, or a named fault did not occur, in any world (a vacuous pass).
     /// </exception>
     public SimCampaign Run(int seeds = 100, ulong firstSeed = 1)
     {
@@ -91,6 +92,7 @@ public sealed class ServiceTest<TMachine>
         }
 
         SimCampaign campaign = new();
+        SimulationResult? last = null;
         bool hasCommands = false;
         SortedSet<string> vacuous = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
@@ -107,8 +109,16 @@ public sealed class ServiceTest<TMachine>
             }
 
             campaign.Add(result);
+            last = result;
             hasCommands |= history.Commands.Count > 0;
             vacuous.ExceptWith(history.Invariants.Where(static one => one.HasChecked).Select(static one => one.Name));
+        }
+
+        if (!Faults.IsSwarm && campaign.NeverStruck(Faults.Kinds) is { Count: > 0 } missing)
+        {
+            Violation violation = new(MissingFaults.Name, last!.Elapsed, MissingFaults.DescribeCampaign(missing));
+            throw new SimulationFailedException(
+                $"{violation.Checker}: {violation.Explanation}", last with { Violation = violation });
         }
 
         if (!hasCommands)
@@ -138,6 +148,7 @@ public sealed class ServiceTest<TMachine>
         return options with
         {
             Profile = Profile.Service,
+            IsInCampaign = true,
             Configure = (number, server) =>
                 options.Configure(number, server) with { OnRequestAccepted = (request, command) => requests[command] = request },
             CheckersOf = world => [new ServiceHistory(world, requests, [.. _invariants.Select(static create => create())])],

@@ -69,15 +69,6 @@ internal sealed record ScenarioTiming
     /// </summary>
     public Duration? RetryInterval { get; init; }
 
-    /// <summary>The largest ratio of a RaftSim timeout to its default, rounded up; at least 1.</summary>
-    public long SlowdownFactor => new[]
-    {
-        RatioRoundedUp(ElectionTimeout, _defaults.ElectionTimeout),
-        RatioRoundedUp(FailureTimeout, _defaults.FailureTimeout),
-        RatioRoundedUp(AutopilotStateInterval, _defaults.AutopilotStateInterval),
-        RatioRoundedUp(AutopilotReconcileInterval, _defaults.AutopilotReconcileInterval),
-    }.Max();
-
     /// <summary>Changes one setting of a product. Returns an error if it is invalid.</summary>
     public static LineError? TryRead(string setting, Product product, ref ScenarioTiming timing)
     {
@@ -151,9 +142,6 @@ internal sealed record ScenarioTiming
         return string.Join(
             ' ', settings.Where(static one => one.Value is not null).Select(static one => $"{one.Name}={one.Value}"));
     }
-
-    private static long RatioRoundedUp(Duration? configured, Duration standard) =>
-        configured is { } time ? ((time.Nanos - 1) / standard.Nanos) + 1 : 1;
 
     private static string StripSeparators(string name) => string.Concat(name.Where(static c => c is not ('-' or '_')));
 }

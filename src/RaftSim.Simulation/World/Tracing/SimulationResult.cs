@@ -67,6 +67,9 @@ public sealed record SimulationResult
     /// </summary>
     public bool IsRecoverable { get; init; } = true;
 
+    /// <summary>The checks of liveness that were left out, each with the setting that would make the wait endless.</summary>
+    public IReadOnlyList<string> Unchecked { get; init; } = [];
+
     /// <summary>Client latencies and failover times, up to the end of the faults.</summary>
     public RunTimes Times { get; init; } = new();
 
@@ -133,7 +136,7 @@ public sealed record SimulationResult
             text.Append("\nmore disks were lost than the cluster can tolerate, so its recovery was not checked");
         }
 
-        text.Append(traits);
+        text.AppendJoin("", Unchecked.Select(static one => $"\nnot checked: {one}")).Append(traits);
         if (ExplanationParts is [_, string rest])
         {
             text.Append(culture, $"\nfailure details:\n{rest}");

@@ -10,6 +10,9 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class CampaignChecksTests
 {
+    private const string MissingBridge = "FAILED: never-struck: bridge was requested, but never occurred in any world: it needs "
+        + "at least 3 servers, and then more time, or fewer other faults\n";
+
     private static readonly SimulationRequest _usual =
         new(1, 2_000, null, Duration.Seconds(60), FaultPlan.All, null, null);
 
@@ -37,9 +40,7 @@ public sealed class CampaignChecksTests
         SimulationRequest request = _usual with { Faults = FaultPlan.Of(FaultKind.Bridge, FaultKind.Crash) };
         SimWorld world = new(seed: 1, servers: 3);
         world.Crash(0);
-        Assert.Equal((0, ""), Conclude(request, Of(299, world.Result)));
-        Assert.Equal(
-            (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"), Conclude(request, Of(300, world.Result)));
+        Assert.Equal((1, MissingBridge), Conclude(request, Of(1, world.Result)));
     }
 
     // With a chosen size or number of zones, some faults of <c>all</c> cannot be injected, so none is required. Faults that were
@@ -49,10 +50,11 @@ public sealed class CampaignChecksTests
     {
         SimCampaign campaign = Of(300, _plain);
         Assert.Equal(1, Conclude(_usual, campaign).Code);
+        Assert.Equal((0, ""), Conclude(_usual, Of(299, _plain)));
         Assert.Equal((0, ""), Conclude(_usual with { Zones = 0 }, campaign));
         Assert.Equal((0, ""), Conclude(_usual with { Servers = 1 }, campaign));
         Assert.Equal(
-            (1, "FAILED: faults that never occurred in any of these worlds: bridge\n"),
+            (1, MissingBridge),
             Conclude(_usual with { Servers = 1, Faults = FaultPlan.Of(FaultKind.Bridge) }, campaign));
     }
 

@@ -86,10 +86,9 @@ public sealed class SimulateCommandTests : IDisposable
 
     [Fact]
     [Extended]
-    public async Task A_failure_in_a_range_is_reproduced_in_a_fresh_process()
+    public void A_failure_in_a_range_is_reproduced_in_a_fresh_process()
     {
-        (string text, _) = await InProcess.EndAsync(
-            1, _directory.Path, null, "simulate", "--seeds", "7..9", "--servers", "1", "--duration", "1s", "--faults", "bridge");
+        string text = FailingRange.Run(FailingRange.Request, _directory.Path);
 
         string[] lines = text.TrimEnd('\n').Split('\n');
         Assert.Equal("seed 7", lines[1]);
@@ -295,14 +294,15 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--seed 7")]
-    [InlineData("--seeds 7..9")]
+    [InlineData(false)]
+    [InlineData(true)]
     [Extended]
-    public async Task A_shrunk_failure_is_written_to_a_directory(string seeds)
+    public async Task A_shrunk_failure_is_written_to_a_directory(bool isRange)
     {
-        string[] command =
-            $"simulate {seeds} --servers 1 --duration 1s --faults bridge --shrink left".Split(' ');
-        (string text, _) = await InProcess.EndAsync(1, _directory.Path, null, command);
+        string[] command = "simulate --seed 7 --servers 1 --duration 1s --faults bridge --shrink left".Split(' ');
+        string text = isRange
+            ? FailingRange.Run(FailingRange.Request with { ShrinkDirectory = "left" }, _directory.Path)
+            : (await InProcess.EndAsync(1, _directory.Path, null, command)).Out;
 
         string file = Path.Combine("left", "seed-7.scenario");
         string quoted = OperatingSystem.IsWindows() ? $"\"{file}\"" : file;

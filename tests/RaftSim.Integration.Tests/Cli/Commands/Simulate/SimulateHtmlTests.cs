@@ -44,13 +44,10 @@ public sealed class SimulateHtmlTests : IDisposable
 
     [Fact]
     [Extended]
-    public async Task A_shrunk_failure_is_written_as_a_page()
+    public void A_shrunk_failure_is_written_as_a_page()
     {
-        (string text, _) = await InProcess.EndAsync(
-            1,
-            _directory.Path,
-            null,
-            "simulate --seeds 7..9 --servers 1 --duration 1s --faults bridge --shrink left --html whole.html".Split(' '));
+        string text =
+            FailingRange.Run(FailingRange.Request with { ShrinkDirectory = "left", HtmlFile = "whole.html" }, _directory.Path);
         JsonElement left = ReadPage(Path.Combine("left", "seed-7.html"));
         Assert.Equal("never-struck", left.GetProperty("violation").GetProperty("checker").GetString());
         JsonElement whole = ReadPage("whole.html");

@@ -19,14 +19,20 @@ public sealed class SimulateMergeTests : IDisposable
         string report = await RunAsync($"{Worlds} --results whole.json");
         for (int share = 0; share < 4; share++)
         {
-            await RunAsync($"{Worlds} --shard {share}/4 --results {share}.json");
+            await SucceedAsync($"{Worlds} --shard {share}/4 --results {share}.json");
         }
 
         string together = await RunAsync("simulate merge 2.json 0.json 3.json 1.json --results all.json");
         Assert.Equal(Read("whole.json"), Read("all.json"));
-        Assert.Contains("10 of 10 seeds failed", together, StringComparison.Ordinal);
-        Assert.Contains("seed 7 FAILED after ", together, StringComparison.Ordinal);
         Assert.Equal(Last(report), Last(together));
+    }
+
+    [Fact]
+    public async Task Failed_seeds_are_listed_in_the_merged_report()
+    {
+        FailingRange.Run(FailingRange.Request with { ResultsFile = "x.json" }, _directory.Path);
+
+        Assert.Matches("3 of 3 seeds failed\nseed 7 FAILED after ", await RunAsync("simulate merge x.json"));
     }
 
     [Fact]
@@ -82,7 +88,11 @@ public sealed class SimulateMergeTests : IDisposable
 
     private async Task SucceedAsync(string line) => await InProcess.EndAsync(0, _directory.Path, null, line.Split(' '));
 
-    // All these worlds fail, because a single server has no links for bridge faults.
-    private async Task<string> RunAsync(string line) =>
-        (await InProcess.EndAsync(1, _directory.Path, null, line.Split(' '))).Out;
+    // These campaigns fail, because a single server has no links for bridge faults.
+    private async Task<string> RunAsync(string line)
+    {
+        (string report, string error) = await InProcess.EndAsync(1, _directory.Path, null, line.Split(' '));
+        Assert.Contains("FAILED: never-struck: bridge was requested", error, StringComparison.Ordinal);
+        return report;
+    }
 }

@@ -81,13 +81,8 @@ public sealed partial class SimulateProgressTests : IDisposable
     {
         using ManualResetEventSlim hangs = new();
         using ManualResetEventSlim isTold = new();
-        SimulationRequest request =
-            new(7, 8, 1, Duration.Seconds(1), FaultPlan.Of(FaultKind.Bridge), null, null)
-            {
-                IsRange = true,
-                ResultsFile = results,
-            };
-        SimulationResult failure = request.Run(request.CreateWorld(7), _ => { });
+        SimulationRequest request = FailingRange.Request with { Last = 8, ResultsFile = results };
+        SimulationResult failure = request.Run((request with { IsRange = false }).CreateWorld(7), _ => { });
         await using OutputLines told = new();
         SeedRangeRunner range = new(request, null, Leaping(TimeSpan.FromMinutes(10), told), workers: 2)
         {
