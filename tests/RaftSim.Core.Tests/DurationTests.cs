@@ -15,7 +15,7 @@ public sealed class DurationTests
     // Durations are formatted and parsed as in Go (Go package time: Duration.String, ParseDuration).
     [Theory]
     [MemberData(nameof(Cases))]
-    public void Published_test_vectors_pass(string name)
+    public void Durations_are_formatted_and_parsed_as_the_table_says(string name)
     {
         VectorTable.Case one = VectorTable.Load("go-duration", name);
         if (one.Input.Text("op") is "format")

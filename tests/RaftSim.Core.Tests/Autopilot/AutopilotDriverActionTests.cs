@@ -212,8 +212,7 @@ public sealed class AutopilotDriverActionTests
         Assert.Equal(2, bench.Actions.Count);
     }
 
-    // Several prune requests lead to one prune, which does not wait for the next tick (published case
-    // prune-request-is-queued).
+    // Several prune requests lead to one prune, which does not wait for the next tick.
     [Fact]
     public void Prune_requests_merge()
     {
@@ -258,7 +257,7 @@ public sealed class AutopilotDriverActionTests
     }
 
     // While reconciliation is off, autopilot changes nothing but still monitors health. It resumes when
-    // reconciliation is on again (published case reconciliation-can-be-re-enabled).
+    // reconciliation is on again.
     [Fact]
     public void Reconciliation_can_be_switched_off_and_on()
     {

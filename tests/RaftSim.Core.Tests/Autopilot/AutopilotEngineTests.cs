@@ -2,7 +2,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Tests.Autopilot;
 
-// Edge cases of the engine that the published cases do not cover.
+// Edge cases of the engine that the test vectors do not cover.
 public sealed class AutopilotEngineTests
 {
     private static readonly WallTime Now = new(1_700_000_000_000_000_000);
@@ -199,7 +199,7 @@ public sealed class AutopilotEngineTests
             Assert.Single(AutopilotEngine.PruneDeadServers(inputs, null, promoter).Refusals).Reason);
     }
 
-    // The published examples of the limits hold (raft-autopilot v0.1.6). Of 3 voters with 1 dead, it is removed;
+    // The limits hold (raft-autopilot v0.1.6). Of 3 voters with 1 dead, it is removed;
     // of 2 with 1 dead, it is kept; of 5 with 2 dead, both are removed; of 5 with 3 dead, two are removed.
     [Theory]
     [InlineData(3, 1, 0, 1)]

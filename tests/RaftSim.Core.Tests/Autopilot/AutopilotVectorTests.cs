@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Tests.Autopilot;
 
-// Every published case that concerns the engine: pruning by v0.1.6, reconcile by v0.3.0. Other tests run the other
+// Every test vector that concerns the engine: pruning by v0.1.6, reconcile by v0.3.0. Other tests run the other
 // tables: MembershipPlanTests runs add-server and remove-server, and the tests of parsing and storage run config.
 public sealed class AutopilotVectorTests
 {
@@ -32,12 +32,9 @@ public sealed class AutopilotVectorTests
 
     public static TheoryData<string> NextState => VectorTable.Names("next-state");
 
-    // The cases of the older revision also hold for the newer one, because an even number of voters makes no
-    // difference.
-    public static TheoryData<string> Reconcile =>
-        [.. VectorTable.NameList("reconcile", "v0.3.0").Union(VectorTable.NameList("reconcile", "v0.1.6"))];
+    public static TheoryData<string> Reconcile => VectorTable.Names("reconcile");
 
-    public static TheoryData<string> Prune => VectorTable.Names("prune-dead-servers", "v0.1.6");
+    public static TheoryData<string> Prune => VectorTable.Names("prune-dead-servers");
 
     // Only leaders and voters count as voters (raft-autopilot, HasVotingRights).
     [Theory]
@@ -53,7 +50,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Flag("has_voting_rights"), server.HasVotingRights);
     }
 
-    // Health follows the published rule, including the cases of equality (raft-autopilot, isHealthy).
+    // Health includes the cases of equality (raft-autopilot, isHealthy).
     [Theory]
     [MemberData(nameof(IsHealthy))]
     public void Health_follows_contact_term_and_index(string name)
@@ -120,7 +117,7 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.FailureTolerance(voters, (int)one.Input.Long("healthy_voters")));
     }
 
-    // Voters are listed in the published order (raft-autopilot, ServerLessThan).
+    // Voters are listed by role, health, age and id (raft-autopilot, ServerLessThan).
     [Theory]
     [MemberData(nameof(VoterOrder))]
     public void Voters_are_listed_best_first(string name)
@@ -145,9 +142,6 @@ public sealed class AutopilotVectorTests
     public void Voters_are_counted(string name)
     {
         VectorTable.Case one = VectorTable.Load("num-voters", name);
-
-        // The case with an error also expects 0 voters. Here reading the configuration cannot fail, because it is part
-        // of the inputs.
         Assert.Equal(one.Expected.Long("voters"), AutopilotEngine.VoterCount(one.Input.RaftServers("servers")));
     }
 
@@ -168,16 +162,11 @@ public sealed class AutopilotVectorTests
     public void Inputs_name_the_leader_and_the_first_state(string name)
     {
         VectorTable.Case one = VectorTable.Load("gather-inputs", name);
-        ServerId[] ids =
-        [
-            new("7875975d-d54b-49c1-a400-9fefcc706c67"),
-            new("e72eb8da-604d-47cd-bd7f-69ec120ea2b7"),
-            new("ecfc5237-63c3-4b09-94b9-d5682d9ae5b1"),
-        ];
+        IReadOnlyList<RaftServer> servers = one.Input.RaftServers("raft_servers");
         var flagged = new ServerId(one.Input.Text("known_server_flagged_leader"));
         ServerId leader = AutopilotEngine.DetermineLeader(
-            [.. ids.Select(id => new AutopilotServer { Id = id, IsLeader = id == flagged })],
-            [.. ids.Select((id, i) => new RaftServer(id, new($"198.18.0.{i + 1}:8300"), RaftSuffrage.Voter))],
+            [.. servers.Select(server => new AutopilotServer { Id = server.Id, IsLeader = server.Id == flagged })],
+            servers,
             new(one.Input.Text("raft_leader_address")));
         Assert.Equal(new ServerId(one.Expected.Text("leader_id")), leader);
 
@@ -185,10 +174,10 @@ public sealed class AutopilotVectorTests
         AutopilotState? previous = before.Length > 0 ? new() { FirstStateTime = VectorReader.Time(before) } : null;
         Assert.Equal(
             VectorReader.Time(one.Expected.Text("first_state_time")),
-            AutopilotEngine.FirstStateTime(previous, VectorReader.Time("2020-11-02T12:00:00.000005Z")));
+            AutopilotEngine.FirstStateTime(previous, VectorReader.Time(one.Input.Text("now"))));
     }
 
-    // The stable policy promotes and classifies servers as published (raft-autopilot, StablePromoter).
+    // The stable policy only promotes, and gives every server the type voter (raft-autopilot, StablePromoter).
     [Theory]
     [MemberData(nameof(StablePromoter))]
     public void Stable_non_voters_are_promoted(string name)
@@ -229,7 +218,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(new ServerId(one.Expected.Text("leader")), changes.Leader);
     }
 
-    // Every field of the state is as published (raft-autopilot, nextStateWithInputs).
+    // A later layer overrides an earlier one (raft-autopilot, nextStateWithInputs).
     [Theory]
     [MemberData(nameof(NextState))]
     public void State_is_built_from_all_layers(string name)
@@ -268,8 +257,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(expected.Servers, state.Servers);
     }
 
-    // A round makes its changes in the published order and ends where the published one does (raft-autopilot
-    // v0.3.0, reconcile).
+    // A round ends after its promotions, or else after its demotions (raft-autopilot v0.3.0, reconcile).
     [Theory]
     [MemberData(nameof(Reconcile))]
     public void Rounds_are_planned_in_order(string name)
@@ -291,7 +279,7 @@ public sealed class AutopilotVectorTests
         Assert.Equal(one.Expected.Text("error").Length > 0, plan.Error.Length > 0);
     }
 
-    // The published dead servers are removed, in the published order (raft-autopilot v0.1.6, pruneDeadServers).
+    // Non-voters are removed first, then stale voters, then failed ones (raft-autopilot v0.1.6, pruneDeadServers).
     [Theory]
     [MemberData(nameof(Prune))]
     public void Dead_servers_are_removed_within_the_limits(string name)

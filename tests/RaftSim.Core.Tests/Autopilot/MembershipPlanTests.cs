@@ -3,7 +3,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Tests.Autopilot;
 
-// Plans for programs that add and remove servers automatically: the published tables add-server and remove-server, and
+// Plans for programs that add and remove servers automatically: the tables add-server and remove-server, and
 // edge cases of the same rules (raft-autopilot, AddServer and RemoveServer).
 public sealed class MembershipPlanTests
 {
@@ -13,7 +13,7 @@ public sealed class MembershipPlanTests
 
     [Theory]
     [MemberData(nameof(AddServer))]
-    public void Servers_are_added_as_published(string name)
+    public void Servers_are_added_as_the_table_says(string name)
     {
         VectorTable.Case one = VectorTable.Load("add-server", name);
         JsonElement server = one.Input.GetProperty("server");
@@ -26,7 +26,7 @@ public sealed class MembershipPlanTests
 
     [Theory]
     [MemberData(nameof(RemoveServer))]
-    public void Servers_are_removed_as_published(string name)
+    public void Servers_are_removed_as_the_table_says(string name)
     {
         VectorTable.Case one = VectorTable.Load("remove-server", name);
         AssertPlan(one.Expected, AutopilotEngine.PlanRemoveServer(

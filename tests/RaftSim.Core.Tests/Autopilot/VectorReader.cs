@@ -4,7 +4,7 @@ using RaftSim.Autopilot;
 
 namespace RaftSim.Tests.Autopilot;
 
-/// <summary>Reads the engine's types from the JSON of the published cases.</summary>
+/// <summary>Reads the engine's types from the JSON of the test vectors.</summary>
 internal static class VectorReader
 {
     public static string Text(this JsonElement element, string name) =>

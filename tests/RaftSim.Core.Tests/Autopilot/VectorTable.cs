@@ -2,26 +2,13 @@ using System.Text.Json;
 
 namespace RaftSim.Tests.Autopilot;
 
-/// <summary>The published cases of one table, taken from the original projects' own tests.</summary>
+/// <summary>The cases of one table in <c>tests/data/Vectors</c>.</summary>
 internal static class VectorTable
 {
-    /// <summary>Lists the cases to run: those for the given revision and those for all revisions.</summary>
-    public static TheoryData<string> Names(string table, string revision = "") => [.. NameList(table, revision)];
-
-    public static IReadOnlyList<string> NameList(string table, string revision = "")
+    public static TheoryData<string> Names(string table)
     {
-        var names = new List<string>();
         using JsonDocument document = Open(table);
-        foreach (JsonElement one in document.RootElement.GetProperty("cases").EnumerateArray())
-        {
-            if (!one.TryGetProperty("engine", out JsonElement engine)
-                || string.Equals(engine.GetString(), revision, StringComparison.Ordinal))
-            {
-                names.Add(one.GetProperty("name").GetString()!);
-            }
-        }
-
-        return names;
+        return [.. document.RootElement.List("cases").Select(one => one.Text("name"))];
     }
 
     public static Case Load(string table, string name)

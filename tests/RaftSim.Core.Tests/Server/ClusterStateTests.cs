@@ -14,13 +14,15 @@ public sealed class ClusterStateTests
 
     // The other cases of the table concern options; AutopilotSettingsTests covers them.
     public static TheoryData<string> Store =>
-        ["store-set-roundtrip", "store-cas-wrong-index", "derived-store-cas-no-config", "derived-create-index-preserved"];
+    [
+        "store-replaces-the-whole-record", "store-cas-at-the-modify-index", "store-cas-past-the-modify-index",
+        "store-cas-no-config", "create-index-preserved",
+    ];
 
-    // The published cases of the record hold. Settings are stored with their indexes, and a check-and-set needs
-    // the right index.
+    // Settings are stored with their indexes, and a check-and-set needs the right index.
     [Theory]
     [MemberData(nameof(Store))]
-    public void Settings_are_stored_as_published(string name)
+    public void Settings_are_stored_as_the_table_says(string name)
     {
         VectorTable.Case one = VectorTable.Load("config", name);
         foreach (JsonElement write in one.Input.List("writes"))
@@ -40,7 +42,7 @@ public sealed class ClusterStateTests
         {
             string found = fact.Name switch
             {
-                "index" or "modify_index" => $"{_state.ModifyIndex.Value}",
+                "modify_index" => $"{_state.ModifyIndex.Value}",
                 "create_index" => $"{_state.CreateIndex.Value}",
                 "config_unchanged" => $"{_state.Autopilot == VectorReader.Config(written)}",
                 "applied" => $"{isApplied}",

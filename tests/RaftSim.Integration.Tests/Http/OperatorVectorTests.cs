@@ -1,18 +1,16 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using RaftSim.Http;
 
 namespace RaftSim.Integration.Tests.Http;
 
-/// <summary>Runs the table of requests and replies that was derived from Nomad's own tests and handlers.</summary>
+/// <summary>Runs the table of requests and replies that follow from the rules of Nomad's API.</summary>
 public sealed partial class OperatorVectorTests
 {
     public static TheoryData<string> Names => [.. Cases().Keys];
 
-    // Each request gets the same reply as from Nomad. Source of each case: Nomad's agent tests and handlers.
     [Theory]
     [MemberData(nameof(Names))]
     public async Task Request_is_answered_as_the_table_says(string name)
@@ -61,8 +59,7 @@ public sealed partial class OperatorVectorTests
 
         path = path.Replace("<leader id>", FakeOperator.IdOf(0), StringComparison.Ordinal)
             .Replace("<follower id>", FakeOperator.IdOf(1), StringComparison.Ordinal);
-        if (request.TryGetProperty("body", out JsonElement given)
-            && given.GetString()!.StartsWith("<bytes saved by snapshot-save", StringComparison.Ordinal))
+        if (request.TryGetProperty("body", out JsonElement given) && given.ValueEquals("<saved archive>"))
         {
             Reply saved = await api.SendAsync("GET", path);
             using HttpRequestMessage restore = new(new HttpMethod(request.GetProperty("method").GetString()!), path);
@@ -83,7 +80,7 @@ public sealed partial class OperatorVectorTests
                 header.Value.GetString()!, static name => name.Value.Replace(' ', '-'))))
             : [];
 
-    // A case describes its token by its rights, such as <token with node:write only>. The same text without spaces is
+    // A case describes its token by its rights, such as <token with agent:read>. The same text without spaces is
     // also the secret.
     private static void AddToken(AccessOptions access, JsonElement request)
     {
@@ -109,7 +106,7 @@ public sealed partial class OperatorVectorTests
     }
 
     [GeneratedRegex(
-        "<((?<all>management.token)|token.with.(?<kind>[a-z]+)(:(?<policy>[a-z]+)(.only)?|.capability.(?<capability>[a-z-]+)))>",
+        "<((?<all>management.token)|token.with.(?<kind>[a-z]+)(:(?<policy>[a-z]+)|.capability.(?<capability>[a-z-]+)))>",
         RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
     private static partial Regex TokenName();
 
@@ -151,14 +148,6 @@ public sealed partial class OperatorVectorTests
                 case "json_subset":
                     CheckSubset(reply, property.Value);
                     break;
-                case "json_absent":
-                    using (JsonDocument body = JsonDocument.Parse(reply.Bytes))
-                    {
-                        AssertEach(property.Value.EnumerateArray(), name =>
-                            Assert.False(body.RootElement.TryGetProperty(name.GetString()!, out _)));
-                    }
-
-                    break;
                 case "json_checks":
                     foreach (JsonElement check in NonEmpty(property.Value.EnumerateArray()))
                     {
@@ -166,7 +155,7 @@ public sealed partial class OperatorVectorTests
                     }
 
                     break;
-                case "effect" or "note" or "then" or "method" or "path":
+                case "then" or "method" or "path":
                     break;
                 default:
                     Assert.Fail($"The table has a kind of check that is unknown here: {property.Name}");
@@ -208,16 +197,14 @@ public sealed partial class OperatorVectorTests
         string actual = match.Groups["len"].Success
             ? value.GetArrayLength().ToString(CultureInfo.InvariantCulture)
             : value.GetRawText();
-        string wanted = new StringBuilder(match.Groups["wanted"].Value)
-            .Replace("<node_name>", "s1").Replace("<region>", "global")
-            .Replace("<raft configuration index>", "1")
-            .Replace("<raft leader id>", $"\"{FakeOperator.IdOf(0)}\"").ToString();
+        string wanted = match.Groups["wanted"].Value
+            .Replace("<raft leader id>", $"\"{FakeOperator.IdOf(0)}\"", StringComparison.Ordinal);
         bool isEqual = string.Equals(wanted, actual, StringComparison.Ordinal);
         Assert.True(isEqual != match.Groups["not"].Success, $"{text} does not hold: {actual}");
     }
 
     [GeneratedRegex(
-        @"^(?<len>len\()?(?<name>\w+)\)?(\[(?<at>\d+)\]\.(?<field>\w+))?(==|(?<not>!=))(?<wanted>.+?)( \(a string\))?$",
+        @"^(?<len>len\()?(?<name>\w+)\)?(\[(?<at>\d+)\]\.(?<field>\w+))?(==|(?<not>!=))(?<wanted>.+)$",
         RegexOptions.ExplicitCapture | RegexOptions.NonBacktracking)]
     private static partial Regex Expression();
 

@@ -19,7 +19,7 @@ public sealed class QueryTests
     private const string IndexText = "Invalid index";
 
     [Theory]
-    [InlineData("stale=random", StaleText)]
+    [InlineData("stale=2", StaleText)]
     [InlineData("stale=yes", StaleText)]
     [InlineData("stale=tRUE", StaleText)]
     [InlineData("stale=+", StaleText)]
@@ -31,7 +31,7 @@ public sealed class QueryTests
     [InlineData("per_page=-", PageText)]
     [InlineData("per_page=1_000", PageText)]
     [InlineData("wait=60", WaitText)]
-    [InlineData("wait=60foo", WaitText)]
+    [InlineData("wait=5sec", WaitText)]
     [InlineData("wait=1d", WaitText)]
     [InlineData("wait=+60s", WaitText)]
     [InlineData("index=-1", IndexText)]

@@ -18,9 +18,9 @@ public sealed class TransferTests
     [InlineData("?id=x&id=y", "must specify only one id")]
     [InlineData("?address=", "address must be non-empty")]
     [InlineData("?address=1.2.3.4:1&address=1.2.3.4:2", "must specify only one address")]
-    [InlineData("?id=foo", "id must be a uuid: uuid string is wrong length")]
-    [InlineData("?id=8b8a4c1e-6c9f-4a57-9b1d-0a5e3f1c2d4x", "id must be a uuid: uuid is improperly formatted")]
-    [InlineData("?address=nope", "address must be in IP:port format: not an ip:port")]
+    [InlineData("?id=c0ffee", "id must be a uuid: uuid string is wrong length")]
+    [InlineData("?id=c0ffee00-0000-4000-8000-00000000040x", "id must be a uuid: uuid is improperly formatted")]
+    [InlineData("?address=portless", "address must be in IP:port format: not an ip:port")]
     [InlineData("?address=1.2.3.4:", "address must be in IP:port format: no port")]
     [InlineData("?address=:4647", "address must be in IP:port format: no IP")]
     [InlineData("?address=1.2.3.4:http",

@@ -4,7 +4,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests the sources of a cluster's autopilot settings. Source: the published table config; Nomad's agent.</summary>
+/// <summary>Tests the sources of a cluster's autopilot settings. Source: the table config; Nomad's agent.</summary>
 public sealed class AutopilotSettingsTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
@@ -12,11 +12,11 @@ public sealed class AutopilotSettingsTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    // The published case merge-agent-config passes. The file contains its base values, and the environment overrides them.
+    // The file contains the base values, and the environment overrides them.
     [Fact]
     public async Task A_stronger_source_overrides_what_it_sets()
     {
-        JsonObject input = Published("merge-agent-config", out JsonNode expected);
+        JsonObject input = LoadCase("environment-over-file", out JsonNode expected);
         JsonObject file = [];
         foreach ((string name, string value) in Texts(input["base"]!))
         {
@@ -38,64 +38,35 @@ public sealed class AutopilotSettingsTests : IDisposable
         }
     }
 
-    // The published case flags-set passes. Each kind of option overrides the earlier value, and values are
-    // written as in Go.
-    [Fact]
-    public async Task An_option_overrides_earlier_settings()
+    // Between them, the cases use each option of Nomad's set-config. Durations are read back as Go writes them.
+    [Theory]
+    [InlineData("options-over-file")]
+    [InlineData("options-over-defaults")]
+    public async Task An_option_overrides_only_its_own_setting(string name)
     {
-        JsonObject input = Published("flags-set", out JsonNode expected);
-        (string Flag, string Option, string Name)[] kinds =
-        [
-            ("b", "--cleanup-dead-servers", "CleanupDeadServers"),
-            ("d", "--server-stabilization-time", "ServerStabilizationTime"),
-            ("u", "--max-trailing-logs", "MaxTrailingLogs"),
-        ];
-        JsonObject file = [];
-        foreach ((string flag, _, string name) in kinds)
-        {
-            JsonNode before = input["before"]![flag]!;
-            file[name] = flag == "d" ? $"{new Duration(before.GetValue<long>())}" : $"{before}";
-        }
-
-        Configure(file);
-        IEnumerable<string> args = input["args"]!.AsArray().Select(arg =>
-            kinds.FirstOrDefault(kind => $"-{kind.Flag}" == $"{arg}").Option ?? $"{arg}");
-
-        (JsonNode settings, string error) = await SettingsAsync(["--ephemeral", .. args]);
-
-        Assert.Equal("", error);
-        AssertEach(kinds, kind => Assert.Equal(
-            $"{kind.Name} {expected["strings"]![kind.Flag]}", $"{kind.Name} {settings[kind.Name]}"));
-    }
-
-    // The published case cli-set-config-all passes. Nomad's command has an option for each setting, and this
-    // program has options with the same names. Nomad's change a running cluster and these configure a new one, but the
-    // result is the same.
-    [Fact]
-    public async Task Each_setting_has_an_option()
-    {
-        JsonObject input = Published("cli-set-config-all", out JsonNode expected);
+        JsonObject input = LoadCase(name, out JsonNode expected);
+        Configure(input["file"]!.DeepClone().AsObject());
 
         (JsonNode settings, string error) = await SettingsAsync(
-            ["--ephemeral", .. input["args"]!.AsArray().Select(arg => $"-{arg}")]);
+            ["--ephemeral", .. input["args"]!.AsArray().Select(arg => $"{arg}")]);
 
         Assert.Equal("", error);
-        AssertEach(Texts(expected["config"]!), set => Assert.Equal(set.Value, $"{settings[set.Name]}"));
+        AssertEach(expected.AsObject(), set => Assert.Equal($"{set.Key} {set.Value}", $"{set.Key} {settings[set.Key]}"));
     }
 
-    // No published case is forgotten. ClusterStateTests runs the cases of the record (store, derived). cli-health
-    // and cli-list-peers test the human-readable output of Nomad's commands, which this program does not have; the
-    // table operator-http contains their HTTP requests.
+    // ClusterStateTests runs the cases of the stored record.
     [Fact]
-    public void Every_published_case_is_run_or_listed()
+    public void Every_case_of_the_table_is_run()
     {
-        string[] here = ["merge-agent-config", "flags-set", "cli-set-config-all"];
+        string[] here = ["environment-over-file", "options-over-file", "options-over-defaults"];
         string[] stored =
-            ["store-set-roundtrip", "store-cas-wrong-index", "derived-store-cas-no-config", "derived-create-index-preserved"];
-        string[] others = ["cli-health", "cli-list-peers"];
+        [
+            "store-replaces-the-whole-record", "store-cas-at-the-modify-index", "store-cas-past-the-modify-index",
+            "store-cas-no-config", "create-index-preserved",
+        ];
         Assert.Equal(
-            [.. here.Concat(stored).Concat(others).Order(StringComparer.Ordinal)],
-            EvaluateCases.Of("config", []).Select(one => one.Name).Order(StringComparer.Ordinal));
+            [.. here.Concat(stored).Order(StringComparer.Ordinal)],
+            EvaluateCases.Of("config").Select(one => one.Name).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -159,9 +130,9 @@ public sealed class AutopilotSettingsTests : IDisposable
         Assert.Equal(0, replaced["MinQuorum"]!.GetValue<int>());
     }
 
-    private static JsonObject Published(string name, out JsonNode expected)
+    private static JsonObject LoadCase(string name, out JsonNode expected)
     {
-        (_, JsonObject input, expected) = EvaluateCases.Of("config", []).Single(one => one.Name == name);
+        (_, JsonObject input, expected) = EvaluateCases.Of("config").Single(one => one.Name == name);
         return input;
     }
 

@@ -92,7 +92,7 @@ public sealed class FileFuzzTests
     [InlineData("is-healthy")]
     public void Any_question_is_answered_or_refused(string table)
     {
-        string[] questions = [.. EvaluateCases.Of(table, []).Select(static one => one.Input.ToJsonString())];
+        string[] questions = [.. EvaluateCases.Of(table).Select(static one => one.Input.ToJsonString())];
         (_fuzz with { Count = 1_000 }).Json([.. questions.Where(question => Evaluate(table, question) is null)], text =>
             Evaluate(table, text));
     }

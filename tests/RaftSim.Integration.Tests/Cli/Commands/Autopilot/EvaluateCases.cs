@@ -3,26 +3,18 @@ using RaftSim.Cli;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Returns the published cases as input lines for <c>raftsim autopilot evaluate</c>.</summary>
+/// <summary>Returns the test vectors as input lines for <c>raftsim autopilot evaluate</c>.</summary>
 internal static class EvaluateCases
 {
-    /// <summary>
-    /// Returns the cases of a table that apply to all revisions or to one of the given ones. Each case includes the
-    /// settings of its table.
-    /// </summary>
-    public static IReadOnlyList<(string Name, JsonObject Input, JsonNode Expected)> Of(string table, string[] engines)
+    /// <summary>Returns the cases of a table. Each case includes the settings of its table.</summary>
+    public static IReadOnlyList<(string Name, JsonObject Input, JsonNode Expected)> Of(string table)
     {
         string path = Path.Combine(AppContext.BaseDirectory, "Vectors", $"{table}.json");
         JsonObject root = JsonNode.Parse(File.ReadAllText(path))!.AsObject();
         var cases = new List<(string, JsonObject, JsonNode)>();
         foreach (JsonNode? one in root["cases"]!.AsArray())
         {
-            if (one!["engine"] is { } engine && !engines.Contains(engine.GetValue<string>()))
-            {
-                continue;
-            }
-
-            JsonObject input = one["input"]!.DeepClone().AsObject();
+            JsonObject input = one!["input"]!.DeepClone().AsObject();
             if (root["config"] is { } config)
             {
                 input["config"] = config.DeepClone();

@@ -125,11 +125,11 @@ public sealed class EvaluateCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("2020-11-02T15:00:00Z", "2020-11-02T15:00:00Z")]
-    [InlineData("2020-11-02T15:00:00.000000001Z", "2020-11-02T15:00:00.000000001Z")]
-    [InlineData("2020-11-02T15:00:00.1234567899Z", "2020-11-02T15:00:00.123456789Z")]
-    [InlineData("2020-11-02T15:00:00.500+01:30", "2020-11-02T13:30:00.5Z")]
-    [InlineData("2020-11-02T15:00:00-23:59", "2020-11-03T14:59:00Z")]
+    [InlineData("2026-04-17T15:00:00Z", "2026-04-17T15:00:00Z")]
+    [InlineData("2026-04-17T15:00:00.000000001Z", "2026-04-17T15:00:00.000000001Z")]
+    [InlineData("2026-04-17T15:00:00.1234567899Z", "2026-04-17T15:00:00.123456789Z")]
+    [InlineData("2026-04-17T15:00:00.500+01:30", "2026-04-17T13:30:00.5Z")]
+    [InlineData("2026-04-17T15:00:00-23:59", "2026-04-18T14:59:00Z")]
     [InlineData("1969-12-31T23:59:59.999999999Z", "1969-12-31T23:59:59.999999999Z")]
     [InlineData("1677-09-21T00:12:43.145224193Z", "1677-09-21T00:12:43.145224193Z")]
     [InlineData("2262-04-11T23:47:16.854775807Z", "2262-04-11T23:47:16.854775807Z")]
@@ -144,16 +144,16 @@ public sealed class EvaluateCommandTests : IDisposable
 
     [Theory]
     [InlineData("")]
-    [InlineData("2020-11-02")]
-    [InlineData("2020-11-02T15:00:00")]
-    [InlineData("2020-11-02T15:00:00.Z")]
-    [InlineData("2020-11-02T15:00:00.5")]
-    [InlineData("2020-11-02T15:00:00,5Z")]
-    [InlineData("2020-11-02T15:00:00z")]
-    [InlineData("2020-11-02T15:00:00+24:00")]
-    [InlineData("2020-11-02T15:00:00+01:00Z")]
+    [InlineData("2026-04-17")]
+    [InlineData("2026-04-17T15:00:00")]
+    [InlineData("2026-04-17T15:00:00.Z")]
+    [InlineData("2026-04-17T15:00:00.5")]
+    [InlineData("2026-04-17T15:00:00,5Z")]
+    [InlineData("2026-04-17T15:00:00z")]
+    [InlineData("2026-04-17T15:00:00+24:00")]
+    [InlineData("2026-04-17T15:00:00+01:00Z")]
     [InlineData("2020-02-30T15:00:00Z")]
-    [InlineData("2020-11-02T24:00:00Z")]
+    [InlineData("2026-04-17T24:00:00Z")]
     [InlineData("0001-01-01T00:00:00.1Z")]
     [InlineData("0001-01-01T00:00:00+01:00")]
     [InlineData("1677-09-21T00:12:43.145224192Z")]
@@ -172,7 +172,7 @@ public sealed class EvaluateCommandTests : IDisposable
     [InlineData("null", "0")]
     public async Task Durations_are_numbers_or_text(string given, string written)
     {
-        (string output, _) = await AskAsync(0, "next-state", State("\"2020-11-02T15:00:00Z\"", given));
+        (string output, _) = await AskAsync(0, "next-state", State("\"2026-04-17T15:00:00Z\"", given));
 
         Assert.Contains(
             $"\"Stats\":{{\"LastContact\":{written},\"LastTerm\":18446744073709551615,\"LastIndex\":0}}",
@@ -184,10 +184,10 @@ public sealed class EvaluateCommandTests : IDisposable
     [Theory]
     [InlineData("null")]
     [InlineData("{}")]
-    [InlineData("{\"build\":\"1.9.0\",\"id\":\"é\"}")]
+    [InlineData("{\"build\":\"2.4.1\",\"id\":\"é\"}")]
     public async Task Tags_are_preserved(string tags)
     {
-        string line = "{\"Now\":\"2020-11-02T15:00:00Z\",\"RaftConfig\":{\"Servers\":[{\"ID\":\"a\"}]},"
+        string line = "{\"Now\":\"2026-04-17T15:00:00Z\",\"RaftConfig\":{\"Servers\":[{\"ID\":\"a\"}]},"
             + $"\"KnownServers\":{{\"a\":{{\"Meta\":{tags}}}}}}}";
         (string output, _) = await AskAsync(0, "next-state", line);
 

@@ -3,23 +3,22 @@ using System.Text.Json.Nodes;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Runs every published case for the engine through the command line and its JSON output.</summary>
+/// <summary>Runs every test vector for the engine through the command line and its JSON output.</summary>
 [Deterministic]
 public sealed class EvaluateVectorTests
 {
-    // The answer contains exactly what the table expects. Pruning follows v0.1.6, and reconcile follows v0.3.0,
-    // for which the cases of v0.1.6 are valid, too.
+    // The answer contains exactly what the table expects.
     [Theory]
-    [InlineData("next-state", 7, "")]
-    [InlineData("stable-promoter", 5, "")]
-    [InlineData("reconcile", 7, "v0.3.0 v0.1.6")]
-    [InlineData("prune-dead-servers", 6, "v0.1.6")]
-    [InlineData("failure-tolerance", 13, "")]
-    [InlineData("voter-order", 3, "")]
-    [InlineData("is-healthy", 11, "")]
-    public async Task Every_published_case_is_answered_as_expected(string table, int count, string engines)
+    [InlineData("next-state", 5)]
+    [InlineData("stable-promoter", 5)]
+    [InlineData("reconcile", 9)]
+    [InlineData("prune-dead-servers", 10)]
+    [InlineData("failure-tolerance", 13)]
+    [InlineData("voter-order", 3)]
+    [InlineData("is-healthy", 13)]
+    public async Task Every_case_is_answered_as_expected(string table, int count)
     {
-        IReadOnlyList<(string Name, JsonObject Input, JsonNode Expected)> cases = EvaluateCases.Of(table, engines.Split(' '));
+        IReadOnlyList<(string Name, JsonObject Input, JsonNode Expected)> cases = EvaluateCases.Of(table);
         Assert.Equal(count, cases.Count);
 
         (int exit, string output, _) = await EvaluateCases.AskAsync(
@@ -41,13 +40,13 @@ public sealed class EvaluateVectorTests
     // of every table, each member is replaced by unexpected values. If several members have the same name, only the
     // first one is replaced.
     [Theory]
-    [InlineData("next-state", "state-overrides")]
-    [InlineData("stable-promoter", "derived-young-autopilot-ignores-stabilization")]
-    [InlineData("reconcile", "v0.3.0-ignore-failed-nonvoter-promote-one-and-filter-others-and-demotions")]
-    [InlineData("prune-dead-servers", "v0.1.6-derived-3-voters-1-failed-min3")]
-    [InlineData("failure-tolerance", "derived-5-voters-4-healthy")]
-    [InlineData("voter-order", "derived-newer-unhealthy-first")]
-    [InlineData("is-healthy", "derived-negative-threshold-makes-leader-unhealthy")]
+    [InlineData("next-state", "history-fills-gaps-and-a-change-of-health-resets-stable-since")]
+    [InlineData("stable-promoter", "young-autopilot-requires-only-health")]
+    [InlineData("reconcile", "skipped-changes-do-not-postpone-the-transfer")]
+    [InlineData("prune-dead-servers", "3-voters-1-failed-min3")]
+    [InlineData("failure-tolerance", "5-voters-4-healthy")]
+    [InlineData("voter-order", "newer-unhealthy-first")]
+    [InlineData("is-healthy", "negative-threshold-makes-leader-unhealthy")]
     public async Task Any_line_is_answered_or_refused_in_one_line(string table, string name)
     {
         string[] values =
@@ -55,7 +54,7 @@ public sealed class EvaluateVectorTests
             "null", "true", "7", "-1", "1e400", "18446744073709551615", "-9223372036854775808", "\"\"", "\"\\ud800\"", "[null]",
             "{\"x\":{}}", "\"9999-12-31T23:59:59Z\"",
         ];
-        JsonObject input = EvaluateCases.Of(table, ["v0.3.0", "v0.1.6"]).Single(one => one.Name == name).Input;
+        JsonObject input = EvaluateCases.Of(table).Single(one => one.Name == name).Input;
         int answered = 0;
         int refused = 0;
 
