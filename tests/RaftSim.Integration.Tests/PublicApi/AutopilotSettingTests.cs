@@ -3,12 +3,14 @@ using System.Text;
 using System.Text.Json;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Commands;
+using RaftSim.Cli.Commands.Evaluation;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Settings;
 using RaftSim.Client;
 using RaftSim.Http.Bodies;
 using RaftSim.Integration.Tests.Documents;
 using RaftSim.Server;
+using RaftSim.Simulation.Scenarios;
 using RaftSim.Wire;
 
 namespace RaftSim.Integration.Tests.PublicApi;
@@ -17,11 +19,10 @@ namespace RaftSim.Integration.Tests.PublicApi;
 [Deterministic]
 public sealed class AutopilotSettingTests
 {
-    // These keep a list of their own. A mention of the name is all that is checked.
+    // These only display a setting, or draw a value for it, so their mention of its name is checked.
     private static readonly string[] _lists =
     [
-        "src/RaftSim.Cli/Commands/Autopilot/Evaluation/ConfigReader.cs", "src/RaftSim.Http/Ui/ClusterView.cs",
-        "src/RaftSim.Http/Ui/Page/settings.js", "src/RaftSim.Simulation/WhatIf/Scenarios/ScenarioSettings.cs",
+        "src/RaftSim.Http/Ui/ClusterView.cs", "src/RaftSim.Http/Ui/Page/settings.js",
         "src/RaftSim.Simulation/Faults/OperatorFaults.cs", "src/RaftSim.Testing/Conformance/EnvelopeSamples.cs",
     ];
 
@@ -53,6 +54,8 @@ public sealed class AutopilotSettingTests
             ("the client: AutopilotConfiguration.cs", HasValue(ThroughClient(body))),
             ("set-config: AutopilotConfigCommands.cs", AutopilotConfigCommands.Options.Any(one => one.Name == name)),
             ("the server's flag: KnownSettings.cs", KnownSettings.Common.Any(one => one.Key == name)),
+            ("scenarios: ScenarioSettings.cs", ThroughScenario(config) == config),
+            ("autopilot evaluate: ConfigReader.cs", ThroughEvaluate(body) == config),
             ("storage inspect: EntrySummary.cs", EntrySummary.Of(config).Any(one => one.Name == name)),
             ("the UI's switches: cost.js", value is not bool || IsInFile("src/RaftSim.Http/Ui/Page/cost.js")),
             .. _lists.Select(path => (path, IsInFile(path))),
@@ -73,6 +76,16 @@ public sealed class AutopilotSettingTests
         SetAutopilotCommand command = new(config, Cas: null) { Id = default, Time = default };
         return ((SetAutopilotCommand)WireCodec.DecodeCommand(WireCodec.EncodeCommand(command))).Config;
     }
+
+    private static AutopilotConfig ThroughScenario(AutopilotConfig config)
+    {
+        AutopilotConfig read = new();
+        AssertEach(ScenarioSettings.Format(config).Split(' '), one => Assert.Null(ScenarioSettings.TryRead(one, ref read)));
+        return read;
+    }
+
+    private static AutopilotConfig ThroughEvaluate(string body) =>
+        ConfigReader.WithOverrides(new(), new(JsonElement.Parse(body)));
 
     private static AutopilotConfig? ThroughRequest(string body) =>
         AutopilotConfigurationPayload.TryDecode(Encoding.UTF8.GetBytes(body), out AutopilotConfig config, out _) ? config : null;

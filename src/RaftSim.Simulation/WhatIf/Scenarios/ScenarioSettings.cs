@@ -48,7 +48,8 @@ internal static class ScenarioSettings
             "ServerStabilizationTime" => (config with { ServerStabilizationTime = time }, isTime, TimeRule),
             "EnableRedundancyZones" => (config with { EnableRedundancyZones = flag }, isFlag, FlagRule),
             "DisableUpgradeMigration" => (config with { DisableUpgradeMigration = flag }, isFlag, FlagRule),
-            _ => (config with { EnableCustomUpgrades = flag }, isFlag, FlagRule),
+            "EnableCustomUpgrades" => (config with { EnableCustomUpgrades = flag }, isFlag, FlagRule),
+            _ => throw new InvariantException($"the setting {name} is listed, but is not read"),
         };
         if (isValid)
         {
