@@ -23,6 +23,13 @@ internal static class SourceTree
         return files;
     }
 
+    /// <summary>Lists the repository's files, without other directories of a clone, such as NuGet's cache.</summary>
+    public static IReadOnlyList<string> FindAll(string pattern) =>
+    [
+        .. new DirectoryInfo(Root).EnumerateFiles(pattern).Select(static file => file.Name).Order(StringComparer.Ordinal),
+        .. Find(pattern, ".ci", "benchmarks", "docs", "examples", "scripts", "src", "tests"),
+    ];
+
     /// <summary>Reads the lines of a file, given its path relative to the root.</summary>
     public static string[] Lines(string relative) => File.ReadAllLines(Path.Combine(Root, relative));
 

@@ -6,7 +6,7 @@ namespace RaftSim.Integration.Tests.Documents;
 [Deterministic]
 public sealed partial class LinkTests
 {
-    private static readonly IReadOnlyList<string> _files = Golden.Find(".", "*");
+    private static readonly IReadOnlyList<string> _files = SourceTree.FindAll("*");
 
     [Fact]
     public void Links_of_all_pages_resolve() => Assert.Empty(PageBlock.Pages.SelectMany(static page =>

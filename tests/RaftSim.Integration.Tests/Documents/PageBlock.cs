@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Documents;
 internal sealed record PageBlock(string Page, int Line, string Language, string Note, string Text)
 {
     /// <summary>The paths of all pages in the repository.</summary>
-    public static IReadOnlyList<string> Pages { get; } = Golden.Find(".", "*.md");
+    public static IReadOnlyList<string> Pages { get; } = SourceTree.FindAll("*.md");
 
     /// <summary>Returns the text of a page.</summary>
     public static string Read(string page) => Golden.Read(page);
