@@ -14,7 +14,8 @@ public sealed partial class FirstScreenTests : IDisposable
 {
     private const string Run = "dotnet run --project src/RaftSim.Cli -- ";
 
-    private static readonly string _screen = string.Concat(Golden.Read("README.md").Split("\n## ")[1..3]);
+    private static readonly string _screen = string.Concat(Golden.Read("README.md").Split("\n## ")
+        .Where(static section => section.Split('\n')[0] is "Start" or "The command line"));
 
     private static readonly string[] _commands = [.. Command().Matches(_screen).Select(static found => found.Value)];
 
