@@ -27,7 +27,8 @@ public sealed class SettingsPageTests
         These are all settings of `raftsim server` and `raftsim cluster`. Each has a flag, an environment variable, and a key in
         the section `RaftSim` of appsettings.json. [CLI.md](CLI.md#settings) has their precedence and the format of durations.
 
-        A C# property belongs to `RaftServerOptions`, unless another type is named. In C#, a 0 in `InitialAutopilot` stays 0.
+        A C# property belongs to `RaftServerOptions`, unless another type is named. For autopilot's settings, a flag of 0 selects
+        the default, but a property of 0 means zero.
         The [engine](../guides/PRODUCTION.md#engines) `dotnext`
         refuses some settings, so that the server does not start, and ignores others with a warning. Both happen only if the value
         differs from the default.
