@@ -173,6 +173,8 @@ public sealed partial class AutopilotDriver
     /// <summary>Replaces the latest state, so that the simulator need not simulate the history that leads to it.</summary>
     internal void SetState(AutopilotState state) => State = state;
 
+    internal bool IsStatsRoundDue(MonoTime now) => now >= _nextRound;
+
     // Schedules at a fixed rate and skips missed ticks.
     private static MonoTime NextAfter(MonoTime due, Duration interval, MonoTime now)
     {

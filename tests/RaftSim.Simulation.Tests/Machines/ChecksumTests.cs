@@ -36,6 +36,25 @@ public sealed class ChecksumTests
         Assert.Equal((false, 0, 3), (State(world).Healthy, State(world).FailureTolerance, State(world).Voters.Count));
     }
 
+    // The leader must still have its sample when those of its followers arrive, two health checks later.
+    [Theory]
+    [InlineData(30)]
+    [InlineData(120)]
+    public void A_diverged_server_is_named_under_writes_with_rare_health_checks(int intervalSeconds)
+    {
+        Duration interval = Duration.Seconds(intervalSeconds);
+        SimWorld world = Start(3, hasChecksum: true, (_, options) => options with { AutopilotStateInterval = interval });
+        int wrong = (world.Leader!.Value + 1) % 3;
+        Drift(world, wrong);
+        for (int second = 0; second < 5 * intervalSeconds; second++)
+        {
+            Write(world, 1);
+            world.RunFor(Duration.Seconds(1));
+        }
+
+        Assert.Equal([wrong], Reported(world));
+    }
+
     // An old version that ignores a command is named. Its snapshots keep the finding through an upgrade, and a new data
     // directory ends it.
     [Fact]

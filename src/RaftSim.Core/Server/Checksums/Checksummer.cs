@@ -12,7 +12,7 @@ namespace RaftSim.Server;
 /// <summary>Keeps the checksums of a state machine, on the thread that applies commands.</summary>
 internal sealed class Checksummer(IStateMachine machine)
 {
-    private static readonly Duration _periodLength = Duration.Seconds(10);
+    public static readonly Duration PeriodLength = Duration.Seconds(10);
 
     private ChecksumReport _report = ChecksumReport.Empty;
     private LogIndex _verdictIndex;
@@ -36,7 +36,7 @@ internal sealed class Checksummer(IStateMachine machine)
     /// <summary>Takes a sample if an entry is the first of a period.</summary>
     public void BeforeApply(in AppliedEntry entry)
     {
-        long period = entry.Time.UnixNanos / _periodLength.Nanos;
+        long period = entry.Time.UnixNanos / PeriodLength.Nanos;
         if (period != _period && _canSample)
         {
             _canSample = false;

@@ -124,8 +124,14 @@ internal sealed class LeaderAutopilot(
     {
         reports.Log.ProbeIdleDisk(now);
         _isDiskStalled = reports.Log.IsDiskStalled(now);
-        reports.Checksums.Poll(VerdictOn(self.Id), now);
-        _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
+
+        // With more samples than its followers take, the leader would evict each one before theirs arrive.
+        bool followersSampleEachPeriod = self.Options.AutopilotStateInterval <= Checksummer.PeriodLength;
+        if (followersSampleEachPeriod || Driver.IsStatsRoundDue(now))
+        {
+            reports.Checksums.Poll(VerdictOn(self.Id), now);
+            _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
+        }
     }
 
     /// <summary>The state that the leader's autopilot would use at this moment. Reading it changes nothing.</summary>
