@@ -117,7 +117,7 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
             case 0 or 1 when contacted != leader || voters.Length > 0:
                 Leave(contacted, contacted == leader ? follower : leader);
                 break;
-            case 2 or 3 when voters.Length >= 2:
+            case 2 or 3 when voters.Length >= 2 && CanForceLeave(world.At(leader).Options):
                 ForceLeave(leader, voters, isAnotherRemoved: contacted == leader);
                 break;
             case 4 or 5 when voters.Length >= 2:
@@ -127,6 +127,13 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
                 Stop(leader);
                 break;
         }
+    }
+
+    // A request confirms a failure only if it may wait for a whole election timeout.
+    private bool CanForceLeave(ServerOptions options)
+    {
+        bool mayWait = options.ElectionTimeout < options.RpcHoldTimeout && options.ElectionTimeout < options.RequestTimeout;
+        return world.Runner.CanCheck("force-leave", mayWait ? null : "a request expires within one ElectionTimeout");
     }
 
     private void Stop(int leader)
@@ -165,7 +172,11 @@ internal sealed class FaultFreeRequestCheck(SimWorld world) : IChecker
     private bool TryRemovePruned(int server, int contacted)
     {
         ServerId id = IdOf(server);
-        world.RunFor(world.At(contacted).Options.AutopilotReconcileInterval);
+        if (world.Runner.Delays.PromotionObstacle is null)
+        {
+            world.RunFor(world.At(contacted).Options.AutopilotReconcileInterval);
+        }
+
         if (world.Leader is not int leader || !world.Status(leader).Configuration.Absent.Any(pruned => pruned.Id == id))
         {
             return false;

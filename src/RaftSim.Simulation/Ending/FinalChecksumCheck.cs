@@ -13,8 +13,8 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    // The leader compares checksums over several health reports.
-    private Duration Bound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 3);
+    // The leader compares checksums over many health reports: an idle server samples only for every fifth.
+    private Duration Bound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 10);
 
     /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()

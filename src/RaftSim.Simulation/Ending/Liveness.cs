@@ -110,7 +110,8 @@ internal sealed class Liveness(SimWorld world)
     private Duration ReplyBound => Duration.Seconds(30) + _delays.Reply;
 
     // Whether the leader's configuration has this server's former disk or address, which will never count as failed.
-    private bool IsLockedOut(int server) => _delays.AdmissionObstacle is not null && world.Leader is int leader
+    private bool IsLockedOut(int server) => world.Leader is int leader
+        && RecoveryDelays.IsEndless(world.At(leader).Options.FailureTimeout)
         && world.Status(leader).Configuration.Servers.ToArray()
             .Any(member => (member.Disk == world.DiskOf(server)) != (member.Address == world.AddressOf(server)));
 

@@ -22,6 +22,11 @@ internal sealed class RecoveryDelays(SimWorld world)
     private static readonly Duration _settingMax = Duration.Seconds(3_600);
     private static readonly ServerOptions _defaults = Processes.DefaultOptions(0, []);
 
+    /// <summary>The newest configuration that a running server has applied.</summary>
+    public AutopilotConfig Autopilot =>
+        world.Servers.Where(static server => server.IsUp).Select(static server => server.Node!.State)
+            .MaxBy(static state => state.ModifyIndex)?.Autopilot ?? world.Servers[0].Options.InitialAutopilot;
+
     public Duration Election => (Excess(static one => one.ElectionTimeout) * ElectionTimeouts) + Announcements
         + Excess(static one => one.FormationDelay);
 
@@ -69,17 +74,15 @@ internal sealed class RecoveryDelays(SimWorld world)
 
     private Duration Announcements => Excess(static one => one.AnnounceInterval) * Exchanges;
 
-    // The newest configuration that a running server has applied.
-    private AutopilotConfig Autopilot =>
-        world.Servers.Where(static server => server.IsUp).Select(static server => server.Node!.State)
-            .MaxBy(static state => state.ModifyIndex)?.Autopilot ?? world.Servers[0].Options.InitialAutopilot;
+    public static bool IsEndless(Duration value) => value > _settingMax;
 
-    private static string? IfEndless(string name, Duration value) => value > _settingMax ? $"{name} is {value}" : null;
+    private static string? IfEndless(string name, Duration value) => IsEndless(value) ? $"{name} is {value}" : null;
 
     private static Duration Excess(Duration value, Duration usual) =>
-        value > usual && value <= _settingMax ? value - usual : Duration.Zero;
+        value > usual && !IsEndless(value) ? value - usual : Duration.Zero;
 
-    private Duration Excess(Func<ServerOptions, Duration> setting) => Excess(Longest(setting), setting(_defaults));
+    private Duration Excess(Func<ServerOptions, Duration> setting) =>
+        world.Servers.Max(server => Excess(setting(server.Options), setting(_defaults)));
 
     private Duration Longest(Func<ServerOptions, Duration> setting) => world.Servers.Max(server => setting(server.Options));
 }

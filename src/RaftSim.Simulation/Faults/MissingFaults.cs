@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using static RaftSim.Simulation.FaultKind;
 
 namespace RaftSim.Simulation.Faults;
@@ -29,8 +30,11 @@ internal static class MissingFaults
         ZoneLoss => new("a zone, from --zones or WithRedundancyZone", static world => ZonesOf(world).Any(zone => zone is not "")),
         ZoneCut => new("two zones, from --zones or WithRedundancyZone", static world => ZonesOf(world).Skip(1).Any()),
         UpgradeTransfer => new(
-            "an upgrade migration: the fault upgrade, or SimOptions.Newcomers with WithUpgradeVersion and EnableCustomUpgrades",
-            static world => world.Versions.IsUpgraded),
+            "an upgrade migration: the fault upgrade, or SimOptions.Newcomers with WithUpgradeVersion and EnableCustomUpgrades, "
+                + "and no DisableUpgradeMigration",
+            CanMigrate),
+        SettingsRace => new(
+            "a run longer than FailureTimeout", static world => world.Runner.Length > world.At(0).Options.FailureTimeout),
         FaultKind.OldRelease => new(
             "a world of SimWorld.Swarm with the default state machine and workload",
             static world => world.Options.OldRelease is not null),
@@ -55,6 +59,15 @@ internal static class MissingFaults
     private static Need Voters(int count) => new(
         $"at least {count} servers (and as many zones and newcomers, if there are any)",
         world => Math.Min(world.ServerCount, world.Membership.MinVoters) >= count);
+
+    private static bool CanMigrate(SimWorld world)
+    {
+        AutopilotConfig config = world.Runner.Delays.Autopilot;
+        IEnumerable<string> versions = world.Servers.Select(server => ServerTraits.VersionTextOf(
+            new() { Id = default, Version = server.Options.Version, Meta = server.Options.Meta }, config));
+        bool hasTwoVersions = world.Runner.Plan.Includes(Upgrade) || versions.Distinct(StringComparer.Ordinal).Count() > 1;
+        return hasTwoVersions && !config.DisableUpgradeMigration;
+    }
 
     private static IEnumerable<string> ZonesOf(SimWorld world) =>
         Enumerable.Range(0, world.ServerCount).Select(world.Membership.ZoneTagOf).Distinct(StringComparer.Ordinal);

@@ -102,6 +102,36 @@ public sealed class VerdictTests
     public void A_fault_that_never_occurred_says_what_it_needs(FaultKind kind, int servers, string need) => Assert.Matches(
         $"never-struck: .*: it needs {need}", new SimWorld(1, servers).WithFaults(FaultPlan.Of(kind)).Run(_second).Verdict);
 
+    [Theory]
+    [InlineData(false, "needs more time")]
+    [InlineData(true, "no DisableUpgradeMigration")]
+    public void A_fault_in_an_upgrade_asks_only_for_what_is_missing(bool isDisabled, string need)
+    {
+        SimWorld world = new(1, 3, new() { Configure = (number, options) => options.WithUpgradeVersion($"{number}") });
+        world.SetAutopilot(new() { EnableCustomUpgrades = true, DisableUpgradeMigration = isDisabled });
+        world.Kill(world.Leader!.Value);
+
+        Assert.Matches(need, world.WithFaults(FaultPlan.Of(FaultKind.UpgradeTransfer)).Run(Duration.Milliseconds(1)).Verdict);
+    }
+
+    [Fact]
+    public void The_last_checks_of_a_swarm_follow_its_settings()
+    {
+        static SimOptions Adjust(SimOptions drawn) => drawn with
+        {
+            Configure = (number, options) => drawn.Configure(number, options) with
+            {
+                ElectionTimeout = _second * 5, FailureTimeout = _second * 25, AutopilotReconcileInterval = SimWorld.DurationMax,
+            },
+        };
+
+        SimulationResult[] results =
+            [.. Enumerable.Range(1, 6).Select(n => SimWorld.Swarm((ulong)n, Adjust).WithFaults(FaultPlan.None).Run(_second))];
+
+        AssertEach(results, result => result.RequireSuccess());
+        Assert.Contains(results, result => $"{result}".Contains("not checked: force-leave", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_missing_fault_is_reported_after_all_other_checks()
     {

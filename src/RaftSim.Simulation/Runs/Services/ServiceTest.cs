@@ -93,6 +93,7 @@ public sealed class ServiceTest<TMachine>
 
         SimCampaign campaign = new();
         SimulationResult? last = null;
+        SortedSet<string> omitted = new(StringComparer.Ordinal);
         bool hasCommands = false;
         SortedSet<string> vacuous = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
@@ -110,6 +111,7 @@ public sealed class ServiceTest<TMachine>
 
             campaign.Add(result);
             last = result;
+            omitted.UnionWith(result.Unchecked);
             hasCommands |= history.Commands.Count > 0;
             vacuous.ExceptWith(history.Invariants.Where(static one => one.HasChecked).Select(static one => one.Name));
         }
@@ -119,6 +121,11 @@ public sealed class ServiceTest<TMachine>
             Violation violation = new(MissingFaults.Name, last!.Elapsed, MissingFaults.DescribeCampaign(missing));
             throw new SimulationFailedException(
                 $"{violation.Checker}: {violation.Explanation}", last with { Violation = violation });
+        }
+
+        if (omitted.Count > 0)
+        {
+            Warn($"not checked in every world: {string.Join("; ", omitted)}");
         }
 
         if (!hasCommands)
