@@ -268,7 +268,7 @@ internal sealed class SeedRun(SimWorld world)
         bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
             && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
         bool isChecked = expectsProgress && world.Has(Profile.Checked)
-            && CanCheck("progress under faults", LivenessUnderFaults.FindObstacle(world));
+            && CanCheck("progress under faults", Delays.ElectionObstacle);
         _duringFaults = isChecked ? new LivenessUnderFaults(world) : null;
         UnderFaults = _duringFaults;
         world.RunFor(Length);

@@ -109,11 +109,20 @@ internal sealed class Liveness(SimWorld world)
 
     private Duration ReplyBound => Duration.Seconds(30) + _delays.Reply;
 
-    // Whether the leader's configuration has this server's former disk or address, which will never count as failed.
-    private bool IsLockedOut(int server) => world.Leader is int leader
-        && RecoveryDelays.IsEndless(world.At(leader).Options.FailureTimeout)
-        && world.Status(leader).Configuration.Servers.ToArray()
-            .Any(member => (member.Disk == world.DiskOf(server)) != (member.Address == world.AddressOf(server)));
+    // A member with a lost disk or address that never counts as failed keeps out its successor. Until a new leader has heard
+    // from it, it also keeps out newcomers, because its release is unknown.
+    private bool IsLockedOut(int server)
+    {
+        if (world.Leader is not int leader || !RecoveryDelays.IsEndless(world.At(leader).Options.FailureTimeout))
+        {
+            return false;
+        }
+
+        ConfiguredServer[] members = world.Status(leader).Configuration.Servers.ToArray();
+        return !members.Any(member => Is(member, server)) && members.Any(member => !Servers.Any(one => Is(member, one)));
+
+        bool Is(ConfiguredServer member, int one) => member.Disk == world.DiskOf(one) && member.Address == world.AddressOf(one);
+    }
 
     private void RequireVoters(string message)
     {
@@ -242,11 +251,11 @@ internal sealed class Liveness(SimWorld world)
     }
 
     // Extends the bound while logs grow, because the cluster first works off the backlog of the faults, perhaps slowly.
-    // A second, longer bound limits the whole wait.
+    // A second, longer bound limits the whole wait. Each new leader appends an entry, and starts the failure timeout again.
     private bool Await(Func<bool> condition, Duration bound)
     {
         Duration next = world.Now;
-        Duration end = world.Now + _backlogBound;
+        Duration end = world.Now + _backlogBound + (_delays.Admission * world.ServerCount);
         ulong before;
         do
         {

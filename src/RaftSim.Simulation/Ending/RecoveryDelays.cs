@@ -43,6 +43,19 @@ internal sealed class RecoveryDelays(SimWorld world)
     public Duration Promotion =>
         Admission + Stabilization + ((Excess(static one => one.AutopilotReconcileInterval) + HealthReport) * Rounds);
 
+    /// <summary>Why no election may succeed on the world's network. A pre-vote and a vote take a round trip each.</summary>
+    public string? ElectionObstacle
+    {
+        get
+        {
+            LinkOptions[] networks = [world.Network.Options, world.Options.Network];
+            Duration roundTrip = networks.Max(static network => network.DelayMin + network.DelayMean) * 2;
+            return Array.Exists(world.Servers, server => server.Options.ElectionTimeout < roundTrip * 2)
+                ? $"ElectionTimeout is below two round trips of {roundTrip.Rounded()}"
+                : null;
+        }
+    }
+
     /// <summary>The setting with which a server never counts as failed; <see langword="null"/> if there is none.</summary>
     public string? AdmissionObstacle =>
         IfEndless(nameof(ServerOptions.FailureTimeout), Longest(static one => one.FailureTimeout));

@@ -45,8 +45,43 @@ public sealed class VerdictTests
     public void A_network_that_is_too_slow_for_an_election_is_named_in_the_result()
     {
         SimWorld world = new(1, 3, new() { Network = new() { DelayMin = _second * 2 } });
+        world.Settle();
+        world.WithFaults(FaultPlan.Of(FaultKind.Recovery));
 
         Assert.Matches("ElectionTimeout is below two round", Assert.Single(world.Run(_second * 30).RequireSuccess().Unchecked));
+    }
+
+    [Fact]
+    public void A_new_leader_starts_the_failure_timeout_again()
+    {
+        SimWorld world = new(1, 5, new()
+        {
+            Configure = (number, options) => options.WithLeaderPriority(number == 4 ? 1 : 0) with
+            {
+                FailureTimeout = _second * 400, AutopilotReconcileInterval = _second * 60,
+            },
+        });
+        world.GetHealth();
+        world.Wipe(2);
+
+        // The priority moves leadership after a minute, and the promotion takes the next round.
+        AssertRecoversAfter(world, 460);
+    }
+
+    [Fact]
+    public void A_member_that_never_fails_may_keep_out_a_newcomer()
+    {
+        SimWorld world = new(1, 4, new()
+        {
+            Newcomers = 1, NewcomersJoin = true, Configure = (_, one) => one with { FailureTimeout = SimWorld.DurationMax },
+        });
+        world.GetHealth();
+        world.Wipe(0);
+        world.UpdatePeers(1);
+        world.UpdatePeers(2);
+
+        Assert.Single(world.Run(_second).RequireSuccess().Unchecked);
+        Assert.Equal(3, world.GetRaftConfiguration().Servers.Count);
     }
 
     [Fact]

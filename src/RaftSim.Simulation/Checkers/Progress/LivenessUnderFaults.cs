@@ -69,16 +69,6 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     /// <summary>Whether all three conditions above were exercised.</summary>
     public bool HasCheckedAll => HasChecked && HasCheckedFollowers && HasCheckedLeaders;
 
-    /// <summary>Returns why no election may ever succeed in a world; <see langword="null"/> if one must.</summary>
-    public static string? FindObstacle(SimWorld world)
-    {
-        // A pre-vote and a vote take a round trip each.
-        Duration roundTrip = (world.Network.Options.DelayMin + world.Network.Options.DelayMean) * 2;
-        return Array.Exists(world.Servers, server => server.Options.ElectionTimeout < roundTrip * 2)
-            ? $"ElectionTimeout is below two round trips of {roundTrip.Rounded()}"
-            : null;
-    }
-
     /// <summary>
     /// Checks the world, if the poll interval has elapsed. Must be called before anything happens at <paramref name="now"/>.
     /// </summary>

@@ -136,7 +136,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         for (int rounds = 0; rounds < RoundsMax; rounds++)
         {
             long operations = _running.Sum(_world.DiskOperations);
-            if (_world.RunUntil(condition, _timeout))
+            if (_world.RunUntil(condition, _timeout + origin.Runner.Delays.Admission))
             {
                 return;
             }
@@ -156,7 +156,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     {
         SimWorld fork = new(seed, origin.ServerCount, new SimOptions
         {
-            Network = origin.Options.Network,
+            Network = origin.Runner.Delays.ElectionObstacle is null ? origin.Options.Network : LinkOptions.Calm,
             EncodesMessages = origin.Options.EncodesMessages,
             StateMachine = origin.Versions.NewestMachine,
             Profile = Profile.RecordOnly,
