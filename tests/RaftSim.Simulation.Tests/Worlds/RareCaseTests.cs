@@ -43,6 +43,31 @@ public sealed class RareCaseTests
         world.Await(() => world.Status(leader) is { Role: RaftRole.Leader, Configuration.VoterCount: 4 }, "the promotion");
     }
 
+    // An upgrade demotes unhealthy voters first, but the leader last.
+    [Fact]
+    public void A_leader_with_a_full_disk_demotes_a_healthy_older_voter()
+    {
+        SimWorld world = new(seed: 1, servers: 6, new()
+        {
+            Newcomers = 3,
+            NewcomersJoin = true,
+            Configure = (number, options) => options with
+            {
+                Version = number < 3 ? "1.0.0" : "2.0.0", SegmentBytes = 4_096,
+                AutopilotStateInterval = Duration.Milliseconds(100), AutopilotReconcileInterval = Duration.Milliseconds(400),
+            },
+        });
+        int leader = world.AwaitLeader();
+        world.Admit();
+        world.Await(() => world.Status(leader) is { Configuration.VoterCount: 6 } all && all.Commit == all.LastIndex, "6 voters");
+
+        world.FillDisk(leader, isFull: true);
+        world.Propose(leader, new byte[20_000]);
+
+        world.Await(() => world.Status(leader) is { Role: RaftRole.Leader, Configuration.VoterCount: 5 }, "the demotion");
+        Assert.False(world.Node(leader).AutopilotState!.Find(world.Status(leader).Self)!.Health.Healthy);
+    }
+
     // A leader that gets a request in the step of its election does not count its earlier time against a session.
     [Fact]
     public void A_request_in_the_step_of_an_election_expires_no_session()

@@ -43,8 +43,9 @@ internal sealed class AutopilotStepOrder(AutopilotModel model) : IChecker
         });
     }
 
+    // Autopilot never demotes the leader, which may be unhealthy because of its disk.
     private static string? UnhealthyOlder(ModelCluster view) =>
-        view.IsAboveMinQuorum && Array.Find(view.Older, static one => one.IsUnhealthyVoter) is { } older
+        view.IsAboveMinQuorum && Array.Find(view.Older, one => one.IsUnhealthyVoter && one != view.Leader) is { } older
             ? $"{older.Id} is unhealthy and still votes"
             : null;
 
