@@ -1,37 +1,51 @@
 using System.Collections.Concurrent;
-using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Runtime;
+using System.Reflection;
+using DotNext.Net.Cluster.Consensus.Raft;
+using RaftSim.DotNext;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
+/// <summary>Tests what a stopped node leaves behind.</summary>
 public sealed class NodeDisposalTests
 {
+    private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
+
     [Fact]
-    public async Task Disposed_nodes_leave_no_unobserved_exception()
+    public async Task A_disposed_node_leaves_no_unobserved_exception()
     {
-        ConcurrentQueue<string> disposed = [];
+        object node;
+        await using (SteppedCluster cluster = await SteppedCluster.StartAsync(3))
+        {
+            node = typeof(DotNextNode).GetField("_cluster", Private)!.GetValue(cluster[2].Node)!;
+        }
+
+        // The event is raised for the whole process, so only this node's tasks count.
+        ConcurrentQueue<int> unobserved = [];
         TaskScheduler.UnobservedTaskException += Record;
-        try
-        {
-            await RunClusterAsync();
-            GC.Collect();
-            GC.WaitForPendingFinalizers();
-        }
-        finally
-        {
-            TaskScheduler.UnobservedTaskException -= Record;
-        }
+        List<int> faulted = ReleaseFaultedTasks(node);
+        GC.Collect();
+        GC.WaitForPendingFinalizers();
+        TaskScheduler.UnobservedTaskException -= Record;
 
-        // The event is raised for the whole process, where other tests dispose other objects.
-        Assert.DoesNotContain(disposed, name => name.EndsWith("TermAwareCluster", StringComparison.Ordinal));
+        AssertEach(faulted, id => Assert.DoesNotContain(id, unobserved));
 
-        void Record(object? sender, UnobservedTaskExceptionEventArgs raised) =>
-            disposed.Enqueue((raised.Exception.InnerException as ObjectDisposedException)?.ObjectName ?? "");
+        void Record(object? task, UnobservedTaskExceptionEventArgs raised) => unobserved.Enqueue(((Task)task!).Id);
     }
 
-    private static async Task RunClusterAsync()
+    // Returns their ids. They can then be finalized, even if something still refers to the node.
+    private static List<int> ReleaseFaultedTasks(object node)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: Engines.DotNext);
-        await cluster.StabilizeAsync();
+        List<int> ids = [];
+        foreach (FieldInfo source in typeof(RaftCluster<RaftClusterMember>).GetFields(Private))
+        {
+            if (source.GetValue(node) is { } value
+                && source.FieldType.GetProperty(nameof(Task))?.GetValue(value) is Task { IsFaulted: true } task)
+            {
+                ids.Add(task.Id);
+                source.SetValue(node, null);
+            }
+        }
+
+        return ids;
     }
 }
