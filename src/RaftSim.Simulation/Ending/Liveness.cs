@@ -251,7 +251,7 @@ internal sealed class Liveness(SimWorld world)
     }
 
     // Extends the bound while logs grow, because the cluster first works off the backlog of the faults, perhaps slowly.
-    // A second, longer bound limits the whole wait. Each new leader appends an entry, and starts the failure timeout again.
+    // A second, longer bound limits the whole wait. A new leader appends an entry, and may restart the failure timeout.
     private bool Await(Func<bool> condition, Duration bound)
     {
         Duration next = world.Now;

@@ -34,7 +34,7 @@ internal static class MissingFaults
                 + "and no DisableUpgradeMigration",
             CanMigrate),
         SettingsRace => new(
-            "a run longer than FailureTimeout", static world => world.Runner.Length > world.At(0).Options.FailureTimeout),
+            "a run longer than FailureTimeout", static world => world.Runner.Length > world.Servers[0].Options.FailureTimeout),
         FaultKind.OldRelease => new(
             "a world of SimWorld.Swarm with the default state machine and workload",
             static world => world.Options.OldRelease is not null),

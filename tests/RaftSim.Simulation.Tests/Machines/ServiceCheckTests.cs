@@ -45,8 +45,9 @@ public sealed class ServiceCheckTests
         check.Run();
         Assert.True(check.HasJudged);
 
-        // Checksums travel with autopilot's stats requests.
+        // Checksums travel with autopilot's stats requests. The checker must not know that those are rare.
         SimWorld broken = Start(name, TallyFeatures.Checksum, Duration.Seconds(name is "checksums" ? 100 : 2));
+        Array.ForEach(broken.Servers, one => one.Options = one.Options with { AutopilotStateInterval = Duration.Seconds(2) });
         Assert.Throws<SimulationFailedException>(broken.Checkers.Find<ServiceCheck>()!.Run);
         Assert.Equal(name, broken.Result.Violation?.Checker);
     }

@@ -96,7 +96,8 @@ public sealed class SwarmTests(ITestOutputHelper output)
         SimulationResult result =
             SimWorld.Swarm(2_010, servers: 1, FaultPlan.Of(FaultKind.Crash, FaultKind.Bridge)).Run(Duration.Seconds(20));
         Assert.Equal("never-struck", result.Violation!.Checker);
-        Assert.Equal("bridge was requested, but never occurred within 20s", result.Violation.Explanation);
+        Assert.Equal(
+            "bridge was requested, but never occurred within 20s: it needs at least 3 servers", result.Violation.Explanation);
     }
 
     [Fact]

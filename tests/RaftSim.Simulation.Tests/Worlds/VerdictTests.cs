@@ -52,20 +52,24 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void A_new_leader_starts_the_failure_timeout_again()
+    public void A_leader_that_never_heard_from_a_member_starts_its_failure_timeout_again()
     {
         SimWorld world = new(1, 5, new()
         {
+            Newcomers = 1,
+            NewcomersJoin = true,
             Configure = (number, options) => options.WithLeaderPriority(number == 4 ? 1 : 0) with
             {
                 FailureTimeout = _second * 400, AutopilotReconcileInterval = _second * 60,
             },
         });
-        world.GetHealth();
-        world.Wipe(2);
+        world.RunFor(_second * 10);
+        world.Wipe((world.Leader!.Value + 1) % 4);
+        world.AddServer();
 
-        // The priority moves leadership after a minute, and the promotion takes the next round.
-        AssertRecoversAfter(world, 460);
+        // The newcomer votes and leads after one round, and promotes the wiped server in its seventh. The checker then
+        // watches two more rounds.
+        AssertRecoversAfter(world, 590);
     }
 
     [Fact]

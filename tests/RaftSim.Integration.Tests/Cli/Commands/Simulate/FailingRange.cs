@@ -14,6 +14,7 @@ internal static class FailingRange
     /// <summary>Returns the output.</summary>
     public static string Run(SimulationRequest request, string directory)
     {
+        Directory.CreateDirectory(Path.Combine(directory, request.ShrinkDirectory ?? ""));
         using StringWriter output = new() { NewLine = "\n" };
         Terminal terminal = new() { Out = output, Error = TextWriter.Null, CurrentDirectory = directory };
         SeedRangeRunner runner = new(request, null, terminal)
