@@ -240,6 +240,49 @@ public static partial class Parcels
 
     public abstract record Promotion;
 
+    // The next four rename a member, and change its default. The first one's client sends an empty value.
+    public sealed record Limited(int Count) : IParcel<Limited>
+    {
+        public int Limit { get; set; } = 5;
+
+        public static Limited Create(int count) => new(count) { Limit = 0 };
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record Capped(int Count) : IParcel<Capped>
+    {
+        public int Cap { get; set; } = 7;
+
+        public static Capped Create(int count) => new(count);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record CappedOnce(int Count) : IParcel<CappedOnce>
+    {
+        public int Cap { get; init; } = 7;
+
+        public static CappedOnce Create(int count) => new(count);
+
+        public int GetCount() => Count;
+    }
+
+    public sealed record Uncapped(int Count, int Cap) : IParcel<Uncapped>
+    {
+        public static Uncapped Create(int count) => new(count, 0);
+
+        public int GetCount() => Count;
+    }
+
+    // It gains a member whose type cannot be read.
+    public sealed record Zoned(string Name, int Count, Size Size, TimeZoneInfo? Zone = null) : IParcel<Zoned>
+    {
+        public static Zoned Create(int count) => new("a", count, Size.Large);
+
+        public int GetCount() => Count;
+    }
+
     // Its client sends null, and a total shows whether the converter has read that.
     public sealed record ConvertedNull(
         string Name, int Count, Size Size, [property: JsonConverter(typeof(NullAsEmpty))] string? Text = null, int Fee = 0)
@@ -273,5 +316,6 @@ public static partial class Parcels
     [JsonSerializable(typeof(List<RequiredCopies>)), JsonSerializable(typeof(List<ConvertedNull>))]
     [JsonSerializable(typeof(List<Order>)), JsonSerializable(typeof(List<RenamedLines>))]
     [JsonSerializable(typeof(List<NotedLines>)), JsonSerializable(typeof(List<UnreadLines>))]
+    [JsonSerializable(typeof(List<Limited>)), JsonSerializable(typeof(List<Capped>))]
     public sealed partial class ParcelJson : JsonSerializerContext;
 }

@@ -35,6 +35,8 @@ CHANGED_DEFAULTS = [("OneCopy", "TwoCopies"), ("OneCopy", "RequiredCopies")]
 # Like SAFE, with what the first upgraded server says when it stops.
 UNSAFE = [
     ("State", "First", "RenamedMember", "has data in RenamedMember.Count"),
+    ("State", "Limited", "Capped", "has data in Capped.Limit"),
+    ("State", "Order", "UnreadLines", "has data in UnreadLines.Lines"),
     ("State", "First", "OtherType", "$[0].Count"),
     ("State", "OneKind", "RenamedKind", "'box'"),
     ("Command", "First", "RequiredMember", "'Fee'"),

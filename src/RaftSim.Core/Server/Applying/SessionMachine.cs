@@ -93,6 +93,9 @@ public sealed class SessionMachine(IStateMachine machine)
         }
     }
 
+    /// <summary>Reports only the problems of event types, at the first event of each.</summary>
+    internal void ReportEventProblems(Action<string> report) => _events.OnTypeProblem = report;
+
     private ApplyResult Execute(in AppliedEntry entry)
     {
         WakingAt = null;

@@ -74,6 +74,9 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>The types of a typed state machine; <see langword="null"/> for any other.</summary>
     internal virtual TypedContract? Contract => null;
 
+    /// <summary>Whether it is a typed state machine in strict mode.</summary>
+    internal virtual bool IsStrict => false;
+
     /// <summary>Receives the possible losses that are found in a snapshot, on any thread.</summary>
     internal Action<string>? OnTypeProblem { get; set; }
 

@@ -19,6 +19,10 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private static readonly ConditionalWeakTable<JsonSerializerContext, JsonRaftSerializer> _byContext = [];
 
     private readonly ConditionalWeakTable<Type, RootType> _roots = [];
+
+    // A simulation creates thousands of state machines, and a strict one checks its types each time.
+    private readonly ConditionalWeakTable<Type, IReadOnlyList<string>> _problems = [];
+    private readonly ConditionalWeakTable<Type, IReadOnlyList<string>> _strictProblems = [];
     private readonly JsonSerializerContext _context;
     private readonly TypeShapes _shapes;
     private readonly ResultTypeCheck _typeCheck;
@@ -97,7 +101,10 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override Func<object, object>? ComparersOf<T>(T initial) => new ComparerRestorer(_shapes).For(initial, typeof(T));
 
-    internal override IReadOnlyList<string> FindProblems(Type type) => new TypeProblems(_shapes).Find(type);
+    internal override IReadOnlyList<string> FindProblems(Type type) => _problems.GetOrAdd(type, new TypeProblems(_shapes).Find);
+
+    internal override IReadOnlyList<string> FindStrictProblems(Type type) =>
+        _strictProblems.GetOrAdd(type, new TypeProblems(_shapes) { ReportsUnloaded = true }.Find);
 
     internal override TypeShape? ShapeOf(Type type) => _shapes.Find(type);
 

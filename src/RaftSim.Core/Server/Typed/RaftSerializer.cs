@@ -81,6 +81,9 @@ public abstract class RaftSerializer
     /// <summary>Describes the members of a type, at any depth, that are known not to survive serialization.</summary>
     internal virtual IReadOnlyList<string> FindProblems(Type type) => [];
 
+    /// <summary>Like <see cref="FindProblems"/>, with every member that is written but not loaded.</summary>
+    internal virtual IReadOnlyList<string> FindStrictProblems(Type type) => [];
+
     /// <summary>Returns how a type is written; <see langword="null"/> unless this is the JSON serializer.</summary>
     internal virtual TypeShape? ShapeOf(Type type) => null;
 

@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// <summary>
 /// A base class for a state machine that works with objects instead of bytes. It rejects commands that cannot be deserialized
 /// before they enter the log, and saves and loads <see cref="State"/>. It takes no snapshot that is known to lose data, and loads
-/// none in which a member has another name.
+/// none in which a member has another name, or has data that cannot be read.
 /// </summary>
 /// <typeparam name="TState">The whole state.</typeparam>
 /// <typeparam name="TCommand">A command, or the base type of all commands.</typeparam>
@@ -31,7 +31,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private bool _hasSavedPlainJson;
     private ulong? _schemaHash;
     private bool? _readsCommandsAsSent;
-    private ReadOnlyMemory<byte> _loadedSnapshot;
+
+    // The snapshot between its loading and the call of an overridden Restored.
+    private (ReadOnlyMemory<byte> Stored, ReadOnlyMemory<byte> Reconciled) _restoring;
 
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
     /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
@@ -55,6 +57,25 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         State = state;
     }
 
+    /// <summary>Like the other constructor, with the strict mode that is recommended for every new program.</summary>
+    /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
+    /// <param name="state">The initial state. It must not share mutable objects with another instance.</param>
+    /// <param name="strict">
+    /// Whether to throw <see cref="ArgumentException"/>, instead of logging warnings, if the JSON of the five types may lose
+    /// data, or if the state has a member that is saved but not loaded. Such an event type fails a fault test.
+    /// </param>
+    protected TypedStateMachine(RaftSerializer serializer, TState state, bool strict)
+        : this(serializer, state)
+    {
+        IsStrict = strict;
+        if (strict && FindTypeProblems().ToArray() is [_, ..] problems)
+        {
+            throw new ArgumentException(
+                $"{TypeFacts.NameOf(GetType())} is strict, and its types may lose data:\n  {string.Join("\n  ", problems)}",
+                nameof(strict));
+        }
+    }
+
     /// <summary>The replicated state. A restore replaces it, so do not cache derived data in other fields.</summary>
     protected TState State { get; set; }
 
@@ -65,6 +86,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     internal TState CurrentState => State;
 
     internal sealed override RaftSerializer TypedSerializer => _serializer;
+
+    internal sealed override bool IsStrict { get; }
 
     // Such a Load may have side effects and its own format, so it cannot be tried on a copy.
     private bool HasCustomLoad => IsOverride(Load);
@@ -167,13 +190,10 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     internal sealed override IEnumerable<string> FindTypeProblems()
     {
-        List<Type> types = [typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
-        if (!HasCustomFormat)
-        {
-            types.Insert(0, typeof(TState));
-        }
-
-        return types.SelectMany(_serializer.FindProblems).Distinct(StringComparer.Ordinal);
+        Func<Type, IReadOnlyList<string>> findInState = IsStrict ? _serializer.FindStrictProblems : _serializer.FindProblems;
+        Type[] others = [typeof(TCommand), typeof(TAnswer), typeof(TQuery), typeof(TResult)];
+        IEnumerable<string> ofState = HasCustomFormat ? [] : findInState(typeof(TState));
+        return ofState.Union(others.SelectMany(_serializer.FindProblems), StringComparer.Ordinal);
     }
 
     private protected sealed override ISnapshotSource CaptureSnapshot()
@@ -211,39 +231,56 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         else
         {
             // A rollback would pass the live state through a snapshot that nothing has checked.
-            ReadState(_serializer, Reconcile(snapshot));
+            TState copy = ReadState(_serializer, Reconcile(snapshot));
+            if (!IsOverride(Restored))
+            {
+                CheckSkippedMembers(snapshot, copy);
+            }
         }
     }
 
     private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
+        ReadOnlyMemory<byte> reconciled = snapshot;
         if (HasCustomLoad)
         {
             LoadByOverride(snapshot);
         }
         else
         {
-            snapshot = Reconcile(snapshot);
-            Load(snapshot);
+            reconciled = Reconcile(snapshot);
+            Load(reconciled);
         }
 
-        if (IsOverride(Restored) && !HasCustomFormat && _serializer.HasRepairs<TState>())
+        if (IsOverride(Restored))
         {
-            _loadedSnapshot = snapshot;
+            _restoring = (snapshot, reconciled);
+        }
+        else
+        {
+            CheckSkippedMembers(snapshot, State);
         }
     }
 
-    // Restored may fill a get-only index that it expects to be empty. It runs again only if it changes the state or throws.
     private protected sealed override void CompleteRestore(Action restored)
     {
-        ReadOnlyMemory<byte> snapshot = _loadedSnapshot;
-        _loadedSnapshot = default;
-        if (snapshot.IsEmpty)
+        (ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> reconciled) = _restoring;
+        _restoring = default;
+        if (stored.IsEmpty || HasCustomFormat || !_serializer.HasRepairs<TState>())
         {
             restored();
-            return;
+        }
+        else
+        {
+            CallRestoredByTrial(reconciled, restored);
         }
 
+        CheckSkippedMembers(stored, State);
+    }
+
+    // Restored may fill a get-only index that it expects to be empty. It runs again only if it changes the state or throws.
+    private void CallRestoredByTrial(ReadOnlyMemory<byte> snapshot, Action restored)
+    {
         try
         {
             ReadOnlyMemory<byte> before = SaveForTrial();
@@ -313,6 +350,23 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
 
         drift?.Warnings.ForEach(warning => WarnOnce(warning, warning));
+    }
+
+    private void CheckSkippedMembers(ReadOnlyMemory<byte> snapshot, TState loaded)
+    {
+        if (snapshot.IsEmpty || HasCustomFormat || _serializer.ShapeOf(typeof(TState)) is not { } shape
+            || SkippedMemberCheck.FindLoss(snapshot, loaded, shape) is not { } loss)
+        {
+            return;
+        }
+
+        // An overridden Save may write other values than the state has.
+        if (!IsOverride(Save))
+        {
+            throw new JsonException(loss);
+        }
+
+        WarnOnce(loss, loss);
     }
 
     private void LoadByOverride(ReadOnlyMemory<byte> snapshot)

@@ -32,13 +32,23 @@ internal sealed class SimApplyStage(SimWorld world, SimServer server, SessionMac
             ? world.Checkers.Results
             : null;
 
-    /// <summary>Creates a runner like that of a real server, except that checker and invariant violations fail the run.</summary>
-    public static StateMachineRunner RunnerOf(SessionMachine machine, string directory = "") => new(
-        machine,
-        exception => exception is ViolationException or SimulationFailedException or InvariantException)
+    /// <summary>
+    /// Creates a runner like that of a real server, except that checker and invariant violations fail the run, and so does a
+    /// strict state machine's event type that may lose data.
+    /// </summary>
+    public static StateMachineRunner RunnerOf(SessionMachine machine, string directory = "")
     {
-        StateDirectory = directory,
-    };
+        if (machine.Inner is SimpleStateMachine { IsStrict: true })
+        {
+            machine.ReportEventProblems(static problem => throw new ViolationException(
+                "event-types", $"the state machine is strict, and has published an event that may lose data: {problem}"));
+        }
+
+        return new(machine, exception => exception is ViolationException or SimulationFailedException or InvariantException)
+        {
+            StateDirectory = directory,
+        };
+    }
 
     /// <summary>
     /// Applies an entry on a server, or on a standalone replica. If the state machine throws, the run fails with a violation that

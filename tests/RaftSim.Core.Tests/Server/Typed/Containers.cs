@@ -160,5 +160,7 @@ internal static partial class Containers
     [JsonSerializable(typeof(All<ReorderedValues>)), JsonSerializable(typeof(All<OneKind>))]
     [JsonSerializable(typeof(All<AddedKind>)), JsonSerializable(typeof(All<RenamedKind>))]
     [JsonSerializable(typeof(All<OneCopy>)), JsonSerializable(typeof(All<TwoCopies>))]
+    [JsonSerializable(typeof(All<Limited>)), JsonSerializable(typeof(All<Capped>))]
+    [JsonSerializable(typeof(All<CappedOnce>)), JsonSerializable(typeof(All<Uncapped>)), JsonSerializable(typeof(All<Zoned>))]
     public sealed partial class ContainerJson : JsonSerializerContext;
 }

@@ -61,6 +61,18 @@ public sealed partial class DroppedMemberTests : IDisposable
     }
 
     [Fact]
+    public void A_member_that_is_not_read_is_dropped_only_with_the_value_in_its_error()
+    {
+        const string Stored = """{"Id":1,"Zones":[{"Id":"UTC"}]}""";
+        StateHolder<Route> machine = new(new(0), YardJson.Default);
+        string error = Assert.Throws<JsonException>(() => machine.LoadSnapshot(Stored)).Message;
+
+        Environment.SetEnvironmentVariable(Variable, error.Split($"{Variable}=")[1]);
+
+        Assert.Equal((1, 0), (machine.LoadSnapshot(Stored).Id, machine.Value.Zones.Count));
+    }
+
+    [Fact]
     public void An_error_has_no_value_that_would_not_help()
     {
         StateHolder<Delivery> machine = new(new(0), YardJson.Default);
@@ -75,10 +87,15 @@ public sealed partial class DroppedMemberTests : IDisposable
         public List<Bin<int, long>> Bins { get; } = [];
     }
 
+    private sealed record Route(int Id)
+    {
+        public List<TimeZoneInfo> Zones { get; } = [];
+    }
+
     private sealed record Yard(int Orders, int Parcels, List<Bin<int, long>> Bins);
 
     private sealed record Bin<TId, TWeight>(TId Id, TWeight Weight);
 
-    [JsonSerializable(typeof(Yard)), JsonSerializable(typeof(Delivery))]
+    [JsonSerializable(typeof(Yard)), JsonSerializable(typeof(Delivery)), JsonSerializable(typeof(Route))]
     private sealed partial class YardJson : JsonSerializerContext;
 }

@@ -25,9 +25,22 @@ public sealed partial class GetOnlyMemberTests
     {
         Assert.Equal(["Lossy.Sizes", "Lossy.Open"], NamesIn<Lossy>());
         Assert.Equal(["PromotedLine.Promotion:", "Populating.Array"], NamesIn<Populating>());
-
-        static IEnumerable<string> NamesIn<T>() => MachineFor<T>().FindTypeProblems().Select(problem => problem.Split(' ')[0]);
     }
+
+    [Fact]
+    public void A_member_that_another_constructor_sets_gets_a_warning_only_if_it_can_arrive_changed()
+    {
+        Assert.Equal(["Checkout.Payment", "Checkout.Tags", "Checkout.Slots", "Checkout.Price"], NamesIn<Checkout>());
+
+        Checkout read = MachineFor<Checkout>().ApplyJson(
+            """{"Payment":{"$type":"card"},"Tags":null,"Slots":[1,2,3],"Price":{"Id":4},"Lines":[5],"Note":{"Text":"a"}}""");
+
+        Assert.Equal((typeof(Cash), 0, 2, 0), (read.Payment.GetType(), read.Tags?.Count, read.Slots.Length, read.Price.Id));
+        Assert.Equal((5, "a"), (Assert.Single(read.Lines), read.Note.Text));
+    }
+
+    private static IEnumerable<string> NamesIn<T>() =>
+        MachineFor<T>().FindTypeProblems().Select(problem => problem.Split(' ')[0]);
 
     private static StateHolder<T> MachineFor<T>() => new(default!, GetOnlyJson.Default);
 
@@ -58,6 +71,37 @@ public sealed partial class GetOnlyMemberTests
         public Extensible Open { get; } = new();
     }
 
+    private sealed class Checkout(Payment paidBy, List<int>? tags, int[] slots, Immutable price, List<int> lines, Remark note)
+    {
+        public Checkout()
+            : this(new Cash(), [], new int[2], new(0), [], new(""))
+        {
+        }
+
+        public Payment Payment { get; } = paidBy;
+
+        public List<int>? Tags { get; } = tags;
+
+        public int[] Slots { get; } = slots;
+
+        public Immutable Price { get; } = price;
+
+        public List<int> Lines { get; } = lines;
+
+        public Remark Note { get; } = note;
+
+        public long[] Counters { get; } = new long[2];
+    }
+
+    [JsonDerivedType(typeof(Cash), "cash"), JsonDerivedType(typeof(Card), "card")]
+    private abstract record Payment;
+
+    private sealed record Cash : Payment;
+
+    private sealed record Card : Payment;
+
+    private sealed record Remark(string Text);
+
     private sealed class Extensible
     {
         [JsonExtensionData]
@@ -73,6 +117,6 @@ public sealed partial class GetOnlyMemberTests
     }
 
     [JsonSerializable(typeof(Indexed)), JsonSerializable(typeof(Immutable))]
-    [JsonSerializable(typeof(Lossy)), JsonSerializable(typeof(Populating))]
+    [JsonSerializable(typeof(Lossy)), JsonSerializable(typeof(Populating)), JsonSerializable(typeof(Checkout))]
     private sealed partial class GetOnlyJson : JsonSerializerContext;
 }

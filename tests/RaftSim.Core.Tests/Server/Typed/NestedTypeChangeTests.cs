@@ -48,9 +48,14 @@ public sealed class NestedTypeChangeTests
         (typeof(AddedKind), new Tube(3), typeof(OneKind), "'tube'"),
     ];
 
+    // The readers of a renamed member whose default was 5, each with its own default.
+    private static readonly (Type Reader, int Default)[] _renames =
+        [(typeof(Capped), 7), (typeof(CappedOnce), 7), (typeof(Uncapped), 0)];
+
     private interface IVersion
     {
-        string Save();
+        /// <summary>Saves the given items, or else two usual ones.</summary>
+        string Save(params object[] items);
 
         AppliedEntry Log(object? item = null);
 
@@ -75,6 +80,29 @@ public sealed class NestedTypeChangeTests
         Assert.Matches(
             $"^stops.*{value.Name}", VersionOf(shape, value.Reader).Apply(VersionOf(shape, value.Writer).Log(value.Item))));
 
+    // The values are empty, the old default, a new default and another one. Only the second object has them.
+    [Theory]
+    [MemberData(nameof(ShapeNames))]
+    public void A_renamed_member_stops_the_server_unless_every_value_is_the_new_default(string shape) =>
+        AssertEach(_renames, rename => AssertEach<int>([0, 5, 7, 9], value =>
+        {
+            string snapshot = VersionOf(shape, typeof(Limited))
+                .Save(new Limited(3) { Limit = rename.Default }, new Limited(4) { Limit = value });
+            string expected = value == rename.Default ? "^reads 3, 4; warns.*Limit" : "^stops.*Limit.*Cap";
+            Assert.Matches(expected, VersionOf(shape, rename.Reader).Load(snapshot));
+        }));
+
+    [Theory]
+    [MemberData(nameof(ShapeNames))]
+    public void An_unreadable_type_stops_the_server_unless_a_public_setter_holds_it(string shape)
+    {
+        bool hasSetter = shape is "SettableList" or "SettableStack" or "DictionaryWithComparer";
+
+        string outcome = VersionOf(shape, typeof(Zoned)).Load(VersionOf(shape, typeof(First)).Save());
+
+        Assert.Matches(hasSetter ? Whole : @"^stops.*\.(Items|Inner), which is not read.*TimeZoneInfo", outcome);
+    }
+
     [Fact]
     public void A_list_that_is_not_read_is_named_beside_its_cause() => Assert.Collection(
         Depot.With([TypeRole.Command], nameof(UnreadLines)).FindTypeProblems(),
@@ -94,15 +122,15 @@ public sealed class NestedTypeChangeTests
         private readonly StateHolder<TContainer> _machine =
             new(RaftSerializer.Json(ContainerJson.Default).Read<TContainer>("{}"u8.ToArray()), ContainerJson.Default);
 
-        public string Save()
+        public string Save(params object[] items)
         {
-            Fill(TItem.Create(3));
+            Fill(items);
             return _machine.TakeSnapshot();
         }
 
         public AppliedEntry Log(object? item = null)
         {
-            Fill(item is TItem given ? given : TItem.Create(3));
+            Fill(item is null ? [] : [item]);
             return _machine.Log(Encoding.UTF8.GetString(_machine.StateToJson()!));
         }
 
@@ -110,10 +138,10 @@ public sealed class NestedTypeChangeTests
 
         public string Apply(AppliedEntry entry) => Describe(() => _machine.ApplyEntry(entry));
 
-        private void Fill(TItem first)
+        private void Fill(object[] items)
         {
-            _machine.Value.Add(first);
-            _machine.Value.Add(TItem.Create(4));
+            _machine.Value.Add(items is [TItem first, ..] ? first : TItem.Create(3));
+            _machine.Value.Add(items is [_, TItem second] ? second : TItem.Create(4));
         }
 
         private string Describe(Func<TContainer> read)

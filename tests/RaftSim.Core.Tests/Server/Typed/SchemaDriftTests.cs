@@ -67,6 +67,23 @@ public sealed partial class SchemaDriftTests
         Assert.Throws<JsonException>(() => machine.LoadSnapshot("""{"MaxRetries":4}"""));
     }
 
+    [Theory]
+    [InlineData("""[{"Id":1,"IsActive":true,"IsPaid":true},{"Id":2,"IsActive":false,"IsPaid":true}]""", "Invoice.IsActive")]
+    [InlineData("""[{"Id":1,"Paid":true}]""", "Invoice.Paid")]
+    [InlineData("""[{"Id":1,"IsPaid":true,"Remind":true,"Size":"big"},{"Id":2,"IsPaid":true,"Size":false}]""", "Invoice.Size")]
+    public void A_value_that_some_new_member_would_change_is_refused(string snapshot, string member)
+    {
+        StateHolder<List<Invoice>> machine = new([], DriftJson.Default);
+
+        string error = Assert.Throws<JsonException>(() => machine.LoadSnapshot(snapshot)).Message;
+
+        Assert.Contains(member, error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Two_empty_values_are_equal() => Assert.Single(
+        WarningsOf(new StateHolder<Book>(new(), DriftJson.Default), """{"Accounts":{},"Sum":0,"Wallet":null}"""));
+
     [Fact]
     public void An_overridden_Load_is_trusted_only_if_it_migrates()
     {
@@ -158,6 +175,11 @@ public sealed partial class SchemaDriftTests
         public int RetryLimit { get; set; } = 3;
     }
 
+    private sealed record Invoice(int Id, bool IsPaid)
+    {
+        public bool Remind { get; set; } = true;
+    }
+
     private sealed class Terse
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -174,5 +196,6 @@ public sealed partial class SchemaDriftTests
 
     [JsonSerializable(typeof(Book)), JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Branch>))]
     [JsonSerializable(typeof(Terse)), JsonSerializable(typeof(Extensible)), JsonSerializable(typeof(Retrying))]
+    [JsonSerializable(typeof(List<Invoice>))]
     private sealed partial class DriftJson : JsonSerializerContext;
 }

@@ -6,16 +6,20 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Finds the members that were added, removed or renamed since a snapshot was saved. System.Text.Json skips an unknown member,
-/// so a renamed one would load as empty. A rename shows as an object that has data which no member reads, and also lacks a
-/// member that could hold it.
+/// so a renamed one would load as empty. A rename shows as an object that has an unknown member, and lacks a member that could
+/// hold its value, but would load another one.
 /// </summary>
 internal sealed class SchemaDrift
 {
     // The members of a former dictionary are its keys.
     private const int WarningsMax = 20;
 
+    // Each failed read throws, which would take minutes for a large state. A renamed member reads every stored value.
+    private const int FailedReadsMax = 1_000;
+
+    private readonly Lookup<(TypeShape Owner, string Name, string Candidate, JsonValueKind Kind), int> _failedReads = new();
     private readonly Lookup<(TypeShape Owner, string Name), bool> _reported = new();
-    private readonly Lookup<(TypeShape Owner, string Name), bool> _examined = new();
+    private readonly Lookup<(TypeShape Owner, string Name), bool> _decided = new();
     private readonly JsonEditor _editor;
     private readonly bool _mayEdit;
     private readonly List<string> _renamed = [];
@@ -72,19 +76,8 @@ internal sealed class SchemaDrift
         member.IsAlwaysWritten && json.ValueKind == JsonValueKind.Object
         && !json.EnumerateObject().Any(property => ReferenceEquals(owner.MemberOf(property), member));
 
-    // A value cannot be read by itself if it has references, or if attributes allow numbers as text.
-    private static bool CouldHold(MemberShape member, JsonElement value, TypeShape owner)
-    {
-        TypeShape? shape = owner.ConvertedShapeOf(member);
-        bool mayHaveReferences = owner.Info.Options.ReferenceHandler is not null && value.ValueKind == JsonValueKind.Object
-            && shape?.Info.Kind != JsonTypeInfoKind.None;
-        bool hasNumberHandling = (member.Json!.NumberHandling ?? owner.Info.NumberHandling) is not null;
-        return mayHaveReferences || hasNumberHandling || JsonValues.TryRead(value, shape, out _);
-    }
-
-    private static bool IsFilledByCallback(MemberShape member, JsonElement json, TypeShape shape) =>
-        shape.Info.OnDeserialized is not null && JsonValues.TryRead(json, shape, out object? owner)
-        && member.GetInitialValue(owner) is { } value
+    private static bool IsFilledByCallback(MemberShape member, object? owner, TypeShape shape) =>
+        shape.Info.OnDeserialized is not null && member.GetInitialValue(owner) is { } value
         && !JsonValues.AreEqual(value, member.GetInitialValue(shape.Prototype), shape.ShapeOf(member));
 
     // A computed member that returns a new one, as "Total => Sum" does, has left its data to that one.
@@ -108,6 +101,9 @@ internal sealed class SchemaDrift
             && Digest.OfState(actual) == Digest.OfState(JsonMarshal.GetRawUtf8Value(stored));
     }
 
+    private static bool IsDataWithoutDefault(JsonElement stored, StoredObject owner) => !JsonValues.IsEmpty(stored)
+        && !owner.Added.Any(added => JsonMarshal.GetRawUtf8Value(stored).SequenceEqual(owner.Shape.DefaultsOf(added).IfMissing));
+
     private bool Examine(JsonElement json, TypeShape declared)
     {
         TypeShape shape = declared.DerivedTypeOf(json);
@@ -124,28 +120,27 @@ internal sealed class SchemaDrift
         {
             JsonProperty[] properties = [.. json.EnumerateObject().Where(property => !declared.IsMetadata(property))];
             MemberShape[] added = [.. shape.LoadedMembers.Where(member => IsNew(member, json, shape))];
-            Array.ForEach(properties, property => ExamineStored(property, json, shape, added, sharesMembers: loaded > 0));
+            StoredObject owner = new(json, shape, added, SharesMembers: loaded > 0);
+            Array.ForEach(properties, property => ExamineStored(property, owner));
             ExamineAdded(added, json, shape);
         }
 
         return true;
     }
 
-    private void ExamineStored(JsonProperty stored, JsonElement json, TypeShape shape, MemberShape[] added, bool sharesMembers)
+    private void ExamineStored(JsonProperty stored, StoredObject owner)
     {
+        TypeShape shape = owner.Shape;
         MemberShape? member = shape.MemberOf(stored);
         if (member is { IsLoaded: true } || (member is null && shape.Accepts(stored.Name)))
         {
             return;
         }
 
-        // Nothing is lost if the stored value is empty, or is what a new member loads with anyway.
-        bool mayBeLost = added.Length > 0 && !JsonValues.IsEmpty(stored.Value) && !added.Any(LoadsWithStoredValue);
-
-        // The first such object decides for all of its type.
-        bool isFirst = mayBeLost && _examined.Add((shape, stored.Name), true);
-        if (isFirst && _renamed.Count < WarningsMax && Array.Find(added, IsSuccessor) is { } successor)
+        bool isUndecided = owner.Added.Length > 0 && _renamed.Count < WarningsMax && !_decided.Contains((shape, stored.Name));
+        if (isUndecided && (member is null ? FindSuccessor(stored, owner) : FindAlias(member, stored, owner)) is { } successor)
         {
+            _decided.Add((shape, stored.Name), true);
             string name = DroppedMembers.NameOf(shape, stored.Name);
             if (!DroppedMembers.Allowed.Contains(name))
             {
@@ -162,16 +157,56 @@ internal sealed class SchemaDrift
         }
 
         string NameOfStored() => shape.Name + JsonPaths.OfName(stored.Name);
-
-        bool LoadsWithStoredValue(MemberShape candidate) =>
-            JsonMarshal.GetRawUtf8Value(stored.Value).SequenceEqual(shape.DefaultsOf(candidate).IfMissing);
-
-        bool IsSuccessor(MemberShape candidate) =>
-            member is null ? MayBeRenamedTo(candidate) : IsAlias(member, stored.Value, json, shape, candidate);
-
-        bool MayBeRenamedTo(MemberShape candidate) =>
-            (!sharesMembers || CouldHold(candidate, stored.Value, shape)) && !IsFilledByCallback(candidate, json, shape);
     }
+
+    private MemberShape? FindSuccessor(JsonProperty unknown, StoredObject owner)
+    {
+        // An object without any known member had another type, so any new member may stand for its data.
+        bool isOtherType = !owner.SharesMembers && IsDataWithoutDefault(unknown.Value, owner);
+        return Array.Find(owner.Added, candidate =>
+            (isOtherType || (CouldHold(candidate, unknown, owner.Shape) && !LoadsWith(unknown.Value, candidate, owner)))
+            && !IsFilledByCallback(candidate, owner.Loaded.Value, owner.Shape));
+    }
+
+    // The first object with data decides for its type. In an empty one, a changed formula looks like an alias.
+    private MemberShape? FindAlias(MemberShape computed, JsonProperty stored, StoredObject owner) =>
+        IsDataWithoutDefault(stored.Value, owner) && _decided.Add((owner.Shape, stored.Name), true)
+            ? Array.Find(owner.Added, candidate => IsAlias(computed, stored.Value, owner.Json, owner.Shape, candidate))
+            : null;
+
+    // A value cannot be read by itself if it has references, or if attributes allow numbers as text.
+    private bool CouldHold(MemberShape member, JsonProperty stored, TypeShape owner)
+    {
+        TypeShape? shape = owner.ConvertedShapeOf(member);
+        JsonValueKind kind = stored.Value.ValueKind;
+        bool mayHaveReferences = owner.Info.Options.ReferenceHandler is not null && kind == JsonValueKind.Object
+            && shape?.Info.Kind != JsonTypeInfoKind.None;
+        bool hasNumberHandling = (member.Json!.NumberHandling ?? owner.Info.NumberHandling) is not null;
+        _failedReads.TryFind((owner, stored.Name, member.Name, kind), out int failures);
+        if (mayHaveReferences || hasNumberHandling
+            || (failures < FailedReadsMax && JsonValues.TryRead(stored.Value, shape, out _)))
+        {
+            return true;
+        }
+
+        _failedReads[(owner, stored.Name, member.Name, kind)] = failures + 1;
+        return false;
+    }
+
+    private bool LoadsWith(JsonElement stored, MemberShape added, StoredObject owner)
+    {
+        TypeShape shape = owner.Shape;
+        byte[]? loaded = InsertedValueOf(added, shape) ?? (owner.Loaded.Value is { } read
+            ? JsonValues.TryWrite(added.GetInitialValue(read), shape.ConvertedShapeOf(added))
+            : shape.DefaultsOf(added).IfMissing);
+        JsonElement value = JsonElement.Parse(loaded ?? "null"u8);
+        return (JsonValues.IsEmpty(stored) && JsonValues.IsEmpty(value)) || JsonElement.DeepEquals(stored, value);
+    }
+
+    private byte[]? InsertedValueOf(MemberShape added, TypeShape shape) =>
+        _mayEdit && shape.Info.OnDeserialized is null && added.Json!.AssociatedParameter is { HasDefaultValue: false }
+            ? shape.DefaultsOf(added).InitialValue
+            : null;
 
     private void ExamineAdded(MemberShape[] added, JsonElement json, TypeShape shape)
     {
@@ -180,9 +215,10 @@ internal sealed class SchemaDrift
         {
             MemberDefaults defaults = shape.DefaultsOf(member);
             bool hasValidZero = member.Type.IsValueType || member.Json!.IsGetNullable;
-            if (defaults.InitialProperty is { } property && _mayEdit && shape.Info.OnDeserialized is null)
+            if (InsertedValueOf(member, shape) is { } value)
             {
-                initialValues = [.. initialValues, .. property];
+                ReadOnlySpan<byte> name = JsonEncodedText.Encode(member.Json!.Name).EncodedUtf8Bytes;
+                initialValues = [.. initialValues, .. ",\""u8, .. name, .. "\":"u8, .. value];
             }
             else if ((defaults.LosesInitializer || !hasValidZero) && IsFirstWarning(shape, member.Name))
             {
@@ -199,4 +235,10 @@ internal sealed class SchemaDrift
 
     private bool IsFirstWarning(TypeShape owner, string name) =>
         Warnings.Count < WarningsMax && _reported.Add((owner, name), true);
+
+    private sealed record StoredObject(JsonElement Json, TypeShape Shape, MemberShape[] Added, bool SharesMembers)
+    {
+        /// <summary>The object as the serializer reads it by itself; <see langword="null"/> if it cannot.</summary>
+        public Lazy<object?> Loaded { get; } = new(() => JsonValues.TryRead(Json, Shape, out object? read) ? read : null);
+    }
 }

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Finds the members that do not survive serialization, each with its remedy. A declaration never proves that data is lost,
-/// because the member may be unused or a cache, so these are warnings.
+/// because the member may be unused or a cache, so these are warnings, except in strict mode.
 /// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "A type without metadata is only left unreported.")]
 [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A constructor without metadata is only left unreported.")]
@@ -22,6 +22,9 @@ internal sealed class TypeProblems(TypeShapes shapes)
 
     /// <summary>Whether to leave out the non-public fields of types that load other members.</summary>
     public bool SkipsCaches { get; init; }
+
+    /// <summary>Whether to report every member that is written but not loaded, also a constant or a computed one.</summary>
+    public bool ReportsUnloaded { get; init; }
 
     public IReadOnlyList<string> Find(Type type)
     {
@@ -87,7 +90,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             .Except(declared).FirstOrDefault();
     }
 
-    private static string? ProblemOf(TypeShape owner, MemberShape member) => member.Role switch
+    private string? ProblemOf(TypeShape owner, MemberShape member) => member.Role switch
     {
         MemberRole.Unwritten when owner.Element is not null =>
             "is not saved, because only a collection's items are: use a class that has the collection as a property",
@@ -97,7 +100,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.NonPublicSetter when member.IsOmittedAsReadOnly =>
             "is not saved: make its setter public, or remove IgnoreReadOnlyProperties",
         MemberRole.GetOnly when Varies(owner, member) => NotLoaded,
+        MemberRole.GetOnly or MemberRole.Computed when ReportsUnloaded && !IsOmittedWithoutSetter(owner, member) =>
+            "is saved but not loaded: give it a setter, which may be private, or mark it [JsonIgnore] if it follows from other "
+            + "members",
         MemberRole.Populated when StartsAsNull(owner, member) && Varies(owner, member) => NotLoaded,
+        MemberRole.Populated when IsSetByOtherConstructor(owner, member)
+            && !ReadOnlyMembers.CanAssignAnyValue(member, owner, member.GetInitialValue(owner.Prototype)) =>
+            "may load as another value than a constructor gave it: give it a setter, or a parameter in a [JsonConstructor]",
         MemberRole.Populated when owner.ShapeOf(member) is { HasExtensionData: true } =>
             "is loaded without its extension data: give it a setter",
         MemberRole.Settable or MemberRole.NonPublicSetter when LosesDefault(owner, member) =>
@@ -105,6 +114,22 @@ internal sealed class TypeProblems(TypeShapes shapes)
             + "add [JsonIgnore(Condition = JsonIgnoreCondition.Never)]",
         _ => null,
     };
+
+    // IgnoreReadOnlyProperties does not apply to collections.
+    private static bool IsOmittedWithoutSetter(TypeShape owner, MemberShape member) =>
+        owner.Info.Options.IgnoreReadOnlyProperties && member.Member is PropertyInfo && owner.ShapeOf(member)?.Element is null;
+
+    // The serializer calls one constructor. A parameter of another one has the member's name, or its type and no member's name.
+    private static bool IsSetByOtherConstructor(TypeShape owner, MemberShape member) => owner.Info.Type
+        .GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+        .Where(constructor => !constructor.Equals(owner.Info.ConstructorAttributeProvider))
+        .SelectMany(constructor => constructor.GetParameters())
+        .Any(parameter => Array.Find(owner.Members, one => HasNameOf(parameter, one)) is { } named
+            ? ReferenceEquals(named, member)
+            : parameter.ParameterType.IsAssignableTo(member.Type));
+
+    private static bool HasNameOf(ParameterInfo parameter, MemberShape member) =>
+        string.Equals(parameter.Name, member.Name, StringComparison.OrdinalIgnoreCase);
 
     private static bool StartsAsNull(TypeShape owner, MemberShape member) =>
         owner.Prototype is { } prototype && member.GetInitialValue(prototype) is null;
@@ -114,7 +139,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
     {
         bool isParameter = owner.Info.Type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
             .SelectMany(constructor => constructor.GetParameters())
-            .Any(parameter => string.Equals(parameter.Name, member.Name, StringComparison.OrdinalIgnoreCase));
+            .Any(parameter => HasNameOf(parameter, member));
         object? initial = member.GetInitialValue(owner.Prototype);
         bool isRandom = initial is IComparable && !initial.Equals(member.GetInitialValue(owner.Construct()));
         bool mayChange = initial is JsonNode || (member.HasConverter && initial is not (ValueType or string));
@@ -188,12 +213,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
             {
                 _problems.Add($"{name}.{member.Name} {problem}");
             }
-            else if (member.IsLoaded && !member.HasConverter)
+
+            if (member.IsLoaded && !member.HasConverter)
             {
                 Visit(shapes.Find(member.Type), $"{name}.{member.Name}");
             }
 
-            if (ReadOnlyMembers.Skips(member, shape))
+            if (shape.SkippedMembers.Contains(member))
             {
                 _problems.Add($"{name}.{member.Name} is not read at all, {ReadOnlyMembers.SkipReason}");
             }

@@ -25,8 +25,15 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
         }
 
         // A member that cannot be read stays skipped, because it may be a constant.
-        return owner.ShapeOf(member) is { IsOpaque: false } shape
-            && shape.Reachable(inner => inner.Role == MemberRole.Settable).All(one => UnreadableTypes.ReasonFor(one) is null);
+        return owner.ShapeOf(member) is { } shape && FindUnreadableType(shape) is null;
+    }
+
+    /// <summary>Names the type because of which a member is skipped, with the remedy.</summary>
+    public static string DescribeUnreadableType(MemberShape member, TypeShape owner)
+    {
+        TypeShape? type = owner.ShapeOf(member) is { } shape ? FindUnreadableType(shape) : null;
+        string? reason = type is null or { IsOpaque: true } ? UnreadableTypes.Unsupported : UnreadableTypes.ReasonFor(type);
+        return $"the type {type?.Name ?? TypeFacts.NameOf(member.Type)} within it {reason}";
     }
 
     /// <summary>Whether a whole member is not read, because a type within it cannot be.</summary>
@@ -41,6 +48,25 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
         return !owner.IsPopulatedBySerializer(member) || owner.ShapeOf(member)?.Info.CreateObject is null;
     }
 
+    /// <summary>Whether populating the initial value of a get-only member gives it any value that it was written with.</summary>
+    public static bool CanAssignAnyValue(MemberShape member, TypeShape owner, object? initial)
+    {
+        TypeShape? shape = owner.ShapeOf(member);
+        if (member.Json!.IsGetNullable || member.Type.IsValueType || member.Type.IsArray
+            || shape is null or { Info.Kind: JsonTypeInfoKind.None } || shape.DerivedTypes.Any())
+        {
+            return false;
+        }
+
+        if (initial is null || shape.Element is not null)
+        {
+            return initial is null || (initial is not Array && CollectionItems.IsMutable(initial));
+        }
+
+        return shape.LoadedMembers.Where(static inner => inner is { Role: MemberRole.Settable, HasSetter: false })
+            .All(inner => CanAssignAnyValue(inner, shape, inner.GetInitialValue(initial)));
+    }
+
     public void AddSetters(JsonTypeInfo info)
     {
         foreach (JsonPropertyInfo property in info.Properties)
@@ -52,6 +78,10 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
             }
         }
     }
+
+    private static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
+        ? shape
+        : shape.Reachable(inner => inner.Role == MemberRole.Settable).Find(one => UnreadableTypes.ReasonFor(one) is not null);
 
     private void Assign(MemberShape member, object owner, object? value)
     {

@@ -23,8 +23,8 @@ internal sealed record MemberDefaults
     /// </summary>
     public bool LosesInitializer { get; private init; }
 
-    /// <summary>A comma and the JSON property with that initializer's value, if it is known and constant.</summary>
-    public byte[]? InitialProperty { get; private init; }
+    /// <summary>That initializer's value, if it is known and constant.</summary>
+    public byte[]? InitialValue { get; private init; }
 
     public bool IsInteger => Value is sbyte or byte or short or ushort or int or uint or long or ulong;
 
@@ -60,7 +60,7 @@ internal sealed record MemberDefaults
             Unset = unset,
             IsReadAsOther = unset is not null && IsChangedByReading(unset, ifMissing, member, shape),
             LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
-            InitialProperty = isInitOnlyWithValue ? PropertyOf(member, owner, shape) : null,
+            InitialValue = isInitOnlyWithValue ? InitialValueOf(member, owner, shape) : null,
         };
     }
 
@@ -100,12 +100,10 @@ internal sealed record MemberDefaults
         return value is null or string ? !Equals(value, read) : !JsonValues.AreEqual(value, read, shape);
     }
 
-    private static byte[]? PropertyOf(MemberShape member, TypeShape owner, TypeShape shape)
+    private static byte[]? InitialValueOf(MemberShape member, TypeShape owner, TypeShape shape)
     {
         object? initial = member.GetInitialValue(owner.Prototype);
         bool isStable = JsonValues.AreEqual(initial, member.GetInitialValue(owner.Construct()), shape);
-        return isStable && JsonValues.TryWrite(initial, shape) is { } value
-            ? [.. ",\""u8, .. JsonEncodedText.Encode(member.Json!.Name).EncodedUtf8Bytes, .. "\":"u8, .. value]
-            : null;
+        return isStable ? JsonValues.TryWrite(initial, shape) : null;
     }
 }

@@ -18,6 +18,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     private const BindingFlags Declared = BindingFlags.Instance | BindingFlags.DeclaredOnly;
 
     private readonly ConditionalWeakTable<MemberShape, MemberDefaults> _defaults = [];
+    private readonly ConditionalWeakTable<MemberShape, TypeShape?> _convertedShapes = [];
     private bool? _mayHideData;
 
     public JsonTypeInfo Info => info;
@@ -28,6 +29,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public MemberShape[] Members => field ??= [.. WrittenMembers(), .. UnwrittenMembers()];
 
     public MemberShape[] LoadedMembers => field ??= Array.FindAll(Members, static member => member.IsLoaded);
+
+    /// <summary>The loaded members that are not read after all, because a type within them cannot be.</summary>
+    public MemberShape[] SkippedMembers => field ??= Array.FindAll(LoadedMembers, member => ReadOnlyMembers.Skips(member, this));
 
     /// <summary>The non-public fields that belong to no member and are not ignored. Native AOT hides them.</summary>
     public MemberShape[] HiddenFields => field ??= FindHiddenFields();
@@ -113,21 +117,8 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public TypeShape? ShapeOf(MemberShape member) => shapes.Find(member.Type);
 
     /// <summary>Like <see cref="ShapeOf"/>, but with the member's own converter, such as that for enum names.</summary>
-    public TypeShape? ConvertedShapeOf(MemberShape member)
-    {
-        if (member.Json?.CustomConverter is not { } converter)
-        {
-            return ShapeOf(member);
-        }
-
-        // The first converter for a type wins. It must not stay in the options, or one that delegates would call itself.
-        JsonSerializerOptions options = new(info.Options);
-        options.Converters.Insert(0, converter);
-        JsonTypeInfo? converted = options.TypeInfoResolver!.GetTypeInfo(member.Type, options);
-        options.Converters.RemoveAt(0);
-        options.MakeReadOnly();
-        return converted is null ? null : new(converted, shapes);
-    }
+    public TypeShape? ConvertedShapeOf(MemberShape member) =>
+        member.HasConverter ? _convertedShapes.GetOrAdd(member, CreateConvertedShape) : ShapeOf(member);
 
     public MemberDefaults DefaultsOf(MemberShape member) => _defaults.GetOrAdd(member, MemberDefaults.Of, this);
 
@@ -189,6 +180,17 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
     private static bool MayHoldData(MemberShape member) =>
         (member.HasSetter && member.Type == typeof(object)) || !TypeFacts.HoldsNoData(member.Type);
+
+    // The first converter for a type wins. It must not stay in the options, or one that delegates would call itself.
+    private TypeShape? CreateConvertedShape(MemberShape member)
+    {
+        JsonSerializerOptions options = new(info.Options);
+        options.Converters.Insert(0, member.Json!.CustomConverter!);
+        JsonTypeInfo? converted = options.TypeInfoResolver!.GetTypeInfo(member.Type, options);
+        options.Converters.RemoveAt(0);
+        options.MakeReadOnly();
+        return converted is null ? null : new(converted, shapes);
+    }
 
     private MemberShape? FindIgnoringCase(string name) =>
         Array.Find(Members, member => string.Equals(member.Json?.Name, name, StringComparison.OrdinalIgnoreCase));

@@ -1,0 +1,130 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests a state whose member has no public setter, and an unreadable type within it.</summary>
+public sealed partial class SkippedMemberTests
+{
+    private const string WithRows = """{"Names":["a","b"],"Rows":{"a":{"Name":"a"},"b":{"Name":"b"}}}""";
+
+    [Fact]
+    public void The_error_names_the_member_the_type_and_the_remedy_and_leaves_the_state_alone()
+    {
+        StateHolder<Bank> machine = new(new() { Names = { "kept" } }, SkippedJson.Default);
+
+        string error = Assert.Throws<JsonException>(() => Restore(machine, WithRows)).Message;
+
+        Assert.Matches("Bank.Rows.*no public setter.*TimeZoneInfo.*JsonConverter.*RAFTSIM_DROP_MEMBERS=.*Bank.Rows$", error);
+        Assert.Equal(["kept"], machine.Value.Names);
+    }
+
+    [Theory]
+    [InlineData("""{"Names":["a"],"Rows":{}}""")]
+    [InlineData("""{"Names":["a"],"Rows":null}""")]
+    [InlineData("""{"Names":["a"]}""")]
+    public void An_empty_member_loses_nothing(string snapshot) =>
+        Assert.Equal(["a"], Restore(new StateHolder<Bank>(new(), SkippedJson.Default), snapshot).Names);
+
+    [Theory]
+    [InlineData("""[{"Accounts":[{"Name":"fees"},{"Name":"tax"}]}]""")]
+    [InlineData("""[{"Accounts":[{"Name":"tax","Zone":null},{"Name":"fees","Zone":null}]},{"Accounts":[]}]""")]
+    [InlineData("""[{"Accounts":[{"Name":"fees","Age":1},{"Name":"tax","Age":2}]}]""")]
+    public void A_constant_loads_in_any_order_and_with_new_or_computed_members(string snapshot) =>
+        Assert.Equal(2, Restore(new StateHolder<List<Chart>>([], SkippedJson.Default), snapshot)[0].Accounts.Count);
+
+    [Theory]
+    [InlineData("""[{"Name":"fees"}]""")]
+    [InlineData("""[{"Name":"fees"},{"Name":"rent"}]""")]
+    [InlineData("""[{"Name":"fees"},{"Name":"tax"},{"Name":"tax"}]""")]
+    public void A_changed_initial_value_in_any_object_stops_the_server(string accounts)
+    {
+        string snapshot = $$"""[{"Accounts":[{"Name":"fees"},{"Name":"tax"}]},{"Accounts":{{accounts}}}]""";
+
+        Assert.Throws<JsonException>(() => Restore(new StateHolder<List<Chart>>([], SkippedJson.Default), snapshot));
+    }
+
+    [Fact]
+    public void A_cache_loads_only_if_Restored_rebuilds_all_of_it()
+    {
+        Assert.Equal(2, Restore(new RebuiltAfterRestore(count: 2), WithRows).Rows.Count);
+        Assert.Throws<JsonException>(() => Restore(new RebuiltAfterRestore(count: 1), WithRows));
+    }
+
+    [Fact]
+    public void A_cache_loads_only_if_Load_rebuilds_all_of_it()
+    {
+        Assert.Equal(2, Restore(new RebuiltInLoad(count: 2), WithRows).Rows.Count);
+        Assert.Throws<JsonException>(() => Restore(new RebuiltInLoad(count: 1), WithRows));
+    }
+
+    [Fact]
+    public void An_overridden_Save_gets_one_warning()
+    {
+        List<string> warnings = [];
+
+        Assert.Empty(Restore(new CustomSave { OnTypeProblem = warnings.Add }, WithRows).Rows);
+
+        Assert.Contains("has data in Bank.Rows", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_command_is_still_read_without_the_member() =>
+        Assert.Empty(new StateHolder<Bank>(new(), SkippedJson.Default).ApplyJson(WithRows).Rows);
+
+    private static T Restore<T>(StateHolder<T> machine, string snapshot)
+    {
+        machine.LoadSnapshot(snapshot);
+        ((IStateMachine)machine).Restored(new(1), RestoreReason.Start);
+        return machine.Value;
+    }
+
+    private sealed class RebuiltAfterRestore(int count) : StateHolder<Bank>(new(), SkippedJson.Default)
+    {
+        public override void Restored(LogIndex index, RestoreReason reason) => State.Rebuild(count);
+    }
+
+    private sealed class RebuiltInLoad(int count) : StateHolder<Bank>(new(), SkippedJson.Default)
+    {
+        protected override void Load(ReadOnlyMemory<byte> state)
+        {
+            base.Load(state);
+            State.Rebuild(count);
+        }
+    }
+
+    private sealed class CustomSave() : StateHolder<Bank>(new(), SkippedJson.Default)
+    {
+        protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
+    }
+
+    private sealed class Bank
+    {
+        public List<string> Names { get; } = [];
+
+        public Dictionary<string, Account> Rows { get; } = [];
+
+        public void Rebuild(int count)
+        {
+            foreach (string name in Names.Take(count).Reverse())
+            {
+                Rows.Add(name, new(name));
+            }
+        }
+    }
+
+    private sealed class Chart
+    {
+        public List<Account> Accounts { get; } = [new("fees"), new("tax")];
+    }
+
+    private sealed record Account(string Name, TimeZoneInfo? Zone = null)
+    {
+        public int Age => Name.Length;
+    }
+
+    [JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Chart>))]
+    private sealed partial class SkippedJson : JsonSerializerContext;
+}
