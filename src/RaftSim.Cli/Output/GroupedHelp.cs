@@ -100,8 +100,14 @@ internal sealed class GroupedHelp(Terminal terminal) : SynchronousCommandLineAct
         $"{setting.Option} {(setting.IsFlag ? "[true|false]" : setting.ValuePlaceholder)}",
         setting.Description + (string.IsNullOrEmpty(setting.Default) ? "" : $" [default: {setting.Default}]"));
 
-    private static (string, string) Row(Option option) => (
-        option.Name + (option.Arity.MinimumNumberOfValues > 0 ? $" {option.HelpName ?? "VALUE"}" : ""), option.Description ?? "");
+    private static (string, string) Row(Option option) => (option.Name + ValuePlaceholder(option), option.Description ?? "");
+
+    private static string ValuePlaceholder(Option option) => option switch
+    {
+        { Arity.MinimumNumberOfValues: > 0 } => $" {option.HelpName ?? "VALUE"}",
+        Option<string?> { HelpName: { } name } => $" [{name}]",
+        _ => "",
+    };
 
     private static string SubcommandPlaceholder(Command command) => command switch
     {

@@ -89,8 +89,8 @@ internal static class AutopilotConfigCommands
     {
         (Field Field, JsonNode Value)[] changes =
         [
-            .. _fields.Where(field => parsed.GetValue(field.Option) is not null)
-                .Select(field => (field, field.Read(parsed.GetValue(field.Option)!))),
+            .. _fields.Where(field => parsed.GetResult(field.Option) is not null)
+                .Select(field => (field, field.Read(parsed.GetValue(field.Option) ?? bool.TrueString))),
         ];
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         JsonObject config = await client.RequestObjectAsync(
@@ -114,8 +114,13 @@ internal static class AutopilotConfigCommands
 
     private sealed record Field(string Name, string OptionName, Kind Kind, string Description)
     {
-        public Option<string?> Option { get; } = ApiOptions.Value(
-            OptionName, Kind switch { Kind.Flag => "true|false", Kind.Count => "N", _ => "TIME" }, Description);
+        // As with Go's flags, a boolean without a value is true.
+        public Option<string?> Option { get; } = new("--" + OptionName)
+        {
+            Description = Description,
+            HelpName = Kind switch { Kind.Flag => "true|false", Kind.Count => "N", _ => "TIME" },
+            Arity = Kind == Kind.Flag ? ArgumentArity.ZeroOrOne : ArgumentArity.ExactlyOne,
+        };
 
         public JsonNode Read(string text) => Kind switch
         {

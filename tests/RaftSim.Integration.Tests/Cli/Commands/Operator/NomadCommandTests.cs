@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using RaftSim.Integration.Tests.Http;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -57,6 +58,23 @@ public sealed class NomadCommandTests
         (string output, string error) = await InProcess.EndAsync(
             0, ".", null, [.. command.Split(' '), "-address", api.Urls.Single()]);
         Assert.Equal((expected, ""), (output, error));
+    }
+
+    [Theory]
+    [InlineData("--enable-redundancy-zones", true)]
+    [InlineData("-enable-redundancy-zones -min-quorum 3", true)]
+    [InlineData("-enable-redundancy-zones true", true)]
+    [InlineData("-enable-redundancy-zones false", false)]
+    [InlineData("-min-quorum 3", false)]
+    public async Task A_boolean_without_a_value_is_true(string options, bool expected)
+    {
+        FakeOperator server = new();
+        await using WebApplication api = await TestWeb.ServeAsync(server);
+
+        await InProcess.EndAsync(
+            0, ".", null, ["operator", "autopilot", "set-config", .. options.Split(' '), "-address", api.Urls.Single()]);
+
+        Assert.Equal(expected, Assert.Single(server.Requests.OfType<SetAutopilotConfigRequest>()).Config.EnableRedundancyZones);
     }
 
     [Fact]
