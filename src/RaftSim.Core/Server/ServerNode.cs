@@ -254,6 +254,9 @@ public sealed class ServerNode
     /// <summary>Whether the log has run out of space, and no retry has succeeded yet.</summary>
     internal bool IsDiskFull => _log.IsDiskFull;
 
+    /// <inheritdoc cref="Shutdown.HasFoundCorruption"/>
+    internal bool HasFoundCorruption => _shutdown.HasFoundCorruption;
+
     /// <inheritdoc cref="SnapshotTaker.Failure"/>
     internal string? SnapshotFailure => _snapshots.Failure;
 

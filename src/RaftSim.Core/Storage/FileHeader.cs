@@ -54,6 +54,11 @@ internal static class FileHeader
         return $"the checksum of the {shortKind} header does not match";
     }
 
+    /// <summary>Whether a file of the given kind has another format version, so that another release may read it.</summary>
+    internal static bool HasOtherVersion(ReadOnlySpan<byte> file, ulong magic, uint version) =>
+        file.Length >= ChecksumOffset && BinaryPrimitives.ReadUInt64LittleEndian(file) == magic
+        && BinaryPrimitives.ReadUInt32LittleEndian(file[VersionOffset..]) != version;
+
     /// <summary>
     /// Writes a server's id into its field of <see cref="Limits.ServerIdBytesMax"/> bytes; returns its length.
     /// </summary>

@@ -166,6 +166,9 @@ internal static class LogFormat
         FileHeader.Seal(bytes, SegmentMagic, Version);
     }
 
+    /// <inheritdoc cref="FileHeader.HasOtherVersion"/>
+    internal static bool HasOtherVersion(ReadOnlySpan<byte> file) => FileHeader.HasOtherVersion(file, SegmentMagic, Version);
+
     /// <summary>Reads the header of a segment; returns null if it is valid, or the validation error.</summary>
     internal static string? ReadSegmentHeader(ReadOnlySpan<byte> bytes, out SegmentHeader header)
     {

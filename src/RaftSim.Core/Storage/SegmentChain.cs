@@ -35,6 +35,9 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
     /// <summary>Why the log is rejected; null if it is not.</summary>
     internal LogDamage? Corruption { get; private set; }
 
+    /// <summary>Whether the rejected log belongs to another release or server, and so need not be corrupt.</summary>
+    internal bool IsForeign { get; private set; }
+
     /// <summary>The number of segments.</summary>
     internal int Count => _numbers.Count;
 
@@ -121,6 +124,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         string? error = LogFormat.ReadSegmentHeader(bytes, out header);
         if (error is not null)
         {
+            IsForeign = LogFormat.HasOtherVersion(bytes);
             return Reject(File, 0, error);
         }
 
@@ -133,6 +137,7 @@ internal sealed class SegmentChain(ServerId requested = default, LogPaging? pagi
         {
             if (!requested.IsNone && requested != header.Id)
             {
+                IsForeign = true;
                 return Reject(File, 0, $"this directory belongs to server {header.Id}, not to the requested server {requested}");
             }
 

@@ -129,6 +129,9 @@ public static class SnapshotFormat
         return buffer;
     }
 
+    /// <inheritdoc cref="FileHeader.HasOtherVersion"/>
+    internal static bool HasOtherVersion(ReadOnlySpan<byte> file) => FileHeader.HasOtherVersion(file, FileMagic, Version);
+
     /// <summary>
     /// Reads the header of a snapshot file; returns <see langword="null"/> if it is valid, or the validation error.
     /// </summary>

@@ -38,7 +38,11 @@ public enum SnapshotStoreEventKind : byte
 /// <param name="Text">For corrupt chunks and failures: the reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SnapshotStoreEvent(
-    SnapshotStoreEventKind Kind, ulong Tag = 0, ReadOnlyMemory<byte> Chunk = default, bool IsLast = false, string Text = "");
+    SnapshotStoreEventKind Kind, ulong Tag = 0, ReadOnlyMemory<byte> Chunk = default, bool IsLast = false, string Text = "")
+{
+    /// <summary>Whether the failure is a corrupt file, as opposed to an I/O error or a file of another release.</summary>
+    internal bool IsCorruption { get; init; }
+}
 
 /// <summary>
 /// Stores the snapshots of a data directory: a complete one and, at times, one that is being written. That one is synced while it
@@ -302,7 +306,7 @@ public sealed class SnapshotStore
         error ??= SnapshotFormat.CheckOwnership(header, _currentFile, _server, _diskId);
         if (error is not null)
         {
-            Fail(new LogDamage(_currentFile, 0, error).ToString());
+            Fail(new LogDamage(_currentFile, 0, error).ToString(), isCorruption: !SnapshotFormat.HasOtherVersion(buffer));
             return;
         }
 
@@ -350,10 +354,10 @@ public sealed class SnapshotStore
         _events.Enqueue(new(SnapshotStoreEventKind.Damaged, context.Number, Text: corruption.ToString()));
     }
 
-    private void Fail(string reason)
+    private void Fail(string reason, bool isCorruption = false)
     {
         _failed = true;
-        _events.Enqueue(new(SnapshotStoreEventKind.Failed, Text: reason));
+        _events.Enqueue(new(SnapshotStoreEventKind.Failed, Text: reason) { IsCorruption = isCorruption });
     }
 
     private void Submit(

@@ -198,5 +198,5 @@ public sealed partial class WriteAheadLog
         _events.Enqueue(new(WriteAheadLogEventKind.Opened));
     }
 
-    private void FailRecovery() => Fail($"{_chain.Corruption}");
+    private void FailRecovery() => Fail($"{_chain.Corruption}", isCorruption: !_chain.IsForeign);
 }

@@ -64,7 +64,11 @@ public enum WriteAheadLogEventKind : byte
 /// <param name="Sequence">For durable batches: the sequence number of the last one.</param>
 /// <param name="Text">For failures: the reason.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ulong Sequence = 0, string Text = "");
+public readonly record struct WriteAheadLogEvent(WriteAheadLogEventKind Kind, ulong Sequence = 0, string Text = "")
+{
+    /// <summary>Whether the failure is a corrupt file, as opposed to an I/O error or a file of another release.</summary>
+    internal bool IsCorruption { get; init; }
+}
 
 /// <summary>
 /// A write-ahead log with group commit: batches that arrive during a write share the next write and sync. A disk failure is
@@ -348,7 +352,7 @@ public sealed partial class WriteAheadLog
                 _probe = _probe == ProbeState.Rejected ? ProbeState.None : ProbeState.Succeeded;
                 break;
             case Purpose.Page when _pages.End(Disk, (int)completion.Length) is { } corruption:
-                Fail($"{corruption}");
+                Fail($"{corruption}", isCorruption: true);
                 break;
         }
     }
@@ -356,11 +360,11 @@ public sealed partial class WriteAheadLog
     private static bool IsStorable(ServerId id) =>
         !id.IsNone && System.Text.Encoding.UTF8.GetByteCount(id.Value) <= Limits.ServerIdBytesMax;
 
-    private void Fail(string reason)
+    private void Fail(string reason, bool isCorruption = false)
     {
         _phase = Phase.Failed;
         _recovered = null;
-        _events.Enqueue(new(WriteAheadLogEventKind.Failed, Text: reason));
+        _events.Enqueue(new(WriteAheadLogEventKind.Failed, Text: reason) { IsCorruption = isCorruption });
     }
 
     private void Submit(

@@ -285,7 +285,9 @@ public sealed partial class ServerHost
             _metrics.RecordEvent(serverEvent.Kind);
             if (serverEvent.Kind == ServerEventKind.Fatal)
             {
-                Fail(new ServerFailedException(serverEvent.Text));
+                Fail(_node!.HasFoundCorruption && _options.DataFolder is { } directory
+                    ? CorruptDirectory.Failure(directory, serverEvent.Text)
+                    : new ServerFailedException(serverEvent.Text));
             }
             else
             {

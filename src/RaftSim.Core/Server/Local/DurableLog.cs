@@ -163,7 +163,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                         ServerEventKind.Disk, new(EventAction.WriteLog, EventPhase.Done), "there is space on the disk again");
                     break;
                 case WriteAheadLogEventKind.Failed:
-                    shutdown.Fail(logEvent.Text);
+                    shutdown.Fail(logEvent.Text, logEvent.IsCorruption);
                     break;
                 default:
                     throw new InvariantException($"unknown log event {logEvent.Kind}");

@@ -30,12 +30,16 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
     /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
     public bool IsPersisting { get; set; }
 
+    /// <summary>Whether the server has failed because its log or its snapshot is corrupt.</summary>
+    public bool HasFoundCorruption { get; private set; }
+
     public MonoTime NextDeadline => _isFinished ? MonoTime.Never : _stopDeadline;
 
     /// <summary>Stops the server immediately after a fatal error, which the message describes.</summary>
-    public void Fail(string text)
+    public void Fail(string text, bool isCorruption = false)
     {
         self.MarkFailed();
+        HasFoundCorruption |= isCorruption;
         clients.FailAll();
         events.Raise(ServerEventKind.Fatal, new(EventAction.Stop, EventPhase.Issued), text);
     }

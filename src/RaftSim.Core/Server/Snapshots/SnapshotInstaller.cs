@@ -152,7 +152,7 @@ internal sealed class SnapshotInstaller(
         }
         else if (_logStart > last)
         {
-            shutdown.Fail(RecoveredState.LogGapMessage(_logStart, last));
+            shutdown.Fail(RecoveredState.LogGapMessage(_logStart, last), isCorruption: true);
         }
         else if (store.Current is null)
         {

@@ -176,7 +176,7 @@ internal sealed class Snapshots
                     $"{storeEvent.Text}; another snapshot will take its place");
                 break;
             case SnapshotStoreEventKind.Damaged or SnapshotStoreEventKind.Failed:
-                _shutdown.Fail(storeEvent.Text);
+                _shutdown.Fail(storeEvent.Text, storeEvent.IsCorruption || storeEvent.Kind == SnapshotStoreEventKind.Damaged);
                 break;
             default:
                 throw new InvariantException($"unknown event {storeEvent.Kind} of the snapshots");
