@@ -32,22 +32,23 @@ public static class SimOperatorExtensions
 
     /// <summary>
     /// Returns the leader's latest health report, even if the cluster is unhealthy. It is renewed every 2 s by default, so it may
-    /// predate the last fault. <c>health.Find(world.Status(2).Self)</c> finds server 2 in it, whose name is s2.global.
+    /// predate the last fault. <c>health.FindByName("s2")</c> finds server 2 in it.
     /// </summary>
     /// <exception cref="InvalidOperationException">That server is down, or no leader was found in time.</exception>
     public static AutopilotState GetHealth(this SimWorld world, int? via = null) =>
         ClientOf(world, via).Send<AutopilotHealthReply>(new GetAutopilotHealthRequest()).State!;
 
     /// <summary>
-    /// Runs the world, also through elections, and returns the first health report that meets a condition. A report may predate
-    /// the last fault, so wait for that fault's effect before you wait for the recovery.
+    /// Runs the world, also through elections, and returns the first health report that began after this call and meets a
+    /// condition. It must also hold if the servers that have not responded since the call count as unhealthy. At the limit, the
+    /// leader's latest report decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
     /// </summary>
     /// <param name="world">The world.</param>
-    /// <param name="condition">What the report must show. <c>health.Find(world.Status(2).Self)</c> finds server 2.</param>
+    /// <param name="condition">What the report must show. <c>health.FindByName("s2")</c> finds server 2.</param>
     /// <param name="limit">How long to wait, in virtual time. Default: 2 minutes.</param>
     /// <param name="via">The server to ask. Default: the leader.</param>
     /// <param name="conditionText">Supplied by the compiler.</param>
-    /// <exception cref="TimeoutException">It has the condition, the last report and autopilot's explanation.</exception>
+    /// <exception cref="TimeoutException">It has the condition, the last report, its age and autopilot's explanation.</exception>
     /// <exception cref="InvalidOperationException">That server is down.</exception>
     public static AutopilotState WaitForHealth(
         this SimWorld world, Func<AutopilotState, bool> condition, Duration? limit = null, int? via = null,

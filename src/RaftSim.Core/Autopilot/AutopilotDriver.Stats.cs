@@ -3,6 +3,12 @@ namespace RaftSim.Autopilot;
 // Runs the rounds of stats requests. Each round ends in a new state.
 public sealed partial class AutopilotDriver
 {
+    private const int RoundStartsMax = 1_024;
+
+    // When the latest rounds began, and for each server the latest of these times whose request it has responded to.
+    private readonly SortedDictionary<ulong, MonoTime> _roundStarts = [];
+    private readonly SortedDictionary<ServerId, MonoTime> _respondedTo = [];
+
     // The latest outstanding request to each server.
     private readonly SortedDictionary<ServerId, StatsRequest> _outstanding = [];
     private readonly SortedDictionary<ServerId, ServerStats> _fetchedStats = [];
@@ -16,6 +22,7 @@ public sealed partial class AutopilotDriver
     private bool _roundOpen;
     private int _pendingReplies;
     private MonoTime _roundStart;
+    private MonoTime _stateRoundStart;
     private MonoTime _nextRound = MonoTime.Never;
     private MonoTime _retryAt;
 
@@ -35,8 +42,14 @@ public sealed partial class AutopilotDriver
     /// <summary>The latest state as clients get it; <see langword="null"/> before the first one of this run.</summary>
     internal AutopilotState? PublishedState => State is null ? null : _published.Publish(State);
 
+    /// <summary>Returns the ages of the latest state; <see langword="null"/> before the first one of this run.</summary>
+    internal ReportAges? AgesAt(MonoTime now) => State is null ? null : new(now - _stateRoundStart,
+    [
+        .. State.Servers.Select(one => _respondedTo.TryGetValue(one.Server.Id, out MonoTime at) ? now - at : new(long.MaxValue)),
+    ]);
+
     /// <summary>
-    /// Handles a server's stats reply. It is ignored if its round is closed or if it matches no outstanding request.
+    /// Handles a server's stats reply. Its stats are ignored if its round is closed or if it matches no outstanding request.
     /// </summary>
     /// <param name="server">The server that reported.</param>
     /// <param name="round">The round of the request that this reply belongs to.</param>
@@ -44,6 +57,11 @@ public sealed partial class AutopilotDriver
     /// <param name="now">The time.</param>
     public void StatsReceived(ServerId server, ulong round, in ServerStats stats, MonoTime now)
     {
+        if (_roundStarts.TryGetValue(round, out MonoTime start))
+        {
+            _respondedTo[server] = MonoTime.Max(start, _respondedTo.GetValueOrDefault(server, start));
+        }
+
         if (!IsRunning || !_outstanding.TryGetValue(server, out StatsRequest request) || request.Round != round)
         {
             return;
@@ -85,6 +103,8 @@ public sealed partial class AutopilotDriver
         _round++;
         _roundOpen = true;
         _roundStart = now;
+        _roundStarts[_round] = now;
+        _roundStarts.Remove(unchecked(_round - RoundStartsMax));
 
         // Recorded before any request is sent. Compared with the log end at the time of the replies, every server would seem to
         // lag by the entries written while the leader waited for a dead server.
@@ -96,6 +116,7 @@ public sealed partial class AutopilotDriver
         ServerId local = view.IsLeader ? view.Leader : default;
         if (!local.IsNone)
         {
+            _respondedTo[local] = now;
             _fetchedStats[local] = new(Duration.Zero, view.LastTerm, view.LastIndex)
             {
                 Divergence = view.Divergence, IsDiskStalled = view.IsDiskStalled,
@@ -179,6 +200,7 @@ public sealed partial class AutopilotDriver
         _departed.Clear();
         _stateLogEnd = _roundLogEnd;
         _stateTime = view.Now;
+        _stateRoundStart = _roundStart;
         _stateUpdated = true;
         RaiseHealth(inputs, outcome.State);
     }
@@ -208,6 +230,7 @@ public sealed partial class AutopilotDriver
             _stalls.Remove(server);
             _departed.Add(server);
             _fetchedStats.Remove(server);
+            _respondedTo.Remove(server);
         }
     }
 
@@ -234,6 +257,8 @@ public sealed partial class AutopilotDriver
         _departed.Clear();
         _stalls.Clear();
         _published.Clear();
+        _roundStarts.Clear();
+        _respondedTo.Clear();
         _toQuery = [];
         _roundOpen = false;
         _pendingReplies = 0;

@@ -124,8 +124,10 @@ public static partial class AutopilotEngine
     }
 
     /// <summary>The human-readable name of a server: its member name, or its id if the name is not known.</summary>
-    internal static string NameOf(AutopilotServer server) =>
-        server.Name.Length > 0 ? server.Name : server.Id.ToString();
+    internal static string NameOf(AutopilotServer server) => NameOf(server.Name, server.Id);
+
+    /// <inheritdoc cref="NameOf(AutopilotServer)"/>
+    internal static string NameOf(string name, ServerId id) => name.Length > 0 ? name : id.ToString();
 
     // The changes that the policy wants, and the plan made of them.
     private sealed class Round(AutopilotState state, PromoterChanges changes)

@@ -200,4 +200,21 @@ public sealed record AutopilotState
 
         return null;
     }
+
+    /// <summary>
+    /// Finds a server by its name, with or without the region: <c>s1.global</c> or <c>s1</c>; <see langword="null"/> if there is
+    /// none. Of servers that share a name, as while one replaces the other, a healthy one is preferred.
+    /// </summary>
+    public AutopilotServerState? FindByName(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        AutopilotServerState[] named = [.. Servers.Where(static one => one.Server.Name.Length > 0)];
+        return named.Where(one => one.Server.Name.StartsWith(name, StringComparison.Ordinal))
+            .Where(one => one.Server.Name.Length == name.Length || IsRegion(one.Server.Name[name.Length..]))
+            .MaxBy(static one => one.Health.Healthy);
+
+        // Names and regions may contain dots, but all servers have the same region.
+        bool IsRegion(string suffix) =>
+            suffix[0] == '.' && Array.TrueForAll(named, one => one.Server.Name.EndsWith(suffix, StringComparison.Ordinal));
+    }
 }

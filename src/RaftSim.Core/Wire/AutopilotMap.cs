@@ -83,6 +83,19 @@ internal static class AutopilotMap
         RosterVersion = reply.RosterVersion,
     };
 
+    public static Proto.AutopilotHealthReply To(AutopilotHealthReply reply) => new()
+    {
+        State = reply.State is { } state ? To(state) : null,
+        Ages = reply.Ages is { } ages
+            ? new() { Round = ages.Round.Nanos, Responses = { ages.Responses.Select(static age => age.Nanos) } }
+            : null,
+    };
+
+    public static AutopilotHealthReply From(Proto.AutopilotHealthReply wire) => new(wire.State is { } state ? From(state) : null)
+    {
+        Ages = wire.Ages is { } ages ? new(new(ages.Round), [.. ages.Responses.Select(static age => new Duration(age))]) : null,
+    };
+
     public static Proto.AutopilotState To(AutopilotState state)
     {
         Proto.AutopilotState result = new()

@@ -158,8 +158,8 @@ internal static class RequestMap
             wire => new(wire.SetAutopilotConfig.Applied)),
         Reply<AutopilotHealthReply>(
             ReplyCase.AutopilotHealth,
-            (health, wire) => wire.AutopilotHealth = new() { State = health.State is { } state ? AutopilotMap.To(state) : null },
-            wire => new(wire.AutopilotHealth.State is { } state ? AutopilotMap.From(state) : null)),
+            (health, wire) => wire.AutopilotHealth = AutopilotMap.To(health),
+            wire => AutopilotMap.From(wire.AutopilotHealth)),
         Reply<AutopilotExplanationReply>(
             ReplyCase.AutopilotExplanation,
             (explained, wire) => wire.AutopilotExplanation = ExplanationMap.To(explained),

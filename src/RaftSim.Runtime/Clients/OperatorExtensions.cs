@@ -48,15 +48,16 @@ public static class OperatorExtensions
     }
 
     /// <summary>
-    /// Reads health reports, also through elections, and returns the first that meets a condition. A report may predate the last
-    /// fault, so wait for that fault's effect before you wait for the recovery.
+    /// Reads health reports, also through elections, and returns the first that began after this call and meets a condition. It
+    /// must also hold if the servers that have not responded since the call count as unhealthy. At the limit, the leader's latest
+    /// report decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
     /// </summary>
     /// <param name="server">Any server of the cluster that keeps running.</param>
     /// <param name="condition">What the report must show.</param>
-    /// <param name="limit">How long to wait. Default: 2 minutes. Asking for an explanation takes up to 2 s more.</param>
+    /// <param name="limit">How long to wait. Default: 2 minutes. The last requests take up to 2 s more.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <param name="conditionText">Supplied by the compiler.</param>
-    /// <exception cref="TimeoutException">It has the condition, the last report and autopilot's explanation.</exception>
+    /// <exception cref="TimeoutException">It has the condition, the last report, its age and autopilot's explanation.</exception>
     /// <exception cref="RaftRequestException">The server has stopped.</exception>
     public static Task<AutopilotState> WaitForHealthAsync(
         this IOperator server, Func<AutopilotState, bool> condition, Duration? limit = null,
@@ -109,14 +110,19 @@ public static class OperatorExtensions
         IOperator server, HealthWait wait, TimeProvider time, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(server);
+
+        // Ages are compared with the servers' clock, which a test may advance by hand.
+        TimeProvider clock = ((server as LocalServer)?.Host ?? server as ServerHost)?.Time ?? time;
+        long calledAt = clock.GetTimestamp();
         using CancellationTokenSource limit = new(wait.Limit.ToTimeSpan(), time);
         using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
             while (true)
             {
+                Duration sentAt = Elapsed();
                 ServerReply reply = await AttemptAsync(server, new GetAutopilotHealthRequest(), end.Token).ConfigureAwait(false);
-                if (wait.Observe(reply) is { } report)
+                if (wait.Observe(reply, sentAt, Elapsed()) is { } report)
                 {
                     return report;
                 }
@@ -132,19 +138,26 @@ public static class OperatorExtensions
         catch (OperationCanceledException e) when (end.IsCancellationRequested)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            ServerReply? explanation = await TryExplainAsync(server, time, cancellationToken).ConfigureAwait(false);
-            throw new TimeoutException(wait.DescribeTimeout(explanation), e);
+            using CancellationTokenSource extra = new(HealthWait.ExplanationTimeout.ToTimeSpan(), time);
+            ServerReply? last = wait.NeedsReadAtLimit()
+                ? await AskAsync(new GetAutopilotHealthRequest()).ConfigureAwait(false)
+                : null;
+            return wait.ObserveAtLimit(last, Elapsed()) ?? throw new TimeoutException(
+                wait.DescribeTimeout(await AskAsync(new GetAutopilotExplanationRequest()).ConfigureAwait(false), Elapsed()), e);
+
+            Task<ServerReply?> AskAsync(ServerRequest read) => TryAttemptAsync(server, read, extra.Token, cancellationToken);
         }
+
+        Duration Elapsed() => Duration.FromTimeSpan(clock.GetElapsedTime(calledAt));
     }
 
-    private static async Task<ServerReply?> TryExplainAsync(
-        IOperator server, TimeProvider time, CancellationToken cancellationToken)
+    private static async Task<ServerReply?> TryAttemptAsync(
+        IOperator server, ServerRequest request, CancellationToken limit, CancellationToken cancellationToken)
     {
-        using CancellationTokenSource limit = new(HealthWait.ExplanationTimeout.ToTimeSpan(), time);
-        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        using CancellationTokenSource end = CancellationTokenSource.CreateLinkedTokenSource(limit, cancellationToken);
         try
         {
-            return await AttemptAsync(server, new GetAutopilotExplanationRequest(), end.Token).ConfigureAwait(false);
+            return await AttemptAsync(server, request, end.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

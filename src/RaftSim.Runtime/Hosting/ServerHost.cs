@@ -106,6 +106,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     /// <inheritdoc cref="RaftServerOptions.ElectionTimeout"/>
     internal Duration ElectionTimeout => _options.ElectionTimeout;
 
+    internal TimeProvider Time => _time;
+
     /// <inheritdoc/>
     public string Region => _options.Region;
 

@@ -166,6 +166,9 @@ internal sealed class LeaderAutopilot(
         _history.Add(new(self.WallTimeAt(now), autopilotEvent.Kind, autopilotEvent.Server, name, autopilotEvent.Text));
     }
 
+    /// <summary>Returns the latest health report.</summary>
+    public AutopilotHealthReply ReportHealth(MonoTime now) => new(Driver.PublishedState) { Ages = Driver.AgesAt(now) };
+
     /// <summary>Explains the current situation.</summary>
     public AutopilotExplanationReply Explain(MonoTime now)
     {

@@ -90,8 +90,11 @@ internal sealed class RequestTable(
             case RestoreSnapshotRequest restore:
                 leadership.RestoreSteps.Propose(pending, restore, now);
                 break;
-            case SaveSnapshotRequest { Save: > 0 } or GetAutopilotHealthRequest:
+            case SaveSnapshotRequest { Save: > 0 }:
                 ServeRead(pending);
+                break;
+            case GetAutopilotHealthRequest:
+                clients.Complete(pending, leadership.Autopilot.ReportHealth(now));
                 break;
             case GetAutopilotExplanationRequest:
                 clients.Complete(pending, leadership.Autopilot.Explain(now));
@@ -130,9 +133,6 @@ internal sealed class RequestTable(
                 break;
             case GetRaftConfigurationRequest:
                 clients.Complete(pending, reports.DescribeConfiguration());
-                break;
-            case GetAutopilotHealthRequest:
-                clients.Complete(pending, new AutopilotHealthReply(leadership.Autopilot.Driver.PublishedState));
                 break;
             case GetAutopilotConfigRequest:
                 clients.Complete(pending, state.Autopilot is null

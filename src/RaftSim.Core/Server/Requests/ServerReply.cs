@@ -85,7 +85,11 @@ public sealed record SetAutopilotConfigReply(bool Applied) : ServerReply;
 
 /// <summary>The autopilot state.</summary>
 /// <param name="State">The state; <see langword="null"/> before the first one of this leader.</param>
-public sealed record AutopilotHealthReply(AutopilotState? State) : ServerReply;
+public sealed record AutopilotHealthReply(AutopilotState? State) : ServerReply
+{
+    /// <summary>The state's ages at the time of the reply. Releases up to 0.9.0 send none.</summary>
+    internal ReportAges? Ages { get; init; }
+}
 
 /// <summary>The explanation of the leader's autopilot.</summary>
 /// <param name="Explanation">The explanation.</param>

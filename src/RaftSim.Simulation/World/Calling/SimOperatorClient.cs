@@ -26,10 +26,14 @@ internal sealed class SimOperatorClient(SimWorld world, int? via)
 
     public AutopilotState Wait(HealthWait wait)
     {
-        Duration end = world.Now + wait.Limit;
+        Duration calledAt = world.Now;
+        Duration end = calledAt + wait.Limit;
         while (world.Now < end)
         {
-            if (Attempt(new GetAutopilotHealthRequest(), end - world.Now) is { } reply && wait.Observe(reply) is { } report)
+            // The leader's clock may be slow, and understate the ages.
+            Duration sentAt = Elapsed() - new Duration((long)((Int128)Elapsed().Nanos * world.Options.DriftPpmMax / 1_000_000));
+            ServerReply? reply = Attempt(new GetAutopilotHealthRequest(), end - world.Now);
+            if (reply is not null && wait.Observe(reply, sentAt, Elapsed()) is { } report)
             {
                 return report;
             }
@@ -37,9 +41,18 @@ internal sealed class SimOperatorClient(SimWorld world, int? via)
             world.RunFor(HealthWait.Interval);
         }
 
-        bool isDown = via is int server && !world.IsUp(server);
-        ServerReply? explanation = isDown ? null : Attempt(new GetAutopilotExplanationRequest(), HealthWait.ExplanationTimeout);
-        throw new TimeoutException($"{Context}: {wait.DescribeTimeout(explanation)}");
+        end = world.Now + HealthWait.ExplanationTimeout;
+        if (wait.NeedsReadAtLimit() && wait.ObserveAtLimit(Ask(new GetAutopilotHealthRequest()), Elapsed()) is { } last)
+        {
+            return last;
+        }
+
+        ServerReply? explanation = Ask(new GetAutopilotExplanationRequest());
+        throw new TimeoutException($"{Context}: {wait.DescribeTimeout(explanation, Elapsed())}");
+
+        Duration Elapsed() => world.Now - calledAt;
+
+        ServerReply? Ask(ServerRequest read) => via is int server && !world.IsUp(server) ? null : Attempt(read, end - world.Now);
     }
 
     private InvalidOperationException Failure(string reason) => new($"{Context}: {reason}");

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Redacts human-readable strings in messages and replies, so that a run does not depend on their wording. It preserves only
-/// whether a string is empty, because servers act on that.
+/// whether a string is empty, because servers act on that. It drops what only clients read: a report's ages.
 /// </summary>
 internal static class TextRedactor
 {
@@ -29,6 +29,7 @@ internal static class TextRedactor
     {
         ErrorReply error => error with { Text = Of(error.Text) },
         JoinReply join => join with { Error = Of(join.Error), Warning = Of(join.Warning) },
+        AutopilotHealthReply health => health with { Ages = null },
         AutopilotExplanationReply { Explanation: var explanation } => new AutopilotExplanationReply(explanation with
         {
             Problem = Of(explanation.Problem),
