@@ -59,6 +59,10 @@ internal sealed record ClusterResponses
     /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingPermission { get; init; }
 
+    /// <summary>Returns a server's part of <see cref="Explanation"/>, which may be missing.</summary>
+    public JsonFields ExplanationOf(string id) => Explanation?["Servers"].Items
+        .FirstOrDefault(one => one["ID"].Text.Equals(id, StringComparison.Ordinal)) ?? JsonFields.None;
+
     /// <summary>Joins each server of the Raft configuration with its entries in the member list and the health report.</summary>
     public ObservedPeer[] JoinPeers()
     {

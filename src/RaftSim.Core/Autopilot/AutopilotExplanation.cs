@@ -19,6 +19,9 @@ public sealed record AutopilotExplanation
     /// <summary>A problem that affects all servers, in one line; empty for no problem.</summary>
     public string Problem { get; init; } = "";
 
+    /// <summary>Outcomes of the settings that may be unintended, one line each.</summary>
+    internal IReadOnlyList<string> Notes { get; init; } = [];
+
     /// <summary>Every server of the Raft configuration, ordered by id; empty before the first state.</summary>
     public IReadOnlyList<ServerExplanation> Servers { get; init; } = [];
 
@@ -61,6 +64,17 @@ public sealed record ServerExplanation
 
     /// <summary>Whether it is a non-voter that will be promoted as soon as it is stable.</summary>
     internal bool AwaitsPromotion { get; init; }
+
+    /// <summary>Why it has no vote; empty for a voter, and from releases up to 0.9.0.</summary>
+    internal string NonVoterReason { get; init; } = "";
+
+    /// <summary>Returns an <see cref="Outlook"/> and a <see cref="NonVoterReason"/> as one line.</summary>
+    internal static string Combine(string outlook, string nonVoterReason) => (outlook, nonVoterReason) switch
+    {
+        (_, "") => outlook,
+        (NothingToDo, _) => $"no vote: {nonVoterReason}",
+        _ => $"{outlook}; no vote: {nonVoterReason}",
+    };
 }
 
 /// <summary>An event that autopilot reported earlier.</summary>

@@ -25,19 +25,24 @@ internal static class SettingConflicts
             yield break;
         }
 
-        // A server without a zone counts as one voter.
+        int voters = VotersByZone(settings, state);
+        if ((ulong)voters < settings.MinQuorum && voters < state.Servers.Count - state.ReadReplicas.Count)
+        {
+            yield return Invariant($"EnableRedundancyZones lets only {voters} of the servers vote, one in each zone. ")
+                + Invariant($"MinQuorum {settings.MinQuorum} limits only the removal of dead servers: add a zone");
+        }
+    }
+
+    /// <summary>Returns how many servers may vote: one in each zone, and each one without a zone.</summary>
+    public static int VotersByZone(AutopilotConfig settings, AutopilotState state)
+    {
         string[] zones =
         [
             .. state.Servers.Where(static one => !ServerTraits.IsReadReplica(one.Server))
                 .Select(one => ServerTraits.ZoneOf(one.Server, settings)),
         ];
-        int voters = zones.Count(static zone => zone.Length == 0)
+        return zones.Count(static zone => zone.Length == 0)
             + new SortedSet<string>(zones.Where(static zone => zone.Length > 0), StringComparer.Ordinal).Count;
-        if ((ulong)voters < settings.MinQuorum && voters < zones.Length)
-        {
-            yield return Invariant($"EnableRedundancyZones lets only {voters} of the servers vote, one in each zone. ")
-                + Invariant($"MinQuorum {settings.MinQuorum} limits only the removal of dead servers: add a zone");
-        }
     }
 
     /// <summary>Returns one line for each read replica that votes, if autopilot cannot demote it.</summary>

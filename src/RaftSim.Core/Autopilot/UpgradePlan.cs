@@ -102,6 +102,15 @@ internal sealed class UpgradePlan
         }
     }
 
+    /// <summary>Returns why a server may not vote in this phase; <see langword="null"/> if its version is no obstacle.</summary>
+    public string? FindExclusion(PolicyServer server) => Status switch
+    {
+        UpgradeStatus.Idle or UpgradeStatus.Disabled => null,
+        UpgradeStatus.AwaitNewVoters when _hasShortfall || OldSide().Contains(server) => null,
+        UpgradeStatus.AwaitNewVoters => $"the migration to {_view.Target} awaits more servers of that version",
+        _ => _hasShortfall || NewSide().Contains(server) ? null : $"version {server.Version} is older than {_view.Target}",
+    };
+
     // The voter plan covers only one side of the upgrade, but the zone may have a voter on the other side.
     private SuffrageChange WithVersionInReason(SuffrageChange change)
     {

@@ -16,6 +16,7 @@ internal static class ExplanationMap
             StateTime = explanation.StateTime.UnixNanos,
             NextRound = explanation.NextRound.UnixNanos,
             Problem = explanation.Problem,
+            Notes = { explanation.Notes },
             Commits = reply.Commits is { } commits ? To(commits) : null,
         };
         result.Servers.AddRange(explanation.Servers.Select(To));
@@ -39,6 +40,7 @@ internal static class ExplanationMap
             StateTime = new(explanation.StateTime),
             NextRound = new(explanation.NextRound),
             Problem = explanation.Problem,
+            Notes = [.. explanation.Notes],
             Servers = [.. explanation.Servers.Select(From)],
             Events = [.. explanation.Events.Select(From)],
         };
@@ -67,6 +69,7 @@ internal static class ExplanationMap
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
         IsOwedVote = server.AwaitsPromotion,
+        NonVoterReason = server.NonVoterReason,
     };
 
     private static ServerExplanation From(Proto.ServerExplanation server) => new()
@@ -79,6 +82,7 @@ internal static class ExplanationMap
         HealthReason = server.HealthReason,
         Outlook = server.Outlook,
         AwaitsPromotion = server.IsOwedVote,
+        NonVoterReason = server.NonVoterReason,
     };
 
     private static Proto.AutopilotEvent To(PastAutopilotEvent pastEvent) => new()

@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands;
@@ -23,6 +24,11 @@ internal static class ExplanationText
             output.WriteLine($"Problem: {view.Problem}.");
         }
 
+        foreach (string note in view.Notes ?? [])
+        {
+            output.WriteLine($"Note: {note}");
+        }
+
         output.WriteLine();
         TextTable.Print(terminal, _headers, [.. view.Servers.Select(server => Row(server, view.Time))]);
         output.WriteLine();
@@ -45,7 +51,7 @@ internal static class ExplanationText
         server.Healthy ? "healthy" : "unhealthy",
         server.StableSince is { } since ? FormatInterval(since, now) : "",
         server.HealthReason,
-        server.Outlook,
+        ServerExplanation.Combine(server.Outlook, server.NonVoterReason),
     ];
 
     // Formats the interval in whole seconds. A negative interval, such as for an overdue round, is clamped to 0.

@@ -9,7 +9,8 @@ internal sealed record ExplanationView(
     DateTimeOffset? NextRound,
     string Problem,
     IReadOnlyList<ServerView> Servers,
-    IReadOnlyList<EventView> Events)
+    IReadOnlyList<EventView> Events,
+    IReadOnlyList<string>? Notes = null)
 {
     private static readonly JsonSerializerOptions _strict = new()
     {
@@ -30,7 +31,8 @@ internal sealed record ServerView(
     bool Healthy,
     string HealthReason,
     DateTimeOffset? StableSince,
-    string Outlook);
+    string Outlook,
+    string NonVoterReason = "");
 
 /// <summary>One event of the explanation.</summary>
 internal sealed record EventView(DateTimeOffset Time, string Kind, string Text);

@@ -28,6 +28,16 @@ internal static partial class AutopilotPlans
         return plans.Length > 0 ? plans : ["nothing to do"];
     }
 
+    /// <summary>Returns one line per group of servers that have no vote for the same reason.</summary>
+    public static IEnumerable<string> NonVotersOf(ClusterStatus status) => status.Peers
+        .Where(static server => server.NonVoterReason.Length > 0)
+        .GroupBy(static server => server.NonVoterReason, StringComparer.Ordinal)
+        .Select(static group => $"{StatusServer.NamesOf(group)}: {group.Key}");
+
+    /// <summary>Returns the leader's notes on its settings.</summary>
+    public static IEnumerable<string> NotesOf(ClusterStatus status) => (status.Responses.Explanation?["Notes"].Strings ?? [])
+        .Select(note => note.Contains(": raftsim ", StringComparison.Ordinal) ? note + status.AddressOption : note);
+
     /// <summary>Describes the upgrade in progress; null if all running servers have the same version.</summary>
     public static string? UpgradeOf(ClusterStatus status)
     {
@@ -38,12 +48,15 @@ internal static partial class AutopilotPlans
                 .OrderBy(static version => version.Key, StringComparer.Ordinal)
                 .Select(static version => Invariant($"{version.Value} on {version.Key}")),
         ];
+        bool mayBeRollback =
+            NotesOf(status).Any(static note => note.Contains(AutopilotNotes.RollbackCommand, StringComparison.Ordinal));
         string? step = status.Responses.Health?.Json["Upgrade"]["Status"].Text switch
         {
             "await-new-voters" => "waits until there are enough new servers to replace the voters",
             "promoting" => "promotes the new servers",
             "demoting" => "demotes the old servers",
             "leader-transfer" => "moves leadership to a new server",
+            "await-new-servers" or "await-server-removal" when mayBeRollback => "gives the older newcomers no vote",
             "await-new-servers" => "waits for more new servers",
             "await-server-removal" => "waits for you to remove the old servers",
             _ => null,
@@ -63,13 +76,12 @@ internal static partial class AutopilotPlans
 
     private static string PlanFor(StatusServer server, ClusterStatus status)
     {
-        if (status.Responses.Explanation is not { } explanation)
+        if (status.Responses.Explanation is null)
         {
             return InferPlan(server, status);
         }
 
-        JsonFields explained = explanation["Servers"].Items
-            .FirstOrDefault(one => one["ID"].Text.Equals(server.Label.Id, StringComparison.Ordinal), JsonFields.None);
+        JsonFields explained = status.Responses.ExplanationOf(server.Label.Id);
         string name = explained["Name"].Text is { Length: > 0 } known ? known : server.Label.Id;
         return explained["Outlook"].Text.Replace($" {name}", $" {Placeholder}", StringComparison.Ordinal);
     }

@@ -25,6 +25,7 @@ internal static class StatusJson
         ["Engine"] = status?.Responses.Engine,
         ["Upgrade"] = status is null ? null : AutopilotPlans.UpgradeOf(status),
         ["Autopilot"] = StringArray(status is null ? [] : AutopilotPlans.Of(status)),
+        ["Notes"] = StringArray(status is null ? [] : AutopilotPlans.NotesOf(status)),
         ["Next"] = StringArray(status is null ? [] : StatusAdvice.For(status)),
         ["Servers"] = new JsonArray([.. (status?.Servers ?? []).Select(Describe)]),
     }.ToJsonString(_readable);
@@ -41,5 +42,8 @@ internal static class StatusJson
         ["Health"] = server.Health,
         ["Lag"] = server.Lag,
         ["LastContact"] = server.LastContact?.ToString(),
+        ["Zone"] = server.Zone,
+        ["UpgradeVersion"] = server.UpgradeVersion,
+        ["NonVoterReason"] = server.NonVoterReason,
     };
 }

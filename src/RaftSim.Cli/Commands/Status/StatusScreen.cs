@@ -11,6 +11,9 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
     private const int Height = 23;
     private const int Indent = 11;
 
+    // The shortest table, and the blank lines around it.
+    private const int TableHeightMin = 6;
+
     private readonly int _width = Math.Clamp(terminal.Display?.Profile.Width ?? 0, 80, 100);
 
     /// <summary>Prints the verdict, the details, the server table and the next steps.</summary>
@@ -26,6 +29,9 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];
         string[] next = [.. Section("Next", StatusAdvice.For(status), 5)];
+        int Spare() => Height - verdict.Length - details.Length - next.Length - TableHeightMin;
+        details = [.. details, .. Section("Note", AutopilotPlans.NotesOf(status), Math.Max(2, Spare() - 2))];
+        details = [.. details, .. Section("No vote", AutopilotPlans.NonVotersOf(status), Math.Max(2, Spare()))];
         Array.ForEach(verdict, line => Highlight(line, status.Verdict));
         Array.ForEach(details, terminal.Out.WriteLine);
         if (status.Servers.Count > 0)
@@ -80,10 +86,11 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         return isVerbose || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
     }
 
-    // A command at the end of a sentence stays in one line, so that it can be copied.
+    // A command at the end of a sentence stays in one line if it fits, so that it can be copied.
     private static IEnumerable<string> SplitWords(string sentence, int width)
     {
         string[] words = sentence.Split(": raftsim ", 2) is [string text, string arguments]
+            && $"raftsim {arguments}".Length <= width
             ? [.. $"{text}:".Split(' '), $"raftsim {arguments}"]
             : sentence.Split(' ');
         return words.SelectMany(word => word.Chunk(width)).Select(static chars => new string(chars));

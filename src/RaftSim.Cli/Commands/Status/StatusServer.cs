@@ -17,6 +17,15 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>Its version; empty if it is not known.</summary>
     public string Version { get; init; } = "";
 
+    /// <summary>Its redundancy zone; empty if it has none, or zones are off.</summary>
+    public string Zone { get; init; } = "";
+
+    /// <summary>Its custom upgrade version; empty if it has none, or custom upgrades are off.</summary>
+    public string UpgradeVersion { get; init; } = "";
+
+    /// <summary>Why it has no vote; empty for a voter, or if the leader does not say.</summary>
+    public string NonVoterReason { get; init; } = "";
+
     /// <summary>The number of entries by which it trails the leader; null if that is not known.</summary>
     public long? Lag { get; init; }
 

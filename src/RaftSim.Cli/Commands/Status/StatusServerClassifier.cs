@@ -63,6 +63,10 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         StatusServer server = new(label, role, "")
         {
             Version = member?.Tag("build") is { Length: > 0 } build ? build : health?.Version ?? "",
+            Zone = responses.Settings is { EnableRedundancyZones: false } ? "" : member?.Tag(ServerTraits.ZoneTag) ?? "",
+            UpgradeVersion =
+                responses.Settings is { EnableCustomUpgrades: false } ? "" : member?.Tag(ServerTraits.VersionTag) ?? "",
+            NonVoterReason = responses.ExplanationOf(label.Id)["NonVoterReason"].Text,
             Lag = lag is { } entries ? (long)Int128.Clamp(entries, 0, long.MaxValue) : null,
             LastContact = stats?.LastContact,
         };

@@ -8,13 +8,13 @@ internal static class StatusTable
 {
     private const int VersionWidth = 20;
 
-    private static readonly string[] _headers = ["Server", "Role", "Version", "Health", "Lag", "Contact"];
+    private static readonly string[] _headers = ["Server", "Role", "Version", "Health", "Lag", "Contact", "Zone", "Upgrade"];
 
     /// <summary>Returns the header and one row for each server, with all columns.</summary>
     public static string[][] Full(IReadOnlyList<StatusServer> servers) =>
     [
-        [.. _headers, "Address", "ID"],
-        .. servers.Select(static server => (string[])[server.Name, .. Cells([server]), server.Label.Address, server.Label.Id]),
+        [_headers[0], .. InUse(_headers[1..], servers), "Address", "ID"],
+        .. servers.Select(one => (string[])[one.Name, .. InUse(Cells([one]), servers), one.Label.Address, one.Label.Id]),
     ];
 
     /// <summary>
@@ -23,19 +23,28 @@ internal static class StatusTable
     public static string[][] Fit(IReadOnlyList<StatusServer> servers, int width, int height)
     {
         StatusServer[][] groups = Group(servers, height - 1);
-        string[][] cells = [_headers[1..], .. groups.Select(Cells)];
+        string[][] cells = [.. groups.Select(Cells).Prepend(_headers[1..]).Select(row => InUse(row, servers))];
         int PaddedWidth(int column) => cells.Max(row => row[column].Length) + 2;
-        int space = width - Enumerable.Range(0, cells[0].Length).Sum(PaddedWidth);
+        int space = Math.Max(_headers[0].Length, width - Enumerable.Range(0, cells[0].Length).Sum(PaddedWidth));
         IEnumerable<string> names = groups.Select(group => Elide(StatusServer.NamesOf(group, space), space)).Prepend(_headers[0]);
         return [.. names.Zip(cells, static (name, rest) => (string[])[name, .. rest])];
     }
+
+    // The last two columns appear only if a server has a value in them.
+    private static string[] InUse(string[] row, IReadOnlyList<StatusServer> servers) =>
+    [
+        .. row[..^2],
+        .. servers.Any(static server => server.Zone.Length > 0) ? row[^2..^1] : [],
+        .. servers.Any(static server => server.UpgradeVersion.Length > 0) ? row[^1..] : [],
+    ];
 
     private static StatusServer[][] Group(IReadOnlyList<StatusServer> servers, int rows)
     {
         Func<StatusServer, object>[] keys =
         [
             static server => server,
-            static server => server.IsFailing ? server : (server.Role, server.Version, server.Health),
+            static one => one.IsFailing ? one : (one.Role, one.Version, one.Health, one.UpgradeVersion, one.Zone),
+            static server => server.IsFailing ? server : (server.Role, server.Version, server.Health, server.UpgradeVersion),
             static server => (server.Role, server.Version, server.Health),
             static server => (server.Role is "leader", server.Health),
             static server => (server.Role is "leader", server.IsFailing),
@@ -52,6 +61,7 @@ internal static class StatusTable
             Common(static server => server.Role), Common(static server => server.Version), Common(static server => server.Health),
             group.Max(static server => server.Lag)?.ToString(CultureInfo.InvariantCulture) ?? "-",
             group.Max(static server => server.LastContact) is { } contact ? Rounded(contact) : "-",
+            Common(static server => server.Zone), Common(static server => server.UpgradeVersion),
         ];
 
         string Common(Func<StatusServer, string> cell) => group.Select(cell).Distinct(StringComparer.Ordinal).ToArray() switch

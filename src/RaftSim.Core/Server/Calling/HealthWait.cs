@@ -122,8 +122,10 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
     [
         $"autopilot explains: {explanation.Problem}".TrimEnd(),
         .. explanation.Servers.Select(Describe).Order(StringComparer.Ordinal),
+        .. explanation.Notes.Select(static note => $"note: {note}"),
     ];
 
     private static string Describe(ServerExplanation server) =>
-        $"  {AutopilotEngine.NameOf(server.Name, server.Id)}: {server.HealthReason}; {server.Outlook}";
+        $"  {AutopilotEngine.NameOf(server.Name, server.Id)}: {server.HealthReason}; "
+        + ServerExplanation.Combine(server.Outlook, server.NonVoterReason);
 }

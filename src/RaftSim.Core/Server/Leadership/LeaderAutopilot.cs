@@ -172,7 +172,17 @@ internal sealed class LeaderAutopilot(
     /// <summary>Explains the current situation.</summary>
     public AutopilotExplanationReply Explain(MonoTime now)
     {
-        AutopilotExplanation explanation = Driver.Explain(GatherInputs(now), now);
+        AutopilotInputs inputs = GatherInputs(now);
+        AutopilotExplanation explanation = Driver.Explain(inputs, now);
+        if (state.Autopilot is { } stored && inputs.Config is { } effective && Driver.CurrentState(inputs) is { } current)
+        {
+            explanation = explanation with
+            {
+                Servers = [.. NonVoterReasons.AddTo(explanation.Servers, inputs, effective, current)],
+                Notes = [.. AutopilotNotes.Of(stored, current, AddedAt)],
+            };
+        }
+
         explanation = preference.Explain(explanation, ActiveState, now);
         explanation = explanation with
         {
@@ -184,6 +194,9 @@ internal sealed class LeaderAutopilot(
         };
         return new(explanation) { Commits = Commits.At(now) };
     }
+
+    private LogIndex AddedAt(ServerId id) =>
+        self.Raft.Configuration.TryFind(id, out ConfiguredServer server) ? server.AddedAt : LogIndex.Zero;
 
     private string ProblemOf(AutopilotExplanation explanation)
     {

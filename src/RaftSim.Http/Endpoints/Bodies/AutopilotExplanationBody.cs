@@ -11,7 +11,7 @@ internal static class AutopilotExplanationBody
 {
     /// <summary>
     /// Returns the body. Keys are in alphabetical order, servers are ordered by id, events end with the newest, and
-    /// lists are never <c>null</c>.
+    /// lists are never <c>null</c>. <c>Notes</c> and <c>NonVoterReason</c> are left out if they are empty.
     /// </summary>
     public static byte[] Encode(AutopilotExplanation explanation, bool pretty) => NomadJson.Encode(pretty, json =>
     {
@@ -19,6 +19,12 @@ internal static class AutopilotExplanationBody
         List(json, "Events", explanation.Events, Encode);
         Time(json, "FirstStateTime", explanation.FirstStateTime);
         Time(json, "NextRound", explanation.NextRound);
+        if (explanation.Notes.Count > 0)
+        {
+            json.Name("Notes");
+            json.Array(explanation.Notes, note => json.Text(note));
+        }
+
         json.Text("Problem", explanation.Problem);
         List(json, "Servers", explanation.Servers, Encode);
         Time(json, "StateTime", explanation.StateTime);
@@ -33,6 +39,11 @@ internal static class AutopilotExplanationBody
         json.Bool("Healthy", server.Health.Healthy);
         json.Text("ID", server.Id.ToString());
         json.Text("Name", server.Name);
+        if (server.NonVoterReason.Length > 0)
+        {
+            json.Text("NonVoterReason", server.NonVoterReason);
+        }
+
         json.Text("Outlook", server.Outlook);
         Time(json, "StableSince", server.Health.StableSince);
         json.Text("State", StateText(server.State));

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Redacts human-readable strings in messages and replies, so that a run does not depend on their wording. It preserves only
-/// whether a string is empty, because servers act on that. It drops what only clients read: a report's ages.
+/// whether a string is empty, because servers act on that. It drops what only clients read: ages, notes, non-voters' reasons.
 /// </summary>
 internal static class TextRedactor
 {
@@ -33,6 +33,7 @@ internal static class TextRedactor
         AutopilotExplanationReply { Explanation: var explanation } => new AutopilotExplanationReply(explanation with
         {
             Problem = Of(explanation.Problem),
+            Notes = [],
             Servers = [.. explanation.Servers.Select(Of)],
             Events = [.. explanation.Events.Select(static past => past with { Text = Of(past.Text) })],
         }),
@@ -40,7 +41,7 @@ internal static class TextRedactor
     };
 
     private static ServerExplanation Of(ServerExplanation server) =>
-        server with { HealthReason = Of(server.HealthReason), Outlook = Of(server.Outlook) };
+        server with { HealthReason = Of(server.HealthReason), Outlook = Of(server.Outlook), NonVoterReason = "" };
 
     private static string Of(string text) => text.Length == 0 ? "" : "?";
 }
