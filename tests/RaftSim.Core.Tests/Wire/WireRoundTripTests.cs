@@ -2,6 +2,7 @@ using System.Buffers;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Testing;
@@ -160,6 +161,23 @@ public sealed class WireRoundTripTests
 
         ServerRequest Sent(ServerRequest request) =>
             RequestMap.From(RequestMap.To(new ForwardedRequest(id, request) { Term = new(4) })).Request;
+    }
+
+    [Fact]
+    public void Ages_notes_and_the_reasons_of_non_voters_survive_the_wire()
+    {
+        Duration[] responses = [Duration.Zero, new(long.MaxValue)];
+        ReportAges ages = Sent(new AutopilotHealthReply(new()) { Ages = new(new(7), responses) }).Ages!;
+        AutopilotExplanation explanation = Sent(new AutopilotExplanationReply(
+            new() { Notes = ["note"], Servers = [new() { Id = new("s1"), NonVoterReason = "reason" }] })).Explanation;
+
+        Assert.Equal([new(7), .. responses], ages.Responses.Prepend(ages.Round));
+        Assert.Null(Sent(new AutopilotHealthReply(new())).Ages);
+        Assert.Equal(("note", "reason"), (Assert.Single(explanation.Notes), explanation.Servers[0].NonVoterReason));
+
+        static T Sent<T>(T reply)
+            where T : ServerReply =>
+            (T)RequestMap.From(RequestMap.To(new ForwardedReply(new(new("s1"), 2, 3), reply) { Term = new(4) })).Reply;
     }
 
     // Decoding does not copy payloads. Otherwise a log of large entries would be copied twice.

@@ -99,6 +99,66 @@ public sealed class OperatorExtensionsTests
     }
 
     [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_wait_sees_neither_a_silent_nor_a_removed_server_as_before(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepDeadServers, engine: engine);
+        (_, LocalServer[] others) = await cluster.StabilizeAsync();
+        (LocalServer server, LocalServer dead) = (others[0], others[1]);
+
+        // Each condition holds before the fault, and again once a report shows it.
+        await dead.KillAsync().DefaultTimeout();
+        AutopilotState silent = await server.WaitForHealthAsync(
+            health => health.Healthy || health.FindByName(dead.Name)!.Server.NodeStatus == NodeStatus.Failed).DefaultTimeout();
+        await server.RemovePeerAsync(dead.Status.Id).DefaultTimeout();
+        AutopilotState removed = await server.WaitForHealthAsync(_ => true).DefaultTimeout();
+
+        Assert.False(silent.Healthy);
+        Assert.Null(removed.FindByName(dead.Name));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task At_the_limit_an_old_report_decides_if_a_leader_still_serves_it(bool hasLeader)
+    {
+        FakeTimeProvider time = new();
+        AutopilotHealthReply old = new(new() { Healthy = true }) { Ages = new(Duration.Seconds(500), []) };
+        ServerReply reply = old;
+        StubOperator server = new((_, _) => Task.FromResult(reply));
+        Task<AutopilotState> wait = OperatorExtensions.WaitAsync(server, new(one => one.Healthy, "", limit: null), time, default);
+        Assert.False(wait.IsCompleted);
+
+        reply = hasLeader ? old : new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader");
+        time.Advance(TimeSpan.FromMinutes(2));
+
+        Exception? timeout = await Record.ExceptionAsync(() => wait).DefaultTimeout();
+        Assert.Matches(hasLeader ? "^passed$" : "Healthy True.*its age is 10m20s", timeout?.Message ?? "passed");
+    }
+
+    // By the system's clock, the report of a stopped clock would soon seem to have begun after the call.
+    [Fact]
+    public async Task A_wait_measures_ages_by_the_clock_of_its_server()
+    {
+        await using LocalCluster cluster = new(new() { Servers = 1, Time = new FakeTimeProvider() });
+        await cluster.StartAsync().DefaultTimeout();
+        await cluster.Servers[0].GetHealthAsync().DefaultTimeout();
+        FakeTimeProvider time = new();
+        DateTimeOffset limit = time.GetUtcNow().AddSeconds(2);
+        HealthWait wait = new(_ => time.GetUtcNow() < limit, "", Duration.Seconds(2));
+
+        Task timeout = OperatorExtensions.WaitAsync(cluster.Servers[0], wait, time, default);
+        await Wait.UntilAsync(async () =>
+        {
+            await cluster.Servers[0].GetHealthAsync();
+            time.Advance(HealthWait.Interval.ToTimeSpan());
+            return timeout.IsCompleted;
+        });
+
+        await Assert.ThrowsAsync<TimeoutException>(() => timeout);
+    }
+
+    [Theory]
     [InlineData("replies", "autopilot explains: the problem")]
     [InlineData("throws", "no explanation")]
     [InlineData("hangs", "no explanation")]

@@ -42,6 +42,35 @@ public sealed class StatusCommandTests
             $"exit code {exit} and: {string.Join(", ", parts)}");
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_rollback_gets_its_reason_and_a_remedy_that_works(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: options =>
+        {
+            options.InitialAutopilot = options.InitialAutopilot with { EnableCustomUpgrades = true, CleanupDeadServers = false };
+            options.UpgradeVersion = options.Name is "s4" ? "1.9.0" : "2.0.0";
+        });
+        await cluster.StabilizeAsync();
+        await using WebApplication api = await TestWeb.ServeAsync(await cluster.AddServerAsync().DefaultTimeout());
+        string address = $"-address={api.Urls.Single()}";
+
+        await WaitForAsync(
+            ["status"], "Upgrade    to 2.0.0: autopilot gives the older newcomers no vote", "Contact  Upgrade\n",
+            "No vote    s4: version 1.9.0 is older than 2.0.0");
+        await WaitForAsync(
+            ["status", "-json"], $"-disable-upgrade-migration=true {address}\"]", "\"Autopilot\":[\"nothing to do\"]",
+            "\"UpgradeVersion\":\"1.9.0\",\"NonVoterReason\":\"version 1.9.0 is older than 2.0.0\"");
+        await WaitForAsync(["operator", "autopilot", "explain"], "Note: servers older", "  no vote: version 1.9.0 is older");
+        await WaitForAsync(["operator", "autopilot", "set-config", "-disable-upgrade-migration=true"]);
+        await WaitForAsync(["status"], "Healthy: 4 servers, 4 voters");
+
+        Task WaitForAsync(string[] command, params string[] parts) => Wait.UntilAsync(
+            () => InProcess.RunAsync(".", null, [.. command, address]),
+            run => run.Exit == 0 && parts.All(part => run.Out.Contains(part, StringComparison.Ordinal)),
+            $"exit code 0 and: {string.Join(", ", parts)}");
+    }
+
     [Fact]
     public async Task Without_a_leader_nothing_waits_for_one()
     {

@@ -125,6 +125,29 @@ public sealed class StatusScreenTests
             Screen(responses), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, 4)]
+    [InlineData(false, 4)]
+    [InlineData(true, 40)]
+    public void Zones_are_shown_while_they_are_on_and_the_reasons_fit_on_the_screen(bool isOn, int count)
+    {
+        FakeServer[] servers = [.. Enumerable.Range(1, count).Select(static i => new FakeServer($"n{i}") { IsVoter = i < 4 })];
+        string replies = JsonOf(servers).Replace("\"port\":", "\"ap_zone\":\"east\",\"port\":", StringComparison.Ordinal);
+        IEnumerable<string> explained = servers[3..].Select(
+            static one => $$"""{"ID":"{{one.Id}}","Outlook":"nothing to do","NonVoterReason":"reason of {{one.Name}}"}""");
+        ClusterResponses responses = Read(servers, replies) with
+        {
+            Settings = new() { EnableRedundancyZones = isOn },
+            Explanation = JsonFields.Parse($$"""{"Notes":["a note"],"Servers":[{{string.Join(',', explained)}}]}"""),
+        };
+
+        string screen = Screen(responses);
+
+        Assert.Contains("Note       a note\nNo vote    n4: reason of n4\n", screen, StringComparison.Ordinal);
+        Assert.Matches(isOn ? "Contact  Zone\nn1 .* east\n" : "Contact\nn1 .*ms\n", screen);
+        Assert.InRange(screen.Count(static letter => letter == '\n'), 4, 23);
+    }
+
     [Fact]
     public void Malformed_responses_do_no_harm()
     {
