@@ -86,13 +86,15 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         return isVerbose || lines.Length <= height ? lines : [.. lines[..(height - 1)], "… -verbose shows the rest"];
     }
 
-    // A command at the end of a sentence stays in one line if it fits, so that it can be copied.
+    // A command at the end of a sentence stays in one line, so that it can be copied. A long one breaks before its last argument.
     private static IEnumerable<string> SplitWords(string sentence, int width)
     {
         string[] words = sentence.Split(": raftsim ", 2) is [string text, string arguments]
-            && $"raftsim {arguments}".Length <= width
-            ? [.. $"{text}:".Split(' '), $"raftsim {arguments}"]
+            ? [.. $"{text}:".Split(' '), .. Break($"raftsim {arguments}")]
             : sentence.Split(' ');
         return words.SelectMany(word => word.Chunk(width)).Select(static chars => new string(chars));
+
+        string[] Break(string command) =>
+            command.Length <= width ? [command] : [command[..command.LastIndexOf(' ')], command.Split(' ')[^1]];
     }
 }

@@ -57,7 +57,8 @@ public sealed class StatusCommandTests
 
         await WaitForAsync(
             ["status"], "Upgrade    to 2.0.0: autopilot gives the older newcomers no vote", "Contact  Upgrade\n",
-            "No vote    s4: version 1.9.0 is older than 2.0.0");
+            "No vote    s4: version 1.9.0 is older than 2.0.0",
+            $"  raftsim operator autopilot set-config -disable-upgrade-migration=true\n           {address}\n");
         await WaitForAsync(
             ["status", "-json"], $"-disable-upgrade-migration=true {address}\"]", "\"Autopilot\":[\"nothing to do\"]",
             "\"UpgradeVersion\":\"1.9.0\",\"NonVoterReason\":\"version 1.9.0 is older than 2.0.0\"");
