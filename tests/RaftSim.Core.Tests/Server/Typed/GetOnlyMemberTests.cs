@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -38,6 +39,10 @@ public sealed partial class GetOnlyMemberTests
         Assert.Equal((typeof(Cash), 0, 2, 0), (read.Payment.GetType(), read.Tags?.Count, read.Slots.Length, read.Price.Id));
         Assert.Equal((5, "a"), (Assert.Single(read.Lines), read.Note.Text));
     }
+
+    [Fact]
+    public void A_shared_initial_value_gets_the_warning_and_a_list_without_annotations_does_not() =>
+        Assert.Equal(["Batch.Ids"], NamesIn<Batch>());
 
     private static IEnumerable<string> NamesIn<T>() =>
         MachineFor<T>().FindTypeProblems().Select(problem => problem.Split(' ')[0]);
@@ -100,6 +105,23 @@ public sealed partial class GetOnlyMemberTests
 
     private sealed record Card : Payment;
 
+#nullable disable
+    private sealed class Batch
+    {
+        public Batch() { }
+
+        public Batch(IEnumerable<int> numbers, IEnumerable<string> lines)
+        {
+            Ids = [.. numbers];
+            Lines.AddRange(lines);
+        }
+
+        public ImmutableList<int> Ids { get; } = [];
+
+        public List<string> Lines { get; } = [];
+    }
+#nullable restore
+
     private sealed record Remark(string Text);
 
     private sealed class Extensible
@@ -116,7 +138,7 @@ public sealed partial class GetOnlyMemberTests
         public Parcels.PromotedLine[] Array { get; internal set; } = [];
     }
 
-    [JsonSerializable(typeof(Indexed)), JsonSerializable(typeof(Immutable))]
+    [JsonSerializable(typeof(Indexed)), JsonSerializable(typeof(Immutable)), JsonSerializable(typeof(Batch))]
     [JsonSerializable(typeof(Lossy)), JsonSerializable(typeof(Populating)), JsonSerializable(typeof(Checkout))]
     private sealed partial class GetOnlyJson : JsonSerializerContext;
 }

@@ -71,6 +71,7 @@ public sealed partial class SchemaDriftTests
     [InlineData("""[{"Id":1,"IsActive":true,"IsPaid":true},{"Id":2,"IsActive":false,"IsPaid":true}]""", "Invoice.IsActive")]
     [InlineData("""[{"Id":1,"Paid":true}]""", "Invoice.Paid")]
     [InlineData("""[{"Id":1,"IsPaid":true,"Remind":true,"Size":"big"},{"Id":2,"IsPaid":true,"Size":false}]""", "Invoice.Size")]
+    [InlineData("""[{"Id":1,"IsPaid":true,"Notify":true},{"Id":2,"IsPaid":true,"Notify":false}]""", "Invoice.Notify")]
     public void A_value_that_some_new_member_would_change_is_refused(string snapshot, string member)
     {
         StateHolder<List<Invoice>> machine = new([], DriftJson.Default);
@@ -178,6 +179,8 @@ public sealed partial class SchemaDriftTests
     private sealed record Invoice(int Id, bool IsPaid)
     {
         public bool Remind { get; set; } = true;
+
+        public bool Notify => Remind;
     }
 
     private sealed class Terse

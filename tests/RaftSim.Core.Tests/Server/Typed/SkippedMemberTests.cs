@@ -30,13 +30,15 @@ public sealed partial class SkippedMemberTests
 
     [Theory]
     [InlineData("""[{"Accounts":[{"Name":"fees"},{"Name":"tax"}]}]""")]
-    [InlineData("""[{"Accounts":[{"Name":"tax","Zone":null},{"Name":"fees","Zone":null}]},{"Accounts":[]}]""")]
-    [InlineData("""[{"Accounts":[{"Name":"fees","Age":1},{"Name":"tax","Age":2}]}]""")]
-    public void A_constant_loads_in_any_order_and_with_new_or_computed_members(string snapshot) =>
+    [InlineData("""[{"Accounts":[{"Name":"fees","Note":null},{"Name":"tax","Note":null}]},{"Accounts":[]}]""")]
+    [InlineData("""[{"Accounts":[{"Name":"fees","Sum":0.00},{"Name":"tax","Sum":0}]}]""")]
+    [InlineData("""[{"Accounts":[{"Name":"fees","Due":"2001-01-01"},{"Name":"tax","Due":"2002-01-01"}]}]""")]
+    public void A_constant_loads_with_new_removed_or_computed_members(string snapshot) =>
         Assert.Equal(2, Restore(new StateHolder<List<Chart>>([], SkippedJson.Default), snapshot)[0].Accounts.Count);
 
     [Theory]
     [InlineData("""[{"Name":"fees"}]""")]
+    [InlineData("""[{"Name":"tax"},{"Name":"fees"}]""")]
     [InlineData("""[{"Name":"fees"},{"Name":"rent"}]""")]
     [InlineData("""[{"Name":"fees"},{"Name":"tax"},{"Name":"tax"}]""")]
     public void A_changed_initial_value_in_any_object_stops_the_server(string accounts)
@@ -120,11 +122,13 @@ public sealed partial class SkippedMemberTests
         public List<Account> Accounts { get; } = [new("fees"), new("tax")];
     }
 
-    private sealed record Account(string Name, TimeZoneInfo? Zone = null)
+    private sealed record Account(string Name, TimeZoneInfo? Zone = null, decimal Sum = 0)
     {
-        public int Age => Name.Length;
+        private readonly int _days = Name.Length;
+
+        public DateTime Due => DateTime.UnixEpoch.AddDays(_days);
     }
 
-    [JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Chart>))]
+    [JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Chart>)), JsonSerializable(typeof(int))]
     private sealed partial class SkippedJson : JsonSerializerContext;
 }

@@ -102,11 +102,6 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
     private static bool IsVolatile(MemberShape computed, object owner) =>
         computed.GetValue(owner) is IConvertible value && !value.Equals(computed.GetValue(owner));
 
-    // The copy is read later than the live state. A getter such as "Expires => _expires" has a hidden field of its own type.
-    private static bool MayReadClock(MemberShape computed, TypeShape owner) =>
-        owner.Members.Any(static member => TypeFacts.IsTime(member.Type))
-        && !owner.HiddenFields.Any(hidden => hidden.Type == computed.Type);
-
     // A collection in an init-only member is often shared by "with", and never changed.
     private static bool IsMutable(object value, TypeShape shape, MemberShape? holder)
     {
@@ -313,7 +308,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         }
 
         bool mayBeDerived = member.Role == MemberRole.Computed
-            ? owner.HasIgnoredData || MayReadClock(member, owner)
+            ? owner.HasIgnoredData || owner.MayReadClock(member)
             : lacksCaches && owner.LoadedMembers.Length > 0;
         return mayBeDerived ? Storage.Rebuildable : Storage.Unsaved;
     }

@@ -168,10 +168,12 @@ internal sealed class SchemaDrift
             && !IsFilledByCallback(candidate, owner.Loaded.Value, owner.Shape));
     }
 
-    // The first object with data decides for its type. In an empty one, a changed formula looks like an alias.
+    // Except for a boolean, the first object with data decides for its type. At zero, a changed formula looks like an alias.
     private MemberShape? FindAlias(MemberShape computed, JsonProperty stored, StoredObject owner) =>
-        IsDataWithoutDefault(stored.Value, owner) && _decided.Add((owner.Shape, stored.Name), true)
-            ? Array.Find(owner.Added, candidate => IsAlias(computed, stored.Value, owner.Json, owner.Shape, candidate))
+        computed.Type == typeof(bool)
+        || (IsDataWithoutDefault(stored.Value, owner) && _decided.Add((owner.Shape, stored.Name), true))
+            ? Array.Find(owner.Added, candidate => CouldHold(candidate, stored, owner.Shape)
+                && IsAlias(computed, stored.Value, owner.Json, owner.Shape, candidate))
             : null;
 
     // A value cannot be read by itself if it has references, or if attributes allow numbers as text.

@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -6,7 +8,7 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Compares the stored values of the members that are not read (<see cref="ReadOnlyMembers.Skips"/>) with those of the loaded
-/// state. Constants and rebuilt caches have them all. The order of items, and the members that a type has gained, do not count.
+/// state. Constants and rebuilt caches have them all. Hash order, and the members that a type has gained, do not count.
 /// </summary>
 internal sealed class SkippedMemberCheck
 {
@@ -75,7 +77,12 @@ internal sealed class SkippedMemberCheck
     private ulong HashOf(JsonElement json, TypeShape? shape, bool isStored) => json.ValueKind switch
     {
         JsonValueKind.Undefined => 0,
-        JsonValueKind.Array => Sum(json.EnumerateArray().Select(item => HashOf(item, shape?.Element, isStored))),
+        JsonValueKind.Number when json.TryGetDecimal(out decimal number) =>
+            Digest.Of(Encoding.UTF8.GetBytes(number.ToString("G29", CultureInfo.InvariantCulture))),
+        JsonValueKind.Array when shape?.IsSet == true =>
+            Sum(json.EnumerateArray().Select(item => HashOf(item, shape.Element, isStored))),
+        JsonValueKind.Array =>
+            json.EnumerateArray().Aggregate(1UL, (hash, item) => Prng.Hash(hash, HashOf(item, shape?.Element, isStored))),
         JsonValueKind.Object when json.TryGetProperty("$values"u8, out JsonElement items) => HashOf(items, shape, isStored),
         JsonValueKind.Object => Sum(json.EnumerateObject().Select(one => HashOf(one, shape?.DerivedTypeOf(json), isStored))),
         _ => Digest.Of(JsonMarshal.GetRawUtf8Value(json)),
@@ -84,15 +91,18 @@ internal sealed class SkippedMemberCheck
     // Returns 0 for a property that does not count. References are numbered anew, and a computed member may read a clock.
     private ulong HashOf(JsonProperty property, TypeShape? owner, bool isStored)
     {
-        MemberShape? member = owner?.Info.Kind == JsonTypeInfoKind.Object ? owner.MemberOf(property) : null;
+        bool isObject = owner?.Info.Kind == JsonTypeInfoKind.Object;
+        MemberShape? member = isObject ? owner!.MemberOf(property) : null;
         if (member is not null && isStored)
         {
             _storedMembers.Add((owner!, member.Name), true);
         }
 
         bool isNew = member is not null && !_storedMembers.Contains((owner!, member.Name));
-        bool isComputed = member?.Role == MemberRole.Computed && owner is { IsOpaque: false, HiddenFields: [] };
-        if (isNew || isComputed || property.NameEquals("$id"u8) || property.NameEquals("$ref"u8))
+        bool isRemovedAndEmpty = isObject && member is null && JsonValues.IsEmpty(property.Value);
+        bool isComputed = member?.Role == MemberRole.Computed && !owner!.IsOpaque
+            && (owner.HiddenFields.Length == 0 || owner.MayReadClock(member));
+        if (isNew || isRemovedAndEmpty || isComputed || property.NameEquals("$id"u8) || property.NameEquals("$ref"u8))
         {
             return 0;
         }

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
@@ -44,7 +43,7 @@ internal static class SnapshotComparison
         return (shape?.Info.Kind, saved.ValueKind) switch
         {
             (JsonTypeInfoKind.Enumerable, JsonValueKind.Object) when saved.TryGetProperty("$values"u8, out JsonElement items) =>
-                IsSet(shape!) ? null : Compare(items, loaded.GetProperty("$values"u8), shape),
+                shape!.IsSet ? null : Compare(items, loaded.GetProperty("$values"u8), shape),
             (JsonTypeInfoKind.Object, JsonValueKind.Object) => CompareMembers(saved, loaded, shape!.DerivedTypeOf(saved)),
             (JsonTypeInfoKind.Dictionary, JsonValueKind.Object) => CompareEntries(saved, loaded, shape!.Element),
             (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) => CompareItems(saved, loaded, shape!),
@@ -54,9 +53,6 @@ internal static class SnapshotComparison
 
     private static bool IsReference(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty("$ref"u8, out _);
-
-    private static bool IsSet(TypeShape shape) => TypeFacts.WithSupertypes(shape.Info.Type)
-        .Any(static type => TypeFacts.Is(type, typeof(ISet<>)) || TypeFacts.Is(type, typeof(IImmutableSet<>)));
 
     // A replacement character is escaped or not, depending on whether the state had it.
     private static ulong DigestOf(JsonElement value) => value.ValueKind == JsonValueKind.String
@@ -108,7 +104,7 @@ internal static class SnapshotComparison
         }
 
         string? difference = CompareInOrder(saved.EnumerateArray(), loaded.EnumerateArray(), shape.Element);
-        if (difference is null || !IsSet(shape))
+        if (difference is null || !shape.IsSet)
         {
             return difference;
         }

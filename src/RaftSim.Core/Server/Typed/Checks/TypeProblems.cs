@@ -100,6 +100,8 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.NonPublicSetter when member.IsOmittedAsReadOnly =>
             "is not saved: make its setter public, or remove IgnoreReadOnlyProperties",
         MemberRole.GetOnly when Varies(owner, member) => NotLoaded,
+        MemberRole.GetOnly when owner.ShapeOf(member)?.Info.Kind != JsonTypeInfoKind.None
+            && IsSetByOtherConstructor(owner, member) => NotLoaded,
         MemberRole.GetOnly or MemberRole.Computed when ReportsUnloaded && !IsOmittedWithoutSetter(owner, member) =>
             "is saved but not loaded: give it a setter, which may be private, or mark it [JsonIgnore] if it follows from other "
             + "members",
@@ -126,7 +128,8 @@ internal sealed class TypeProblems(TypeShapes shapes)
         .SelectMany(constructor => constructor.GetParameters())
         .Any(parameter => Array.Find(owner.Members, one => HasNameOf(parameter, one)) is { } named
             ? ReferenceEquals(named, member)
-            : parameter.ParameterType.IsAssignableTo(member.Type));
+            : parameter.ParameterType.IsAssignableTo(member.Type)
+                || (parameter.ParameterType.IsInterface && member.Type.IsAssignableTo(parameter.ParameterType)));
 
     private static bool HasNameOf(ParameterInfo parameter, MemberShape member) =>
         string.Equals(parameter.Name, member.Name, StringComparison.OrdinalIgnoreCase);

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -52,7 +53,7 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
     public static bool CanAssignAnyValue(MemberShape member, TypeShape owner, object? initial)
     {
         TypeShape? shape = owner.ShapeOf(member);
-        if (member.Json!.IsGetNullable || member.Type.IsValueType || member.Type.IsArray
+        if (IsDeclaredNullable(member) || member.Type.IsValueType || member.Type.IsArray
             || shape is null or { Info.Kind: JsonTypeInfoKind.None } || shape.DerivedTypes.Any())
         {
             return false;
@@ -78,6 +79,10 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
             }
         }
     }
+
+    // To the serializer, every member without nullable annotations is nullable.
+    private static bool IsDeclaredNullable(MemberShape member) => member.Member is PropertyInfo property
+        && new NullabilityInfoContext().Create(property).ReadState == NullabilityState.Nullable;
 
     private static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
         ? shape

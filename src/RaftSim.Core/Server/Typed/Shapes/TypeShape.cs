@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -39,6 +40,9 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     /// <summary>Whether it has <see cref="HiddenFields"/>, which under Native AOT any type without ignored members may.</summary>
     public bool MayHaveHiddenFields => HiddenFields.Length > 0
         || (!RuntimeFeature.IsDynamicCodeSupported && info.Properties.All(static property => property.Get is not null));
+
+    public bool IsSet => TypeFacts.WithSupertypes(info.Type)
+        .Any(static type => TypeFacts.Is(type, typeof(ISet<>)) || TypeFacts.Is(type, typeof(IImmutableSet<>)));
 
     public bool HasExtensionData => info.Properties.Any(static property => property.IsExtensionData);
 
@@ -113,6 +117,10 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             ?? info.PreferredPropertyObjectCreationHandling ?? info.Options.PreferredObjectCreationHandling;
         return handling == JsonObjectCreationHandling.Populate;
     }
+
+    /// <summary>Whether a getter may depend on the time. "Expires => _expires" has a hidden field of its own type.</summary>
+    public bool MayReadClock(MemberShape computed) =>
+        Members.Any(static member => TypeFacts.IsTime(member.Type)) && !HiddenFields.Any(hidden => hidden.Type == computed.Type);
 
     public TypeShape? ShapeOf(MemberShape member) => shapes.Find(member.Type);
 
