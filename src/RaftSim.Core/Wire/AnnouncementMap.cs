@@ -30,6 +30,8 @@ internal static class AnnouncementMap
             Applied = announcement.Applied.Value,
             NotAt = announcement.MisroutedAddress.ToString(),
             Engine = announcement.Engine,
+            InquiringClusterHigh = announcement.InquiringCluster.High,
+            InquiringClusterLow = announcement.InquiringCluster.Low,
         };
         WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -74,6 +76,7 @@ internal static class AnnouncementMap
             Applied = new(announcement.Applied),
             MisroutedAddress = WireStrings.Address(announcement.NotAt),
             Engine = announcement.Engine,
+            InquiringCluster = new(announcement.InquiringClusterHigh, announcement.InquiringClusterLow),
         };
     }
 

@@ -35,6 +35,15 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
+    public void The_cluster_of_an_inquiry_round_trips()
+    {
+        Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
+        sent = sent with { Message = ServerMessage.Of((Announcement)sent.Message.Body! with { InquiringCluster = new(1, 2) }) };
+        Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
+        Assert.Equal(new ClusterId(1, 2), ((Announcement)back.Message.Body!).InquiringCluster);
+    }
+
+    [Fact]
     public void The_messages_of_a_stop_check_round_trip()
     {
         AvailabilityQuery query = new(new MonoTime(1))

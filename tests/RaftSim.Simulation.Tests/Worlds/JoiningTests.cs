@@ -277,7 +277,10 @@ public sealed class JoiningTests
         world.Isolate(3);
         world.Admit();
         world.RunFor(Duration.Seconds(30));
-        Assert.Matches("^s3 has not joined a cluster yet: s[0-2]:4647 did not respond$", Assert.Single(events.RefusalsOf(3)));
+        Assert.Matches(
+            "^s3 has not joined a cluster yet: s[0-2]:4647 did not respond, "
+                + "or cannot reach this server at its advertised address s3:4647$",
+            Assert.Single(events.RefusalsOf(3)));
     }
 
     private static SimWorld World(

@@ -25,6 +25,19 @@ internal sealed class Announcer(
         }
     }
 
+    /// <summary>
+    /// Asks which cluster the server at an address belongs to. The envelope has no cluster, so that no release admits the sender:
+    /// a copy or a recovered server has the cluster id of servers whose log differs from its own.
+    /// </summary>
+    public void Inquire(ServerAddress address)
+    {
+        Announcement inquiry = Build(address) with
+        {
+            WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [],
+        };
+        outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
+    }
+
     /// <summary>Responds to an announcement, with the rejection reason if there is one.</summary>
     public void Respond(in Envelope envelope, Announcement request, string rejection = "")
     {

@@ -5,7 +5,8 @@ namespace RaftSim.Server;
 
 /// <summary>Bootstraps a new cluster from the initial peers. See docs/internals/decisions/0002-forming-a-cluster.md.</summary>
 internal sealed class ClusterBootstrap(
-    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, DurableLog log, JoinState joinState)
+    ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, DurableLog log, JoinState joinState,
+    MembershipReasons reasons)
 {
     private static readonly Term _bootstrapTerm = new(1);
 
@@ -81,15 +82,22 @@ internal sealed class ClusterBootstrap(
     {
         if (!string.Equals(announcement.Region, self.Options.Region, StringComparison.Ordinal))
         {
-            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherRegion,
-                $"{announcement.Name} at {envelope.FromAddress} is in region {announcement.Region}, not {self.Options.Region}: "
-                + "it cannot be part of this cluster", envelope.From);
+            string text = $"{announcement.Name} at {envelope.FromAddress} is in region {announcement.Region}, not "
+                + $"{self.Options.Region}: it cannot be part of this cluster";
+            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherRegion, text, envelope.From);
+            reasons.RecordMismatch(envelope, announcement, ReasonCode.OtherRegion, text);
         }
         else if (announcement.PeerListHash != First.ListHash)
         {
-            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherPeers,
-                $"{announcement.Name} at {envelope.FromAddress} has a different list of peers than "
-                + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same", envelope.From);
+            string text = $"{announcement.Name} at {envelope.FromAddress} has a different list of peers than "
+                + string.Join(", ", First.Listed) + ": the cluster cannot form until the lists are the same";
+            events.ReportRefusal(EventAction.FormCluster, ReasonCode.OtherPeers, text, envelope.From);
+
+            // A running cluster admits a server with any list.
+            if (announcement.IsEmpty)
+            {
+                reasons.RecordMismatch(envelope, announcement, ReasonCode.OtherPeers, text);
+            }
         }
     }
 
@@ -109,9 +117,9 @@ internal sealed class ClusterBootstrap(
             }
         }
 
-        events.ReportRefusal(EventAction.FormCluster, ReasonCode.ReadReplica,
+        Refuse(ReasonCode.ReadReplica,
             $"{self.Options.ReadReplicaSetting} makes {self.Options.Name} a read replica, and read replicas alone cannot form a "
-            + "cluster: join it to a running one", self.Id);
+            + "cluster: join it to a running one", self.Id, self.Options.Address);
         return false;
     }
 
@@ -123,13 +131,19 @@ internal sealed class ClusterBootstrap(
             string name = members.NameOf(server);
             if (!owners.TryAdd(name, server.Address))
             {
-                events.ReportRefusal(EventAction.FormCluster, ReasonCode.SameName,
+                Refuse(ReasonCode.SameName,
                     $"the servers at {owners[name]} and {server.Address} are both called {name}: the cluster cannot form "
-                    + "until each has a unique name", server.Id);
+                    + "until each has a unique name", server.Id, server.Address);
                 return false;
             }
         }
 
         return true;
+    }
+
+    private void Refuse(ReasonCode reason, string text, ServerId subject, ServerAddress address)
+    {
+        events.ReportRefusal(EventAction.FormCluster, reason, text, subject);
+        reasons.Record(MembershipReasonKind.Refused, address, reason, text);
     }
 }

@@ -31,6 +31,7 @@ internal sealed class Discovery
     private readonly GracefulLeave _leave;
     private readonly Compatibility _compatibility;
     private readonly JoinState _joinState;
+    private readonly JoinContacts _contacts;
     private readonly ClusterBootstrap _bootstrap;
     private MonoTime _announceAt;
     private MonoTime _peerUpdateAt = MonoTime.Never;
@@ -47,12 +48,16 @@ internal sealed class Discovery
         _leave = leave;
         _compatibility = compatibility;
         _joinState = new JoinState(self);
-        _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState);
+        _contacts = new JoinContacts(self, members, _joinState);
+        Reasons = new MembershipReasons(self, _contacts);
+        _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState, Reasons);
         Announcer = new Announcer(self, members, outbox, _joinState, _bootstrap);
-        Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer);
-        Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining);
-        Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining);
+        Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer, _contacts, Reasons);
+        Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining, Reasons);
+        Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining, Reasons);
     }
+
+    public MembershipReasons Reasons { get; }
 
     public Announcer Announcer { get; }
 
@@ -97,6 +102,41 @@ internal sealed class Discovery
 
     /// <summary>Handles the announcement of another server.</summary>
     public AnnouncementOutcome HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
+    {
+        _contacts.RecordResponse(envelope.FromAddress, envelope.From);
+        _contacts.RecordResponse(announcement.AskedAt, envelope.From);
+        if (TryHandleInquiry(envelope, announcement) || Joining.TryHandleInquiryResponse(envelope, announcement))
+        {
+            return AnnouncementOutcome.None;
+        }
+
+        AnnouncementOutcome outcome = Dispatch(envelope, announcement, now);
+        if (outcome == AnnouncementOutcome.FromMember)
+        {
+            Reasons.Prune(now, envelope.FromAddress);
+        }
+
+        return outcome;
+    }
+
+    // An inquiry gets a response. It is not recorded, so neither a bootstrap nor a leader can include its sender.
+    private bool TryHandleInquiry(in Envelope received, Announcement announcement)
+    {
+        if (announcement.InquiringCluster.IsNone)
+        {
+            return false;
+        }
+
+        Envelope envelope = received with { Cluster = announcement.InquiringCluster };
+        if (!RefuseIfOtherEngine(envelope, announcement) && !Misrouted.RefuseIfForeignCluster(envelope, announcement))
+        {
+            Announcer.Respond(envelope, announcement);
+        }
+
+        return true;
+    }
+
+    private AnnouncementOutcome Dispatch(in Envelope envelope, Announcement announcement, MonoTime now)
     {
         // A join request may use any host name that resolves to this server. All other announcements target one exact address.
         if (announcement.Intent == JoinIntent.None && !envelope.ToAddress.IsSameAs(_self.Options.Address))
@@ -181,6 +221,7 @@ internal sealed class Discovery
                 _ => EventAction.AddServer,
             };
             _events.ReportRefusal(action, ReasonCode.OtherProtocol, text, envelope.From);
+            Reasons.RecordMismatch(envelope, announcement, ReasonCode.OtherProtocol, text);
         }
 
         if (announcement.WantsAnswer)
@@ -204,6 +245,12 @@ internal sealed class Discovery
         RaftStatus status = _self.Raft.Status;
         _members.UpdateDisplaced(now);
         Joining.Tick(now);
+        Reasons.Prune(now);
+        if (_self.LeadsAlone && !_leave.IsInProgress)
+        {
+            Joining.Inquire(now);
+        }
+
         if (status.Role == RaftRole.Leader && _self.HasCustomEngine)
         {
             Misrouted.ProbeSilentServers(now);

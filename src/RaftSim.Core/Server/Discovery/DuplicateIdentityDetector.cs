@@ -7,7 +7,8 @@ namespace RaftSim.Server;
 /// docs/internals/decisions/0008-one-identity-one-place.md.
 /// </summary>
 internal sealed class DuplicateIdentityDetector(
-    ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining)
+    ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining,
+    MembershipReasons reasons)
 {
     /// <summary>Handles a message from another process with this server's id and data directory.</summary>
     public void Handle(in Envelope envelope, MonoTime now)
@@ -36,6 +37,9 @@ internal sealed class DuplicateIdentityDetector(
         members.Addresses.RecordDuplicate(members.Table.Heard(self.Id, self.Disk, address, now));
         members.UpdateDisplaced(now);
         ReportDuplicate(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
+        reasons.Record(
+            reasons.IsInCluster ? MembershipReasonKind.Stranger : MembershipReasonKind.Copy, address, ReasonCode.CopiedFolder,
+            $"copies of one data directory run at {self.Options.Address} and {address}");
     }
 
     /// <summary>Reports that two processes share one identity, and that the duplicate is rejected.</summary>

@@ -67,8 +67,12 @@ internal sealed class JoinAttempt
         }
     }
 
-    /// <summary>Builds the reply from the outcomes so far.</summary>
-    public JoinReply ToReply()
+    /// <summary>Describes a missing response. Responses go to the advertised address, so either address may be wrong.</summary>
+    public static string DescribeSilence(ServerAddress contact, ServerAddress advertised) =>
+        $"{contact} did not respond, or cannot reach this server at its advertised address {advertised}";
+
+    /// <summary>Builds the reply from the outcomes so far, for a server with the given address.</summary>
+    public JoinReply ToReply(ServerAddress advertised)
     {
         List<string> problems = [];
         int joined = 0;
@@ -76,7 +80,7 @@ internal sealed class JoinAttempt
         {
             if (outcome.FailureReason.Length > 0 || outcome.Server.IsNone)
             {
-                problems.Add(outcome.FailureReason.Length > 0 ? outcome.FailureReason : $"{address} did not respond");
+                problems.Add(outcome.FailureReason.Length > 0 ? outcome.FailureReason : DescribeSilence(address, advertised));
                 continue;
             }
 

@@ -8,8 +8,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class JoinCoordinator(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, Compatibility compatibility,
-        JoinState joinState,
-    Announcer announcer)
+    JoinState joinState, Announcer announcer, JoinContacts contacts, MembershipReasons reasons)
 {
     // Members of the cluster to join, as named by an operator or by other members.
     private readonly SortedSet<ServerAddress> _contacts = [];
@@ -17,6 +16,7 @@ internal sealed class JoinCoordinator(
 
     // The outcomes for the join addresses given at startup, until this server has joined.
     private JoinAttempt? _startupJoin;
+    private bool _hasInquired;
 
     /// <summary>Whether this server may bootstrap a cluster, because it is not meant to join one.</summary>
     public bool CanBootstrap => !IsConfiguredToJoin && !joinState.IsJoining && _attempts.Count == 0;
@@ -75,7 +75,7 @@ internal sealed class JoinCoordinator(
         }
 
         if (self.Listening.Elapsed(self.StartedAt, now) >= self.Options.FailureTimeout
-            && _startupJoin?.ToReply() is { Joined: 0 } outcome)
+            && _startupJoin?.ToReply(self.Options.Address) is { Joined: 0 } outcome)
         {
             events.ReportRefusal(EventAction.JoinCluster, ReasonCode.Unavailable,
                 $"{self.Options.Name} has not joined a cluster yet: {outcome.Error}", default);
@@ -114,6 +114,45 @@ internal sealed class JoinCoordinator(
         }
     }
 
+    /// <summary>Sole voter only: asks its contacts for their cluster, to learn whether it was meant to be in another.</summary>
+    public void Inquire(MonoTime now)
+    {
+        foreach (ServerAddress address in contacts.ToInquire(now))
+        {
+            _hasInquired = true;
+            announcer.Inquire(address);
+        }
+    }
+
+    /// <summary>
+    /// Handles the response to an inquiry, or returns false for any other announcement. Such a response must not reach
+    /// admission: its sender may be leaving, or follow another leader.
+    /// </summary>
+    public bool TryHandleInquiryResponse(in Envelope envelope, Announcement response)
+    {
+        ServerAddress target = response.AskedAt;
+        if (!_hasInquired || target.IsNone || response.Rejection.Length > 0 || joinState.IsJoining
+            || _attempts.Exists(attempt => attempt.Contains(target)))
+        {
+            return false;
+        }
+
+        // A late response may name the server to which this one has transferred its leadership.
+        bool hasOtherLeader = self.LeadsAlone && !response.LeaderAt.IsNone && !response.LeaderAt.IsSameAs(self.Options.Address);
+        if (!response.IsEmpty && compatibility.FindMismatch(envelope, response) is { } mismatch)
+        {
+            RecordFailure(target, mismatch, envelope, isFinal: false);
+        }
+        else if (!response.IsEmpty && hasOtherLeader)
+        {
+            string text = $"{response.Name} at {envelope.FromAddress} has the leader {response.LeaderAt}, and "
+                + $"{self.Options.Name} leads a second cluster with the same id";
+            RecordFailure(target, (ReasonCode.OtherCluster, text), envelope, isFinal: false);
+        }
+
+        return true;
+    }
+
     /// <summary>Advances an operator's join request. Returns the reply once it is final.</summary>
     public JoinReply? Continue(PendingRequest pending, MonoTime now)
     {
@@ -138,7 +177,7 @@ internal sealed class JoinCoordinator(
     public JoinReply Finish(JoinAttempt attempt)
     {
         _attempts.Remove(attempt);
-        return attempt.ToReply();
+        return attempt.ToReply(self.Options.Address);
     }
 
     /// <summary>Handles the part of an announcement that concerns joining.</summary>
@@ -156,7 +195,7 @@ internal sealed class JoinCoordinator(
         {
             string text = $"{announcement.Name} at {envelope.FromAddress} runs an older release, "
                 + "which admits only initial peers";
-            RecordFailure(envelope.FromAddress, (ReasonCode.OlderRelease, text), envelope.From, isFinal: false);
+            RecordFailure(envelope.FromAddress, (ReasonCode.OlderRelease, text), envelope, isFinal: false);
         }
     }
 
@@ -165,8 +204,10 @@ internal sealed class JoinCoordinator(
     {
         ServerAddress address = envelope.ToAddress;
         string text = $"{address} is {self.Options.Name} itself";
+        contacts.RecordResponse(address, self.Id);
         bool isFinal = !outbox.Reroute(address);
         ForAllJoins(attempt => attempt.RecordFailure(address, text, isFinal));
+        RecordWaiting(address, text);
     }
 
     // Decides how this server acts on a join request. A member that has just lost its leader waits for the next one. A removed
@@ -195,7 +236,7 @@ internal sealed class JoinCoordinator(
         ServerAddress target = response.AskedAt;
         if (compatibility.FindMismatch(envelope, response) is { } mismatch)
         {
-            RecordFailure(target, mismatch, envelope.From, isFinal: !TryNextDnsRecord(target, envelope));
+            RecordFailure(target, mismatch, envelope, isFinal: !TryNextDnsRecord(target, envelope));
             return;
         }
 
@@ -211,7 +252,7 @@ internal sealed class JoinCoordinator(
 
         if (response.Rejection.Length > 0)
         {
-            RecordFailure(target, (ReasonCode.Rejected, response.Rejection), envelope.From, isFinal: false);
+            RecordFailure(target, (ReasonCode.Rejected, response.Rejection), envelope, isFinal: false);
             if (!_attempts.Exists(attempt => attempt.Contains(target)))
             {
                 _attempts.ForEach(attempt => attempt.RecordRejection(response.Rejection));
@@ -231,13 +272,16 @@ internal sealed class JoinCoordinator(
         {
             string text = $"{response.Name} at {envelope.FromAddress} does not belong to a cluster yet";
             ForAllJoins(attempt => attempt.RecordFailure(target, text, isFinal: false));
+            RecordWaiting(target, text);
             TryNextDnsRecord(target, envelope);
             return;
         }
 
         if (response.LeaderAt.IsNone)
         {
-            _startupJoin?.RecordFailure(target, $"{response.Name} at {envelope.FromAddress} has no known leader", isFinal: false);
+            string text = $"{response.Name} at {envelope.FromAddress} has no known leader";
+            _startupJoin?.RecordFailure(target, text, isFinal: false);
+            RecordWaiting(target, text);
             TryNextDnsRecord(target, envelope);
         }
 
@@ -257,7 +301,7 @@ internal sealed class JoinCoordinator(
     {
         if (compatibility.FindMismatch(envelope, invitation) is { } mismatch)
         {
-            RecordFailure(default, mismatch, envelope.From, isFinal: true);
+            RecordFailure(default, mismatch, envelope, isFinal: true);
         }
         else if (!invitation.IsEmpty && IntentAt(now) == JoinIntent.Asks)
         {
@@ -281,10 +325,31 @@ internal sealed class JoinCoordinator(
         }
     }
 
-    private void RecordFailure(ServerAddress target, (ReasonCode Reason, string Text) failure, ServerId subject, bool isFinal)
+    // An initial peer that probes its join addresses expects to find no cluster there.
+    private void RecordWaiting(ServerAddress target, string text)
+    {
+        if (self.HasEmptyLog && joinState.Intent == JoinIntent.Asks)
+        {
+            reasons.Record(MembershipReasonKind.Waiting, target, ReasonCode.Unavailable, text);
+        }
+    }
+
+    private void RecordFailure(ServerAddress target, (ReasonCode Reason, string Text) failure, in Envelope envelope, bool isFinal)
     {
         _attempts.ForEach(attempt => attempt.RecordFailure(target, failure.Text, isFinal));
-        _startupJoin?.RecordResponse(new PeerIdentity(target, subject, default));
-        events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}", subject);
+        _startupJoin?.RecordResponse(new PeerIdentity(target, envelope.From, default));
+        events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}", envelope.From);
+        if (failure.Reason != ReasonCode.Rejected)
+        {
+            reasons.RecordMismatch(envelope, (Announcement)envelope.Message.Body!, failure.Reason, failure.Text);
+        }
+        else if (!self.HasEmptyLog && !joinState.IsJoining && members.Addresses.IsAtConfiguredAddress)
+        {
+            reasons.Record(MembershipReasonKind.Removed, envelope.FromAddress, ReasonCode.NotListed, failure.Text);
+        }
+        else
+        {
+            reasons.Record(MembershipReasonKind.Refused, envelope.FromAddress, failure.Reason, failure.Text);
+        }
     }
 }

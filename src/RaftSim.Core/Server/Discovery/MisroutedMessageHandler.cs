@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class MisroutedMessageHandler(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinState joinState, Announcer announcer,
-    JoinCoordinator joining)
+    JoinCoordinator joining, MembershipReasons reasons)
 {
     private const string JoinAdvice = "start it with an empty directory and --join";
 
@@ -74,11 +74,11 @@ internal sealed class MisroutedMessageHandler(
         {
             bool isAtMembersAddress = self.Raft.Configuration.Servers.ToArray().Select(static server => server.Address)
                 .Any(envelope.FromAddress.IsSameAs);
-            events.ReportRefusal(EventAction.AddServer, ReasonCode.OtherCluster,
-                $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, "
-                + $"{envelope.Cluster}: it is not admitted"
+            string text = $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}";
+            events.ReportRefusal(EventAction.AddServer, ReasonCode.OtherCluster, $"{text}: it is not admitted"
                 + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinAdvice}" : ""),
                 envelope.From);
+            reasons.RecordMismatch(envelope, announcement, ReasonCode.OtherCluster, text);
         }
 
         if (announcement.WantsAnswer)

@@ -21,6 +21,7 @@ internal sealed class Admission(
         if (isJoinRequest && compatibility.FindMismatch(envelope, announcement) is { } mismatch)
         {
             events.ReportRefusal(EventAction.AddServer, mismatch.Reason, $"{mismatch.Text}: it is not admitted", envelope.From);
+            discovery.Reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, mismatch.Reason, mismatch.Text);
             return false;
         }
 
@@ -210,6 +211,7 @@ internal sealed class Admission(
     private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
     {
         events.ReportRefusal(EventAction.AddServer, reason, text, envelope.From);
+        discovery.Reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, reason, text);
         if (announcement.WantsAnswer)
         {
             discovery.Announcer.Respond(envelope, announcement, text);

@@ -87,6 +87,10 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     /// <summary>Whether the log has no entry, because the server has never belonged to a cluster.</summary>
     public bool HasEmptyLog => Raft.LastIndex == LogIndex.Zero;
 
+    /// <summary>Whether this server is the leader, and no other server votes.</summary>
+    public bool LeadsAlone =>
+        Raft.Role == RaftRole.Leader && Raft.Configuration.VoterCount == 1 && Raft.Configuration.IsVoter(Id);
+
     /// <summary>When the consensus engine first started; until then, when the server was created.</summary>
     public MonoTime StartedAt { get; private set; } = createdAt;
 

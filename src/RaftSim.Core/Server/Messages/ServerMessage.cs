@@ -188,6 +188,9 @@ public sealed record Announcement
 
     /// <summary>The sender's <see cref="ServerOptions.EngineName"/>; empty up to release 0.4.0.</summary>
     internal string Engine { get; init; } = "";
+
+    /// <summary>In an inquiry (see <see cref="Announcer.Inquire"/>): the sender's cluster. Default: none.</summary>
+    internal ClusterId InquiringCluster { get; init; }
 }
 
 /// <summary>

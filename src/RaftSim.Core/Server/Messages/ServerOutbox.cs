@@ -8,10 +8,11 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
     private readonly List<ServerId> _unreachable = [];
 
     /// <summary>Sends a message. False means that it will certainly not arrive.</summary>
-    public bool Send(ServerId to, DiskId disk, ServerAddress address, Lane lane, ServerMessage message) =>
+    public bool Send(
+        ServerId to, DiskId disk, ServerAddress address, Lane lane, ServerMessage message, bool omitsCluster = false) =>
         transport.TrySend(new Envelope
         {
-            Cluster = self.Cluster,
+            Cluster = omitsCluster ? default : self.Cluster,
             From = self.Id,
             FromDisk = self.Disk,
             FromAddress = self.Options.Address,

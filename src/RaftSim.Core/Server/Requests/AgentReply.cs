@@ -37,6 +37,9 @@ public sealed record AgentReply(RaftStatus Status, IReadOnlyList<AgentMember> Me
     /// <summary>The last index of the log that the server found on its disk when it started.</summary>
     public LogIndex RecoveredThrough { get; init; }
 
+    /// <summary>Why the server, or one that it refuses, is outside its cluster.</summary>
+    internal IReadOnlyList<MembershipReason> Reasons { get; init; } = [];
+
     /// <summary>The result of <see cref="GetAgentRequest.StopCheck"/>.</summary>
     internal StopVerdict? StopVerdict { get; init; }
 

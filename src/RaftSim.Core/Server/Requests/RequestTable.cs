@@ -37,7 +37,7 @@ internal sealed class RequestTable(
 
                 break;
             case GetAgentRequest:
-                clients.Complete(pending, reports.DescribeAgent(now));
+                clients.Complete(pending, reports.DescribeAgent(now) with { Reasons = discovery.Reasons.List(now) });
                 break;
             case JoinRequest:
                 if (discovery.Joining.Continue(pending, now) is { } joined)

@@ -1,0 +1,69 @@
+using RaftSim.Raft;
+using static RaftSim.Server.MembershipReasonKind;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Keeps the reasons why this server, or one that it refuses, is outside its cluster. They are only for operators: no decision
+/// depends on them. Each expires after the failure timeout without new evidence.
+/// </summary>
+internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
+{
+    private const int ReasonsMax = 1_000;
+
+    private readonly SortedDictionary<(MembershipReasonKind, ServerAddress, ReasonCode), Evidence> _evidence = [];
+
+    /// <summary>Whether this server follows a leader or leads other voters, so that only strangers have reasons.</summary>
+    public bool IsInCluster => !self.Raft.Leader.IsNone && !self.LeadsAlone;
+
+    /// <summary>Lists the current reasons, most urgent first.</summary>
+    public MembershipReason[] List(MonoTime now) =>
+    [
+        .. _evidence.Values.Where(one => IsCurrent(one, now)).Select(static one => one.Reason)
+            .Concat(IsInCluster ? [] : contacts.Missing(now).Select(DescribeMissing)).OrderBy(static reason => reason.Kind),
+    ];
+
+    /// <summary>Records new evidence for a reason that involves the server at an address.</summary>
+    public void Record(MembershipReasonKind kind, ServerAddress address, ReasonCode code, string message)
+    {
+        if (_evidence.Count < ReasonsMax || _evidence.ContainsKey((kind, address, code)))
+        {
+            string remedy = kind == Stranger
+                ? MembershipRemedies.For(code, outsider: address, member: self.Options.Address)
+                : MembershipRemedies.For(code, outsider: self.Options.Address, member: address);
+            _evidence[(kind, address, code)] = new(new(kind, address, message, remedy), self.HandledAt);
+        }
+    }
+
+    /// <summary>Records that the sender and this server cannot be in one cluster, and decides which of them is outside.</summary>
+    public void RecordMismatch(in Envelope envelope, Announcement other, ReasonCode code, string message)
+    {
+        bool isAboutJoin = !other.AskedAt.IsNone || other.Intent == JoinIntent.Invites;
+        bool isContact = contacts.Contains(envelope.FromAddress) || contacts.Contains(other.AskedAt)
+            || (isAboutJoin && self.Raft.Leader.IsNone);
+        bool isOutside = isContact && !IsInCluster && (self.HasEmptyLog || !other.IsEmpty);
+        Record(isOutside ? Refused : Stranger, envelope.FromAddress, code, message);
+    }
+
+    /// <summary>Drops the reasons that have expired or ended, which includes those about a member of this leader.</summary>
+    public void Prune(MonoTime now, ServerAddress member = default)
+    {
+        foreach (((MembershipReasonKind, ServerAddress, ReasonCode) key, Evidence evidence) in _evidence.ToArray())
+        {
+            if (!IsCurrent(evidence, now) || (self.Raft.Role == RaftRole.Leader && evidence.Reason.Address.IsSameAs(member)))
+            {
+                _evidence.Remove(key);
+            }
+        }
+    }
+
+    private bool IsCurrent(Evidence evidence, MonoTime now) =>
+        self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout
+        && (evidence.Reason.Kind == Stranger || !IsInCluster);
+
+    private MembershipReason DescribeMissing(ServerAddress address) => new(
+        Waiting, address, JoinAttempt.DescribeSilence(address, self.Options.Address),
+        MembershipRemedies.For(ReasonCode.Silent, self.Options.Address, address));
+
+    private sealed record Evidence(MembershipReason Reason, MonoTime At);
+}

@@ -1,0 +1,221 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+using static RaftSim.Server.MembershipReasonKind;
+
+namespace RaftSim.Simulation.Tests.Scripts;
+
+/// <summary>Tests the reasons that a server gives for being outside its cluster, and the inquiries of a sole voter.</summary>
+public sealed class MembershipReasonScriptTests
+{
+    private const int Outsider = 3;
+
+    private static readonly int[] _members = [0, 1, 2];
+
+    private DiscoveryCluster _cluster = null!;
+
+    private SimWorld World => _cluster.World;
+
+    private Duration Expiry => _cluster.FailureTimeout + (_cluster.Interval * 2);
+
+    [Theory]
+    [Seeds]
+    public void A_sole_voter_is_refused_for_as_long_as_another_cluster_responds(ulong seed)
+    {
+        Form(seed, _members);
+        _cluster.Expect(ReasonCode.OtherCluster);
+        Lead(Outsider);
+        int contact = _cluster.AnyOf(_members);
+        World.Isolate(Outsider);
+        _cluster.Start(Outsider, seed % 2 == 0 ? [Outsider] : [contact, Outsider],
+            options => options with { Join = seed % 2 == 0 ? [World.AddressOf(contact)] : [] });
+        World.RunFor(Expiry);
+        Require(Outsider, Waiting, contact, "did not respond");
+
+        World.Network.Heal();
+        World.RunFor(Expiry * 2);
+        Require(Outsider, Refused, contact, "has a log of cluster");
+        Require(contact, Stranger, Outsider, $"has a log of another cluster, {World.Node(Outsider).Cluster}");
+
+        World.Kill(Outsider);
+        World.RunFor(Expiry);
+        Assert.Empty(ReasonsOf(contact));
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_sole_voter_is_not_refused_by_a_stranger_or_by_a_join_request(ulong seed)
+    {
+        Form(seed, [0]);
+        _cluster.Expect(ReasonCode.OtherCluster);
+        Lead(Outsider);
+        _cluster.Ask<JoinReply>(0, new JoinRequest([World.AddressOf(Outsider)]));
+        Require(0, Stranger, Outsider, "has a log of cluster");
+        Require(Outsider, Stranger, 0, "has a log of cluster");
+    }
+
+    [Theory]
+    [Seeds]
+    public void Copies_of_a_sole_voter_name_each_other_while_both_run(ulong seed)
+    {
+        Form(seed, [0]);
+        _cluster.Expect(ReasonCode.CopiedFolder);
+        StartIsolatedCopy(contact: 0);
+        World.Network.Heal();
+        World.RunFor(Expiry * 2);
+        Require(0, Copy, Outsider, $"{World.AddressOf(0)} and {World.AddressOf(Outsider)}");
+        Require(Outsider, Copy, 0, $"{World.AddressOf(Outsider)} and {World.AddressOf(0)}");
+
+        World.Kill(Outsider);
+        World.RunFor(Expiry);
+        Assert.Empty(ReasonsOf(0));
+    }
+
+    // An ordinary announcement would make the leader replace the failed original by its copy, whose log differs. Releases up to
+    // 0.9.0 skip the field that marks an inquiry.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_copy_that_keeps_asking_never_replaces_its_original(bool isLeaderOlder)
+    {
+        Form(1, [0]);
+        Array.ForEach([ReasonCode.OtherCluster, ReasonCode.CopiedFolder], _cluster.Expect);
+        StartIsolatedCopy(contact: 1);
+        Array.ForEach([1, 2], server => StartJoining(server, contact: 0));
+        _cluster.Await(() => World.Status(0).Configuration.VoterCount == 3, Duration.Seconds(60), "the cluster does not grow");
+        World.RunFor(_cluster.Interval);
+        _cluster.Transfer(0, 1);
+        World.Kill(0);
+        _cluster.AlterAnnouncements((_, _, said) => isLeaderOlder ? said with { InquiringCluster = default } : said);
+        World.Network.Heal();
+
+        _cluster.Forbid(
+            () => _cluster.IsInPlace(Outsider, by: 1) || World.Status(Outsider).Configuration.Servers.Length > 1,
+            Expiry * 4, "one cluster admits a server of the other");
+        Require(Outsider, Refused, 1, "leads a second cluster with the same id");
+    }
+
+    // The leader admits an initial peer on any announcement of its own. This one has none to make.
+    [Theory]
+    [Seeds]
+    public void The_response_to_an_inquiry_admits_nobody(ulong seed)
+    {
+        Form(seed, [0]);
+        _cluster.Start(0, [0, Outsider]);
+        World.RunFor(Expiry);
+        _cluster.Start(Outsider, [Outsider], static options => options with { WaitToJoin = true });
+        _cluster.Forbid(() => _cluster.IsConfigured(Outsider, by: 0), Expiry, "a server that was only asked is admitted");
+        Assert.Empty(ReasonsOf(0));
+    }
+
+    // Any refusal fails the script. The replica is of a release that would take an inquiry for one from another cluster.
+    [Theory]
+    [Seeds]
+    public void A_sole_voter_with_a_replica_and_former_peers_has_no_reason(ulong seed)
+    {
+        Form(seed, _members);
+        _cluster.AlterAnnouncements(static (_, _, said) => said with { InquiringCluster = default });
+        _cluster.Start(1, _members, static options => options with
+        {
+            Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },
+        });
+        World.RunFor(_cluster.Interval * 2);
+        World.Kill(2);
+        _cluster.Ask<DoneReply>(0, new RemoveServerRequest(null, World.AddressOf(2).Value));
+        _cluster.Await(() => World.Status(0).Configuration.VoterCount == 1, Duration.Seconds(60), "the replica keeps its vote");
+        World.RunFor(Expiry);
+        Assert.Empty(ReasonsOf(0));
+        Assert.Empty(ReasonsOf(1));
+    }
+
+    [Theory]
+    [Seeds]
+    public void Initial_peers_name_the_one_that_is_missing_or_differs(ulong seed)
+    {
+        _cluster = new(seed);
+        Array.ForEach([ReasonCode.OtherRegion, ReasonCode.OtherPeers], _cluster.Expect);
+        Array.ForEach([0, 1], server => _cluster.Start(server, _members));
+        World.RunFor(Expiry);
+        Require(1, Waiting, 2, "did not respond");
+
+        _cluster.Start(2, _members, static options => options with { Region = "elsewhere" });
+        World.RunFor(Expiry);
+        Require(1, Refused, 2, "is in region elsewhere");
+
+        _cluster.Start(2, [1, 2]);
+        World.RunFor(Expiry);
+        Require(1, Refused, 2, "has a different list of peers");
+
+        _cluster.Start(2, _members);
+        _cluster.Await(() => _cluster.IsMember(1, 0), _cluster.Interval * 2, "no cluster forms");
+        Assert.Empty(ReasonsOf(1));
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_removed_server_and_its_leader_say_so_until_it_returns(ulong seed)
+    {
+        Form(seed, _members);
+        Array.ForEach([ReasonCode.NotListed, ReasonCode.Rejected], _cluster.Expect);
+        StartJoining(Outsider, contact: 0);
+        World.RunFor(_cluster.Interval * 3);
+        _cluster.Ask<DoneReply>(0, new RemoveServerRequest(World.Status(Outsider).Self.Value, null));
+        World.RunFor(Expiry * 2);
+        Require(Outsider, Removed, 0, "it is not admitted");
+        Require(0, Stranger, Outsider, "it is not admitted");
+
+        StartJoining(Outsider, contact: 0);
+        World.RunFor(_cluster.Interval * 3);
+        Assert.Empty(ReasonsOf(Outsider));
+        Assert.Empty(ReasonsOf(0));
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_newcomer_without_a_response_names_its_advertised_address(ulong seed)
+    {
+        Form(seed, _members);
+        _cluster.Expect(ReasonCode.Unavailable);
+        World.Network.Block(0, Outsider);
+        StartJoining(Outsider, contact: 0);
+        World.RunFor(_cluster.Interval * 2);
+        Require(Outsider, Waiting, 0, $"its advertised address {World.AddressOf(Outsider)}");
+    }
+
+    private void Form(ulong seed, int[] founders)
+    {
+        _cluster = new(seed);
+        Array.ForEach(founders, server => _cluster.Start(server, founders));
+        _cluster.Await(() => founders.All(server => _cluster.IsMember(server, 0)), Expiry, "no cluster forms");
+        World.RunFor(_cluster.Interval * 2);
+    }
+
+    private void Lead(int server)
+    {
+        _cluster.Start(server, [server]);
+        _cluster.Await(() => World.Status(server).Role == RaftRole.Leader, Expiry, "a lone server does not lead");
+        World.RunFor(_cluster.Interval);
+    }
+
+    private void StartJoining(int server, int contact) =>
+        _cluster.Start(server, [server], options => options with { Join = [World.AddressOf(contact)] });
+
+    // The copy of server 0 leads before it can hear from another server.
+    private void StartIsolatedCopy(int contact)
+    {
+        _cluster.CopyDirectory(0, Outsider);
+        World.Isolate(Outsider);
+        StartJoining(Outsider, contact);
+        World.RunFor(Expiry);
+        Assert.Equal(RaftRole.Leader, World.Status(Outsider).Role);
+    }
+
+    private IReadOnlyList<MembershipReason> ReasonsOf(int server) =>
+        _cluster.Ask<AgentReply>(server, new GetAgentRequest()).Reasons;
+
+    private void Require(int server, MembershipReasonKind kind, int other, string words)
+    {
+        MembershipReason reason = Assert.Single(ReasonsOf(server));
+        Assert.Equal((kind, World.AddressOf(other)), (reason.Kind, reason.Address));
+        Assert.Contains(words, reason.Message, StringComparison.Ordinal);
+    }
+}
