@@ -51,8 +51,10 @@ internal static class ClusterReader
         await Task.WhenAll(leader, health, explanation, settings, peers, raft, members, self);
         string confirmed = (await leader).TryRead(static address => address.Text) ?? "";
         bool hasLeader = confirmed.Length > 0;
-        ApiResponse primary = await (hasLeader ? health : members);
-        string needed = hasLeader ? "operator:read" : "node:read";
+
+        // Only the member list shows that a healthy sole voter is outside its cluster.
+        bool isAlone = (await health).TryRead(ClusterHealth.Read)?.Servers.Count(static one => one.Peer.IsVoter) == 1;
+        (Task<ApiResponse> primary, string needed) = hasLeader && !isAlone ? (health, "operator:read") : (members, "node:read");
         return new()
         {
             KnownLeader = knownLeader,
@@ -64,7 +66,7 @@ internal static class ClusterReader
             Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
             Explanation = (await explanation).TryRead(JsonFields.RequireObject),
             Self = (await self).TryRead(JsonFields.RequireObject) ?? JsonFields.None,
-            MissingPermission = primary.Status == 403 ? needed : null,
+            MissingPermission = (await primary).Status == 403 ? needed : null,
         };
 
         async Task<ApiResponse> GetAsync(string path, bool enabled = true) => enabled

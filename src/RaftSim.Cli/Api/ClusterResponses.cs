@@ -26,6 +26,15 @@ internal sealed record ClusterResponses
     /// <summary>The members of all regions; none without a member list.</summary>
     public IReadOnlyList<ClusterMember> AllMembers => Members?.Members ?? [];
 
+    /// <summary>Why the queried server is outside its cluster, most urgent first. Without that, why it refuses others.</summary>
+    public IReadOnlyList<JsonFields> Reasons => OwnReasons is [_, ..] own ? own : Members?.Reasons ?? [];
+
+    /// <summary>Why the queried server is outside its cluster, most urgent first.</summary>
+    public JsonFields[] OwnReasons => [.. (Members?.Reasons ?? []).Where(static reason => reason["Kind"].Text is not "stranger")];
+
+    /// <summary>The kind of the most urgent of <see cref="OwnReasons"/>; empty for none.</summary>
+    public string OwnReasonKind => OwnReasons is [var first, ..] ? first["Kind"].Text : "";
+
     /// <summary>The autopilot settings.</summary>
     public AutopilotConfiguration? Settings { get; init; }
 

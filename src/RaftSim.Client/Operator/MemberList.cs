@@ -8,9 +8,15 @@ internal sealed record MemberList(string ServerName, string ServerRegion, IReadO
 {
     public const string Path = "/v1/agent/members";
 
+    /// <summary>Why that server, or one that it refuses, is outside its cluster. Nomad and 0.9.0 give no reasons.</summary>
+    public IReadOnlyList<JsonFields> Reasons { get; init; } = [];
+
     public static MemberList Read(JsonFields json) => new(
         JsonFields.RequireObject(json)[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
-        json[nameof(Members)].List(nameof(Members), static member => new ClusterMember(member)));
+        json[nameof(Members)].List(nameof(Members), static member => new ClusterMember(member)))
+    {
+        Reasons = json[nameof(Reasons)].Items,
+    };
 }
 
 /// <summary>One server in the member list.</summary>

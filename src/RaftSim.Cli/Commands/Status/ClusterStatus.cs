@@ -18,6 +18,7 @@ internal sealed class ClusterStatus
         {
             ("", _) => Verdict.NoLeader,
             (_, true) => Verdict.Degraded,
+            _ when responses.OwnReasonKind is "copy" or "refused" => Verdict.Degraded,
             _ => HasHealthReport ? Verdict.Healthy : Verdict.Unknown,
         };
     }
@@ -60,11 +61,18 @@ internal sealed class ClusterStatus
     /// <summary>How many more voters can fail; null without a health report.</summary>
     public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
 
+    /// <summary>Why the queried server, or one that it refuses, is outside its cluster.</summary>
+    public IEnumerable<string> Reasons => Responses.Reasons.Select(static reason => reason["Message"].Text);
+
     /// <summary>The verdict with its cause, in one sentence.</summary>
     public string Summary => Verdict switch
     {
         Verdict.Healthy => $"Healthy: {Plural(Peers.Count, "server")}, {Plural(Voters ?? 0, "voter")}"
             + (FailureTolerance == 0 ? ", but no voter may fail" : ""),
+        Verdict.Degraded when Responses.OwnReasonKind is "copy" =>
+            $"Degraded: {QueriedServer} has a running copy, and their writes may differ",
+        Verdict.Degraded when Responses.OwnReasonKind is "refused" =>
+            $"Degraded: {QueriedServer} leads its own cluster, and its --join or --peers refuses it",
         Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
         Verdict.NoLeader => $"No leader: {NoLeaderReason}",
@@ -86,6 +94,7 @@ internal sealed class ClusterStatus
     private string NoLeaderReason => this switch
     {
         { Responses.Peers.Count: 0 } => $"{QueriedServer} is not part of a cluster",
+        { Responses.OwnReasonKind: "removed" } => $"{QueriedServer} was removed from its cluster",
         { Responses.KnownLeader.Length: > 0 } => $"{NameAt(Responses.KnownLeader)} was the leader, but does not respond as one",
         { Responses.Members: not null, Quorum: { } quorum } when WorkingVoters < quorum =>
             Invariant(

@@ -9,7 +9,14 @@ internal static class StatusAdvice
     /// <summary>Returns the suggestions, most urgent first; empty if no action is needed.</summary>
     public static IEnumerable<string> For(ClusterStatus status)
     {
-        IEnumerable<string> steps = status.Verdict == Verdict.NoLeader ? WithoutLeader(status) : WithLeader(status);
+        // The remedy for the most urgent reason replaces the guesses.
+        IEnumerable<string> remedies = status.Responses.Reasons.Take(1).Select(static reason => reason["Remedy"].Text);
+        IEnumerable<string> steps = (status.Verdict, status.Responses.OwnReasons) switch
+        {
+            (Verdict.NoLeader, []) => WithoutLeader(status).Concat(remedies),
+            (Verdict.NoLeader, _) => remedies,
+            _ => remedies.Concat(WithLeader(status)),
+        };
         return status.Responses.MissingPermission is { } permission
             ? steps.Append($"To see more, give -token or NOMAD_TOKEN a valid token with the permission {permission}.")
             : steps;
@@ -23,7 +30,7 @@ internal static class StatusAdvice
         {
             return
             [
-                "If the cluster is new, start its other servers. Otherwise let this one join: "
+                "If the cluster is new, start its other servers, and query each with -address. Otherwise let this one join: "
                     + $"raftsim server join HOST:PORT{status.AddressOption}",
             ];
         }
@@ -65,7 +72,8 @@ internal static class StatusAdvice
         }
 
         // Autopilot reports a cluster as healthy as soon as it has removed the failed servers, even with too few voters left.
-        if (status is { Verdict: Verdict.Healthy, Voters: < 3 } && Matching(static server => server.Role is "non-voter") is [])
+        if (status is { Verdict: Verdict.Healthy, Voters: < 3, Responses.Reasons: [] }
+            && Matching(static server => server.Role is "non-voter") is [])
         {
             yield return Matching(static server => server.Health is "removed") is [_, ..] removed
                 ? $"To survive a failure, start {NamesOf(removed)} again, or add a server with --join."

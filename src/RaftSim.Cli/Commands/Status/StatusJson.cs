@@ -26,6 +26,7 @@ internal static class StatusJson
         ["Upgrade"] = status is null ? null : AutopilotPlans.UpgradeOf(status),
         ["Autopilot"] = StringArray(status is null ? [] : AutopilotPlans.Of(status)),
         ["Notes"] = StringArray(status is null ? [] : AutopilotPlans.NotesOf(status)),
+        ["Reasons"] = StringArray(status?.Reasons ?? []),
         ["Next"] = StringArray(status is null ? [] : StatusAdvice.For(status)),
         ["Servers"] = new JsonArray([.. (status?.Servers ?? []).Select(Describe)]),
     }.ToJsonString(_readable);

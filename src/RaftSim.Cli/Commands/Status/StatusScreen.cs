@@ -22,6 +22,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         string[] verdict = [.. Lines([status.Summary], _width, 2)];
         string[] details =
         [
+            .. Section("Reason", status.Reasons, 5),
             .. Section("Leader", [LeaderOf(status)], 2),
             .. Section("Voters", [VotersOf(status)], 1),
             .. Section("Engine", [status.Responses.Engine], 1),

@@ -7,7 +7,7 @@ namespace RaftSim.Cli.Commands.Status;
 /// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
 /// <param name="Health">
 /// healthy; alive or unknown without a health report; otherwise the cause: failed, left, unreachable, no-contact, lagging,
-/// unchecked or unhealthy. Outside the Raft configuration: joining or removed.
+/// unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
 /// </param>
 internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
 {

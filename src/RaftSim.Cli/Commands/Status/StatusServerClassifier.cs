@@ -13,7 +13,9 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
     /// <summary>Returns the servers: failing ones, then those outside the configuration, the leader, and the rest.</summary>
     public StatusServer[] List()
     {
-        ObservedPeer[] peers = responses.JoinPeers();
+        // A removed server may never receive the configuration without it.
+        bool isRemoved = responses.OwnReasonKind is "removed";
+        ObservedPeer[] peers = [.. responses.JoinPeers().Where(peer => !(isRemoved && IsQueried(peer.Member)))];
 
         // Nomad lists the members of all regions.
         string region = peers.Select(static peer => peer.Label.Region)
@@ -37,11 +39,18 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
     private static bool IsPeer(ClusterMember member, ObservedPeer[] peers) =>
         peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal));
 
-    private static StatusServer DescribeNonPeer(ClusterMember member) =>
-        new(KnownServers.LabelOf(member), "none", member.Status is "alive" ? "joining" : "removed")
-        {
-            Version = member.Tag("build"),
-        };
+    private StatusServer DescribeNonPeer(ClusterMember member)
+    {
+        ServerLabel label = KnownServers.LabelOf(member);
+        bool isRefused = IsQueried(member)
+            ? responses.OwnReasonKind is "removed" or "refused"
+            : responses.Reasons.Any(reason => reason["Kind"].Text is "stranger" && label.HasAddress(reason["Address"].Text));
+        string running = isRefused ? "refused" : "joining";
+        return new(label, "none", member.Status is "alive" ? running : "removed") { Version = member.Tag("build") };
+    }
+
+    private bool IsQueried(ClusterMember? member) => responses.Members is { } list
+        && string.Equals(member?.Name, $"{list.ServerName}.{list.ServerRegion}", StringComparison.Ordinal);
 
     private StatusServer Describe(ObservedPeer observed)
     {

@@ -20,6 +20,12 @@ internal static class AgentBody
         json.BeginObject();
         json.Name("Members");
         json.Array(reply.Members, member => WriteMember(json, member));
+        if (reply.Reasons.Count > 0)
+        {
+            json.Name("Reasons");
+            json.Array(reply.Reasons, reason => WriteReason(json, reason));
+        }
+
         json.Text("ServerDC", Datacenter);
         json.Text("ServerName", request.Server.Name);
         json.Text("ServerRegion", request.Server.Region);
@@ -135,6 +141,17 @@ internal static class AgentBody
         json.Text("FailureTimeout", setup.Options.FailureTimeout.ToString());
         json.Text("HeartbeatInterval", setup.Options.HeartbeatInterval.ToString());
         json.Text("StartTime", setup.StartTime.ToDateTimeOffset().UtcDateTime.ToString("O", CultureInfo.InvariantCulture));
+        json.EndObject();
+    }
+
+    // Nomad has no such object.
+    private static void WriteReason(NomadJson json, MembershipReason reason)
+    {
+        json.BeginObject();
+        json.Text("Address", reason.Address.ToString());
+        json.Text("Kind", reason.Kind.ToString().ToLowerInvariant());
+        json.Text("Message", reason.Message);
+        json.Text("Remedy", reason.Remedy);
         json.EndObject();
     }
 
