@@ -30,6 +30,7 @@ internal static class AnnouncementMap
             Applied = announcement.Applied.Value,
             NotAt = announcement.MisroutedAddress.ToString(),
             Engine = announcement.Engine,
+            RejectionReason = (uint)announcement.RejectionReason,
             InquiringClusterHigh = announcement.InquiringCluster.High,
             InquiringClusterLow = announcement.InquiringCluster.Low,
         };
@@ -76,6 +77,7 @@ internal static class AnnouncementMap
             Applied = new(announcement.Applied),
             MisroutedAddress = WireStrings.Address(announcement.NotAt),
             Engine = announcement.Engine,
+            RejectionReason = unchecked((ReasonCode)announcement.RejectionReason),
             InquiringCluster = new(announcement.InquiringClusterHigh, announcement.InquiringClusterLow),
         };
     }

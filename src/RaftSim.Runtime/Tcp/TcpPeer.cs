@@ -38,6 +38,9 @@ internal sealed class TcpPeer
     /// <summary>The address as it appears in envelopes.</summary>
     public ServerAddress Name { get; }
 
+    /// <summary>Whether the latest message was a sole voter's inquiry, whose receiver may have left for good.</summary>
+    public bool IsOnlyInquired { get; set; }
+
     /// <summary>Creates connections to the address.</summary>
     public TcpDialer Dialer { get; }
 
@@ -139,7 +142,7 @@ internal sealed class TcpPeer
         bool isNew;
         lock (_failureReasons)
         {
-            isNew = _failureReasons.Add(reason);
+            isNew = !IsOnlyInquired && _failureReasons.Add(reason);
         }
 
         if (isNew && !_owner.ExpectsPeersToStop)

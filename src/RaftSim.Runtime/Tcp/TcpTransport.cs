@@ -125,6 +125,7 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             peer.RecordMisrouted(intended);
         }
 
+        peer.IsOnlyInquired = envelope.Message.Body is Announcement { InquiringCluster.IsNone: false };
         return peer.TrySend(envelope);
     }
 

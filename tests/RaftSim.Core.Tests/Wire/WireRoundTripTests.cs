@@ -35,12 +35,17 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
-    public void The_cluster_of_an_inquiry_round_trips()
+    public void The_cluster_of_an_inquiry_and_the_reason_of_a_rejection_round_trip()
     {
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
-        sent = sent with { Message = ServerMessage.Of((Announcement)sent.Message.Body! with { InquiringCluster = new(1, 2) }) };
+        Announcement announcement = (Announcement)sent.Message.Body! with
+        {
+            InquiringCluster = new(1, 2), RejectionReason = ReasonCode.SameName,
+        };
+        sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Assert.Equal(new ClusterId(1, 2), ((Announcement)back.Message.Body!).InquiringCluster);
+        Assert.Equal(ReasonCode.SameName, ((Announcement)back.Message.Body!).RejectionReason);
     }
 
     [Fact]

@@ -81,6 +81,26 @@ public sealed class TcpTransportTests
     }
 
     [Fact]
+    public async Task A_former_peer_that_is_only_inquired_causes_no_warning()
+    {
+        ListeningLogger logger = new();
+        await using TcpHarness world = new();
+        TransportEndpoint former = await world.StartAsync();
+        await TransportHarness.CloseAsync(former);
+        int reports = 0;
+        await using TcpTransport a = new(TcpHarness.Defaults, _ => { }, _ => Interlocked.Increment(ref reports), logger);
+        a.Start();
+        Announcement any = (Announcement)new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement).Message.Body!;
+        ServerMessage message = ServerMessage.Of(any with { InquiringCluster = new(1, 2) });
+        Envelope inquiry = Pings.To(former.Address) with { Message = message };
+
+        await Repeat.UntilAsync(() => a.TrySend(inquiry), () => Volatile.Read(ref reports) >= 2);
+        Assert.Null(logger.Find("Cannot reach"));
+
+        await Repeat.UntilAsync(() => a.TrySend(Pings.To(former.Address)), () => logger.Find("Cannot reach") is not null);
+    }
+
+    [Fact]
     public async Task Another_reason_is_logged_too()
     {
         ListeningLogger logger = new();

@@ -33,13 +33,13 @@ internal sealed class Announcer(
     {
         Announcement inquiry = Build(address) with
         {
-            WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [],
+            WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [], AwaitedSkip = null,
         };
         outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
     }
 
     /// <summary>Responds to an announcement, with the rejection reason if there is one.</summary>
-    public void Respond(in Envelope envelope, Announcement request, string rejection = "")
+    public void Respond(in Envelope envelope, Announcement request, string rejection = "", ReasonCode reason = ReasonCode.None)
     {
         bool isJoinRequest = request.Intent == JoinIntent.Asks;
         bool isAboutJoin = isJoinRequest || request.Intent == JoinIntent.Invites || rejection.Length > 0;
@@ -48,6 +48,7 @@ internal sealed class Announcer(
             AskedAt = isAboutJoin ? envelope.ToAddress : default,
             LeaderAt = self.Raft.Leader.IsNone ? default : members.AddressOf(self.Raft.Leader),
             Rejection = rejection,
+            RejectionReason = reason,
             Applied = request.AwaitedSkip is null ? default : self.Raft.Status.Applied,
         });
     }

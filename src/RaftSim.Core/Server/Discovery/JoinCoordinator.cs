@@ -339,17 +339,19 @@ internal sealed class JoinCoordinator(
         _attempts.ForEach(attempt => attempt.RecordFailure(target, failure.Text, isFinal));
         _startupJoin?.RecordResponse(new PeerIdentity(target, envelope.From, default));
         events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}", envelope.From);
+        Announcement response = (Announcement)envelope.Message.Body!;
         if (failure.Reason != ReasonCode.Rejected)
         {
-            reasons.RecordMismatch(envelope, (Announcement)envelope.Message.Body!, failure.Reason, failure.Text);
+            reasons.RecordMismatch(envelope, response, failure.Reason, failure.Text);
         }
-        else if (!self.HasEmptyLog && !joinState.IsJoining && members.Addresses.IsAtConfiguredAddress)
+        else if (response.RejectionReason is ReasonCode.NotListed or ReasonCode.None
+            && !self.HasEmptyLog && !joinState.IsJoining && members.Addresses.IsAtConfiguredAddress)
         {
             reasons.Record(MembershipReasonKind.Removed, envelope.FromAddress, ReasonCode.NotListed, failure.Text);
         }
         else
         {
-            reasons.Record(MembershipReasonKind.Refused, envelope.FromAddress, failure.Reason, failure.Text);
+            reasons.Record(MembershipReasonKind.Refused, envelope.FromAddress, response.RejectionReason, failure.Text);
         }
     }
 }

@@ -26,7 +26,8 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     /// <summary>Records new evidence for a reason that involves the server at an address.</summary>
     public void Record(MembershipReasonKind kind, ServerAddress address, ReasonCode code, string message)
     {
-        if (_evidence.Count < ReasonsMax || _evidence.ContainsKey((kind, address, code)))
+        // Strangers must not crowd out this server's own reasons.
+        if (_evidence.Count < (kind == Stranger ? ReasonsMax / 2 : ReasonsMax) || _evidence.ContainsKey((kind, address, code)))
         {
             string remedy = kind == Stranger
                 ? MembershipRemedies.For(code, outsider: address, member: self.Options.Address)

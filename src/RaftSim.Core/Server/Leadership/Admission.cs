@@ -20,8 +20,7 @@ internal sealed class Admission(
         bool isJoinRequest = announcement.Intent == JoinIntent.Asks;
         if (isJoinRequest && compatibility.FindMismatch(envelope, announcement) is { } mismatch)
         {
-            events.ReportRefusal(EventAction.AddServer, mismatch.Reason, $"{mismatch.Text}: it is not admitted", envelope.From);
-            discovery.Reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, mismatch.Reason, mismatch.Text);
+            ReportRefusal(envelope, mismatch.Reason, $"{mismatch.Text}: it is not admitted");
             return false;
         }
 
@@ -208,13 +207,18 @@ internal sealed class Admission(
         && members.SenderOf(envelope) is { } sender && respondedAt > sender.StableSince;
 
     // Reports the rejection locally, and to the server if it requested a response.
-    private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
+    private void ReportRefusal(in Envelope envelope, ReasonCode reason, string text)
     {
         events.ReportRefusal(EventAction.AddServer, reason, text, envelope.From);
         discovery.Reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, reason, text);
+    }
+
+    private void Reject(in Envelope envelope, Announcement announcement, ReasonCode reason, string text)
+    {
+        ReportRefusal(envelope, reason, text);
         if (announcement.WantsAnswer)
         {
-            discovery.Announcer.Respond(envelope, announcement, text);
+            discovery.Announcer.Respond(envelope, announcement, text, reason);
         }
     }
 }

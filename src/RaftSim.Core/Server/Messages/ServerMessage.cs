@@ -189,6 +189,9 @@ public sealed record Announcement
     /// <summary>The sender's <see cref="ServerOptions.EngineName"/>; empty up to release 0.4.0.</summary>
     internal string Engine { get; init; } = "";
 
+    /// <summary>The code of <see cref="Rejection"/>; none up to release 0.9.0.</summary>
+    internal ReasonCode RejectionReason { get; init; }
+
     /// <summary>In an inquiry (see <see cref="Announcer.Inquire"/>): the sender's cluster. Default: none.</summary>
     internal ClusterId InquiringCluster { get; init; }
 }

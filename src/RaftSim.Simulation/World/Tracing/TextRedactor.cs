@@ -5,7 +5,7 @@ namespace RaftSim.Simulation;
 
 /// <summary>
 /// Redacts human-readable strings in messages and replies, so that a run does not depend on their wording. It preserves only
-/// whether a string is empty, because servers act on that. It drops what only clients read: ages, notes, non-voters' reasons.
+/// whether a string is empty, because servers act on that. It drops what only clients read: ages, notes and reasons.
 /// </summary>
 internal static class TextRedactor
 {
@@ -15,7 +15,7 @@ internal static class TextRedactor
         switch (message.Body)
         {
             case Announcement { Rejection.Length: > 0 } announcement:
-                return ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection) });
+                return ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection), RejectionReason = default });
             case ForwardedReply forwarded:
                 ServerReply reply = Of(forwarded.Reply);
                 return ReferenceEquals(reply, forwarded.Reply) ? message : ServerMessage.Of(forwarded with { Reply = reply });

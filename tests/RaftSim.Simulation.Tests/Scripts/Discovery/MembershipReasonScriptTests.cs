@@ -181,6 +181,17 @@ public sealed class MembershipReasonScriptTests
         Require(Outsider, Waiting, 0, $"its advertised address {World.AddressOf(Outsider)}");
     }
 
+    [Fact]
+    public void A_rejected_newcomer_gets_the_remedy_for_the_leaders_reason()
+    {
+        Form(1, _members);
+        Array.ForEach([ReasonCode.SameName, ReasonCode.Rejected, ReasonCode.Unavailable], _cluster.Expect);
+        string taken = World.At(1).Options.Name;
+        _cluster.Start(Outsider, [Outsider], options => options with { Name = taken, Peers = [], Join = [World.AddressOf(0)] });
+        World.RunFor(Expiry);
+        Assert.Contains("Restart one of the two servers with a --name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
+    }
+
     private void Form(ulong seed, int[] founders)
     {
         _cluster = new(seed);
