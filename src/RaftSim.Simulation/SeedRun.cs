@@ -32,8 +32,8 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Injects the faults; <see langword="null"/> before the run.</summary>
     public FaultInjector? Injector { get; private set; }
 
-    /// <summary>Generates the client workload; <see langword="null"/> before the run.</summary>
-    public WorkloadDriver? Driver { get; private set; }
+    /// <summary>Generates the client workload, once a story or the run has started it.</summary>
+    public WorkloadDriver Driver { get; } = new(world);
 
     /// <summary>Checks liveness until the faults end.</summary>
     public LivenessUnderFaults? UnderFaults { get; private set; }
@@ -65,6 +65,11 @@ internal sealed class SeedRun(SimWorld world)
         ArgumentNullException.ThrowIfNull(workload);
         workload.Validate();
         Workload = workload;
+        if (Driver is { IsRunning: true, IsForStory: true })
+        {
+            Driver.Begin(isForStory: true);
+        }
+
         return world;
     }
 
@@ -163,7 +168,11 @@ internal sealed class SeedRun(SimWorld world)
     public void Settle()
     {
         Injector?.Stop();
-        Driver?.Stop();
+        if (!Driver.IsForStory)
+        {
+            Driver.Stop();
+        }
+
         world.Checkers.Jobs?.StopCommands();
         world.Clones.StopClones();
         world.Record?.RecordSettled();
@@ -250,7 +259,6 @@ internal sealed class SeedRun(SimWorld world)
         Length = duration;
         Duration planned = PlannedLength ?? duration;
         Injector = new FaultInjector(world, Plan, planned);
-        Driver = new WorkloadDriver(world, Workload);
         Injector.Begin();
         if (Backend?.Scenario.Cluster.Added is null or 0)
         {
@@ -258,7 +266,7 @@ internal sealed class SeedRun(SimWorld world)
         }
 
         new StateMachineUpgrade(world, Injector, planned).Begin();
-        Driver.Begin();
+        Driver.Begin(isForStory: false);
         Backend?.Script.Begin(duration);
     }
 
@@ -276,7 +284,7 @@ internal sealed class SeedRun(SimWorld world)
         if (QuietPeriod() is { Nanos: > 0 } quiet)
         {
             Injector!.BeginQuietPeriod();
-            Driver!.ReduceLoad();
+            Driver.ReduceLoad();
             world.RunUntil(() => UnderFaults is null or { HasCheckedAll: true }, quiet);
         }
 
@@ -290,7 +298,7 @@ internal sealed class SeedRun(SimWorld world)
         _liveness.Check();
         WakeUpCheck.Require(world);
         world.Checkers.Jobs?.RequireRunning();
-        Driver!.Finish();
+        Driver.Finish();
         if (world.Options.OldRelease is not null && _liveness.HasAllServers)
         {
             new NewFeatureCheck(world).Require();

@@ -10,8 +10,9 @@ namespace RaftSim.Simulation;
 /// A complete cluster in virtual time: real servers on a simulated network, disks and clocks, with checkers that watch
 /// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or let
 /// <see cref="Run"/> inject faults and generate requests. If an invariant is violated,
-/// <see cref="SimulationFailedException"/> is thrown. <see cref="SimOperatorExtensions"/> has autopilot's operations. The servers
-/// begin at s0, while those of a <c>LocalCluster</c> begin at s1.
+/// <see cref="SimulationFailedException"/> is thrown. <see cref="SimOperatorExtensions"/> has autopilot's operations. A test that
+/// controls a world, a story, usually runs in <see cref="RunSeeds"/>, calls <see cref="StartWorkload"/>, and asserts on
+/// <see cref="ServerEvents"/> and <see cref="Result"/>. The servers begin at s0, those of a <c>LocalCluster</c> at s1.
 /// </summary>
 /// <remarks>This class is a facade. Its parts own their state, and reach each other through it.</remarks>
 public sealed class SimWorld
@@ -65,6 +66,7 @@ public sealed class SimWorld
         Loop = new(this);
         Observer = new(this);
         Tracer = new(this);
+        History = new(this);
         Filter = new(this);
         Processes = new(this);
         Clocks = new(this);
@@ -106,7 +108,7 @@ public sealed class SimWorld
 
     /// <summary>
     /// The running server that is leader in the highest term; <see langword="null"/> if no running server leads. It may
-    /// be cut off, and not know that yet.
+    /// be cut off, and not know that yet. A new world has none: call <see cref="SimOperatorExtensions.WaitForHealth"/> first.
     /// </summary>
     public int? Leader
     {
@@ -128,7 +130,7 @@ public sealed class SimWorld
         }
     }
 
-    /// <summary>The result of the world so far.</summary>
+    /// <summary>The result so far. Its <c>Acknowledged</c> and <c>Times</c> measure <see cref="StartWorkload"/>.</summary>
     public SimulationResult Result => new()
     {
         Seed = Seed,
@@ -142,7 +144,7 @@ public sealed class SimWorld
         Elections = Checkers.Elections.TermsLed,
         Committed = Checkers.History.Last,
         Requests = Requests.Count,
-        Times = Checkers.Times.Times,
+        Times = Checkers.Times.Current(),
         Answered = Calls.ReplyCount,
         Acknowledged = Calls.Acknowledged,
         Faults = Faults,
@@ -160,8 +162,16 @@ public sealed class SimWorld
     /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
     public int Restores => Checkers.Results?.Restores ?? 0;
 
-    /// <summary>The number of events so far.</summary>
+    /// <summary>The number of steps that the simulator has executed. <see cref="ServerEvents"/> has what servers did.</summary>
     public long Events => Loop.Events;
+
+    /// <summary>
+    /// What the servers have reported since the start of the world, oldest first: elections, changes of health, and what
+    /// autopilot did or refused to do. Filter by <see cref="SimServerEvent.Code"/>, which names the usual codes, and by
+    /// <see cref="SimServerEvent.Subject"/> and <see cref="SimServerEvent.Time"/>. The list grows as the world runs.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A world keeps 100,000 events, and this one has dropped some.</exception>
+    public IReadOnlyList<SimServerEvent> ServerEvents => History.RequireComplete();
 
     /// <summary>
     /// Called before every event; if it returns true, the run ends, as after Ctrl+C: <see cref="RunFor"/>,
@@ -222,6 +232,8 @@ public sealed class SimWorld
 
     internal Tracer Tracer { get; }
 
+    internal WorldHistory History { get; }
+
     internal DecisionFilter Filter { get; }
 
     internal Processes Processes { get; }
@@ -258,7 +270,7 @@ public sealed class SimWorld
     public ServerNode Node(int server) =>
         ServerOf(server).Node ?? throw new InvalidOperationException($"server {server} is down");
 
-    /// <summary>Returns the Raft status of a server. While the server is down, this is the last status observed.</summary>
+    /// <summary>Returns a server's last observed Raft status. Its id, <c>Self</c>, is none until it has first run.</summary>
     public RaftStatus Status(int server) => ServerOf(server).Status;
 
     /// <summary>
@@ -311,11 +323,45 @@ public sealed class SimWorld
         return SwarmWorlds.MakeSwarm(seed, null, null, FaultPlan.All, SwarmTraits.None, adjust);
     }
 
-    /// <summary>Chooses the faults of <see cref="Run"/>. Default: none.</summary>
+    /// <summary>
+    /// Runs a story in a new world for each seed: <c>SimWorld.RunSeeds(world => { … }, servers: 5, seeds: 25)</c>. It fails by
+    /// throwing, as an assertion or a wait does, or by a violation. Afterwards the logs are checked, and the state machines are
+    /// closed. Nothing is healed, and the cluster need not recover. Cancellation passes through. Returns the total statistics.
+    /// </summary>
+    /// <param name="story">The steps and assertions. It gets a world at time 0, without a leader. It must not be async.</param>
+    /// <param name="servers">The number of servers, including <see cref="SimOptions.Newcomers"/>.</param>
+    /// <param name="options">The options of every world. All worlds share the objects in them, such as checkers.</param>
+    /// <param name="seeds">The number of seeds; at least 1.</param>
+    /// <param name="firstSeed">The first of them. To replay a failure, pass its seed, and <c>seeds: 1</c>.</param>
+    /// <exception cref="SimulationFailedException">
+    /// A seed failed. The message has the seed, the virtual time, the state of the servers, and the last faults and events. The
+    /// inner exception is the original. The seed has run once more, to write its timeline into the current directory.
+    /// </exception>
+    public static SimCampaign RunSeeds(
+        Action<SimWorld> story, int servers = 3, SimOptions? options = null, int seeds = 100, ulong firstSeed = 1) =>
+        new StoryRunner(story ?? throw new ArgumentNullException(nameof(story)), servers, options).Run(seeds, firstSeed);
+
+    /// <summary>Chooses the faults of <see cref="Run"/>; <see cref="RunFor"/> injects none. Default: none.</summary>
     public SimWorld WithFaults(FaultPlan plan) => Runner.WithFaults(plan);
 
-    /// <summary>Chooses the workload of <see cref="Run"/>. Default: about 20 requests a second.</summary>
+    /// <summary>Chooses the workload of <see cref="StartWorkload"/>, even while it runs, and of <see cref="Run"/>.</summary>
     public SimWorld WithWorkload(Workload workload) => Runner.WithWorkload(workload);
+
+    /// <summary>
+    /// Starts clients, which send commands and reads to random running servers whenever time passes: in <see cref="RunFor"/>,
+    /// <see cref="RunUntil"/>, and autopilot's operations and waits. The checkers fail the world if an acknowledged write is
+    /// lost. <see cref="SimulationResult.Acknowledged"/> and <see cref="SimulationResult.Times"/> of <see cref="Result"/> measure
+    /// the clients. They send about 16 commands a second; for 160, call
+    /// <c>world.WithWorkload(new() { Gap = Duration.Milliseconds(5) }).StartWorkload()</c>. Does nothing if they are running.
+    /// <see cref="Settle"/> does not stop them. Starting again, or <see cref="Run"/>, continues the same stream of requests.
+    /// </summary>
+    public void StartWorkload() => Runner.Driver.StartForStory();
+
+    /// <summary>
+    /// Stops the clients of <see cref="StartWorkload"/>, if they are running. No time passes, so requests in flight may still be
+    /// acknowledged: call <see cref="RunFor"/> before you compare counts or logs.
+    /// </summary>
+    public void StopWorkload() => Runner.Driver.StopForStory();
 
     /// <summary>
     /// Sets latency requirements for <see cref="Run"/>: if one is not met, the run fails (<c>required</c>). Default: none.
@@ -332,7 +378,7 @@ public sealed class SimWorld
 
     /// <summary>
     /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
-    /// server is up.
+    /// server is up. The clients of <see cref="StartWorkload"/> continue.
     /// </summary>
     public void Settle() => Runner.Settle();
 
@@ -496,7 +542,7 @@ public sealed class SimWorld
     /// </param>
     public void LimitLink(int from, int to, int? bytesPerSecond) => Links.LimitLink(from, to, bytesPerSecond);
 
-    /// <summary>Stops or resumes the bulk lane of a link, which carries entries and snapshots.</summary>
+    /// <summary>Stops or resumes a link's entries and snapshots, but not its heartbeats. Under load, a follower lags.</summary>
     /// <param name="from">The number of the sending server.</param>
     /// <param name="to">
     /// The number of the receiving server. If it is the same, <see cref="ArgumentException"/> is thrown.
@@ -686,6 +732,7 @@ public sealed class SimWorld
         OnSendAttempt = Has(Profile.Checked) ? Observer.ObserveAttempt : null,
         OnReroute = (from, address) => Tracer.Mix(OutputDigest.Of(address.ToString(), (ulong)from)),
         OnSent = Observer.Observe,
+        OnSettingChanged = History.AddStep,
         FaultFilter = Filter.TryRecordMessageFault,
         OnStatsSent = Has(Profile.Checked) ? from => Observer.RecordStats(At(from)) : null,
         IsUp = number => At(number).IsUp,

@@ -231,8 +231,8 @@ internal sealed class EventLoop(SimWorld world)
             case SimEventKind.Refused when isCurrent:
                 world.Processes.RefuseConnection(server, next);
                 break;
-            case SimEventKind.Workload:
-                SimClients.Guard(world.Runner.Driver!.Next);
+            case SimEventKind.Workload when world.Runner.Driver.IsDue(next.Slot):
+                SimClients.Guard(world.Runner.Driver.Next);
                 break;
             case SimEventKind.ClientTimer:
                 world.Clients.Run(next.Slot);

@@ -50,9 +50,9 @@ public sealed record SimOptions
     public ReadOnlyMemory<byte>? FatalCommand { get; init; }
 
     /// <summary>
-    /// The client requests during <see cref="SimWorld.Run"/>, unless <see cref="SimWorld.WithWorkload"/> sets them. In a world of
-    /// a swarm, the seed draws the properties that are left at their defaults. <see langword="null"/>: about 20 requests per
-    /// second, or what the seed draws.
+    /// The client requests of <see cref="SimWorld.StartWorkload"/> and <see cref="SimWorld.Run"/>, unless
+    /// <see cref="SimWorld.WithWorkload"/> sets them. In a world of a swarm, the seed draws the properties that are left at their
+    /// defaults. <see langword="null"/>: about 20 requests per second, or what the seed draws.
     /// </summary>
     public Workload? Workload { get; init; }
 

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Tidy;
 public sealed class TidySurfaceTests
 {
     // The plumbing that earlier releases made public. It cannot become internal, and no type may join it.
-    private const int HiddenTypes = 189;
+    private const int HiddenTypes = 187;
 
     // Every public type is listed for users, or is old plumbing that completion does not offer.
     [Fact]

@@ -46,7 +46,7 @@ public sealed partial class SimNetwork
     }
 
     /// <summary>How the network treats messages from now on.</summary>
-    public LinkOptions Options { get; set; } = LinkOptions.Calm;
+    public LinkOptions Options { get; set => field = Change(field, value, $"Options is set to {value}"); } = LinkOptions.Calm;
 
     /// <summary>
     /// Whether messages travel as bytes: encoded when they are sent, and decoded when they arrive. Default: no.
@@ -62,7 +62,14 @@ public sealed partial class SimNetwork
     /// <see cref="SimWorld.Settle"/> removes the rule. While there is a rule, liveness under faults is not checked. Default:
     /// none.
     /// </summary>
-    public Func<int, int, Envelope, Verdict>? Rule { get; set; }
+    public Func<int, int, Envelope, Verdict>? Rule
+    {
+        get;
+        set => field = Change(field, value, value is null ? "Rule is removed" : "Rule is set");
+    }
+
+    /// <summary>Called with a description when <see cref="Options"/> or <see cref="Rule"/> changes.</summary>
+    internal Action<string>? OnSettingChanged { get; init; }
 
     /// <summary>Whether there is a rule, or a message that one has delayed still holds up its lane.</summary>
     internal bool IsRuleInEffect => Rule is not null || _timeline.Now < _ruleDelayEnd;
@@ -172,6 +179,16 @@ public sealed partial class SimNetwork
         Recorder?.EndDelivery(arrives && IsUp(message.To));
         _messages.Free(slot);
         return arrives;
+    }
+
+    private T Change<T>(T current, T value, string description)
+    {
+        if (!Equals(current, value))
+        {
+            OnSettingChanged?.Invoke($"Network.{description}");
+        }
+
+        return value;
     }
 
     private bool TryDeliver(in Message message, out Envelope envelope)

@@ -3,10 +3,9 @@ using System.Globalization;
 namespace RaftSim.Simulation.Timing;
 
 /// <summary>
-/// Command latency, failover duration and unavailability in virtual time, for one run or many. Measured from the start until
-/// fault injection ends. The recovery phase for the liveness checks is excluded.
+/// Command latency, failover duration and unavailability in virtual time, for one run or many. Measured from the start of the
+/// world. In <see cref="SimWorld.Run"/>, the measurement ends with the faults, so the recovery phase is excluded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RunTimes
 {
     /// <summary>
@@ -21,10 +20,14 @@ public sealed class RunTimes
     /// </summary>
     public Spans Failovers { get; } = new();
 
-    /// <summary>The longest unavailability: a period without a commit while a client was waiting for a command.</summary>
+    /// <summary>
+    /// The longest unavailability: a period without a commit while a client was waiting for a command. In a story, one that has
+    /// not ended counts up to now. It is zero without clients, and includes the first election if they start before it.
+    /// </summary>
     public Duration Standstill { get; private set; }
 
     /// <summary>Adds the times of other runs.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Add(RunTimes others)
     {
         ArgumentNullException.ThrowIfNull(others);
@@ -41,6 +44,14 @@ public sealed class RunTimes
     private static string Describe(Spans histogram, string suffix, string period) => histogram.Count == 0
         ? $"none{period}"
         : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}{period}, {histogram}");
+
+    internal RunTimes WithStandstill(Duration standstill)
+    {
+        RunTimes copy = new() { Standstill = standstill };
+        copy.Commands.Add(Commands);
+        copy.Failovers.Add(Failovers);
+        return copy;
+    }
 
     internal void RecordUnavailability(Duration duration)
     {

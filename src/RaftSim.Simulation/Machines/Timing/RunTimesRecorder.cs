@@ -15,11 +15,34 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     private int _firstPending;
     private bool _isEnded;
 
+    // A story has periods without clients, so its unavailability also ends when no client waits any longer.
+    private Duration? _storyWaitSince;
+    private Duration _storyStandstill;
+
     /// <inheritdoc/>
     public string Name => "times";
 
     /// <summary>The times measured so far.</summary>
     public RunTimes Times { get; } = new();
+
+    private Duration StoryStandstill =>
+        _storyWaitSince is { } since && world.Now - since > _storyStandstill ? world.Now - since : _storyStandstill;
+
+    // These clients want to write, but can send no request.
+    private bool HaveClientsNoServer => world.Runner is { Driver.IsRunning: true, Workload.HasSteadyWrites: true }
+        && !Array.Exists(world.Servers, static server => server.IsUp);
+
+    /// <summary>Returns the times for a result. In a story, and after its workload, that is a copy with its standstill.</summary>
+    public RunTimes Current() =>
+        world.Runner is { Injector: not null, Driver.HasRunForStory: false } ? Times : Times.WithStandstill(StoryStandstill);
+
+    /// <summary>Must be called at each commit, and whenever a client may have begun or ceased to wait.</summary>
+    public void UpdateWait(bool hasCommitted = false)
+    {
+        _storyStandstill = StoryStandstill;
+        Duration since = hasCommitted ? world.Now : _storyWaitSince ?? world.Now;
+        _storyWaitSince = !_isEnded && (FirstPending() is not null || HaveClientsNoServer) ? since : null;
+    }
 
     /// <inheritdoc/>
     public void Received(int server, in Envelope envelope)
@@ -37,6 +60,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     public void Stopped(int server)
     {
         RecordUnavailability();
+        UpdateWait();
         if (world.Servers[server].Status.Role == RaftRole.Leader)
         {
             _lastContact[server] = world.Now;
@@ -72,6 +96,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             RecordUnavailability();
             _committed = world.Committed;
             _waitingSince = FirstPending() is null ? null : world.Now;
+            UpdateWait(hasCommitted: true);
             RecordFailover(observation);
         }
     }
@@ -83,6 +108,8 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         {
             return;
         }
+
+        UpdateWait();
 
         // If no other client is still waiting, a new unavailability period starts.
         ServerRequest? first = FirstPending();
@@ -100,6 +127,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             return;
         }
 
+        UpdateWait();
         if (observation.Reply is CommandReply)
         {
             Times.Commands.Add(world.Now - observation.AskedAt);
@@ -115,6 +143,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     {
         RecordUnavailability();
         _isEnded = true;
+        UpdateWait();
     }
 
     private void RecordFailover(in ServerObservation observation)

@@ -7,7 +7,6 @@ namespace RaftSim.Simulation.Timing;
 /// A latency histogram with log-linear buckets, each 1/64 of its value wide. A percentile is therefore at most 1.6 % too high,
 /// regardless of the sample count. Not thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Spans
 {
     // Below 2^7 ns each bucket holds a single value. Above that, each power of two has 64 buckets.
@@ -23,6 +22,7 @@ public sealed class Spans
     public Duration Max { get; private set; }
 
     /// <summary>Adds a duration; throws <see cref="ArgumentOutOfRangeException"/> if it is negative.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Add(Duration span)
     {
         Rule.RequireNotNegative(span, nameof(span));
@@ -41,6 +41,7 @@ public sealed class Spans
     }
 
     /// <summary>Merges another histogram into this one.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public void Add(Spans others)
     {
         ArgumentNullException.ThrowIfNull(others);

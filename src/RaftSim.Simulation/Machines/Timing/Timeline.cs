@@ -20,7 +20,7 @@ internal enum SimEventKind : byte
     /// <summary>A server can resume processing its inbox.</summary>
     Resume = 5,
 
-    /// <summary>The next operation of the workload is due.</summary>
+    /// <summary>The next operation of the workload is due; the slot holds its number.</summary>
     Workload = 6,
 
     /// <summary>

@@ -74,6 +74,12 @@ internal sealed class RequestDispatcher(SimWorld world)
             world.Log(WorldEvent.RequestReceived(target.Number, $"{sent.Id}: {world.Commands.Summarize(request)}"));
         }
 
+        if (!world.Loop.IsRunning && request is { IsWrite: true } and not ProposeRequest)
+        {
+            string operation = request is SetAutopilotConfigRequest set ? $"set {set.Config}" : Tracer.Summarize(request);
+            world.History.AddStep($"s{server} receives the request: {operation}");
+        }
+
         world.Tracer.Mix(world.Timeline.Now);
         world.Tracer.Mix(sent.Id);
         world.RunChecked(() =>
@@ -170,6 +176,7 @@ internal sealed class RequestDispatcher(SimWorld world)
         private void HandleEvent(in ServerEvent serverEvent)
         {
             world.Tracer.Mix(OutputDigest.Of(serverEvent));
+            world.History.Add(server.Number, serverEvent);
             world.Record?.RecordServerEvent(server.Number, serverEvent);
             world.Runner.Backend?.Recorder?.OnEvent(serverEvent);
             if (world.Trace is not null)

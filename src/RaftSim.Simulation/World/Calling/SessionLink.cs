@@ -48,7 +48,7 @@ internal sealed class SessionLink(SimWorld world, Draw draws)
     // After the faults, the checks need a cluster without client traffic.
     private void Deliver(int server, ServerRequest request)
     {
-        if (!world.Clients.HaveStopped)
+        if (world.Runner.Driver.IsRunning)
         {
             world.Calls.CallAsClient(server, request);
         }

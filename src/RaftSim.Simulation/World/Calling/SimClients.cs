@@ -16,9 +16,6 @@ internal sealed class SimClients(Timeline timeline)
     /// <summary>The current time for all clients. Their clocks do not drift.</summary>
     public MonoTime Now => new(timeline.Now - SuspendedTime.Nanos);
 
-    /// <summary>Whether the workload has ended.</summary>
-    public bool HaveStopped { get; set; }
-
     /// <summary>Whether a session was used that could have expired.</summary>
     public bool HasUsedSession { get; set; }
 

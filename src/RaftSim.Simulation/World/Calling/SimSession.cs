@@ -192,7 +192,7 @@ internal sealed class SimSession
     // A session that is being closed has no client that could end it when the workload ends.
     private void After(Duration delay, Call call, Action action) => _world.Clients.After(delay, () =>
     {
-        if (!call.IsEnded && !_world.Clients.HaveStopped)
+        if (!call.IsEnded && _world.Runner.Driver.IsRunning)
         {
             action();
         }

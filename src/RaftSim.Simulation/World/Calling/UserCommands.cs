@@ -21,13 +21,13 @@ internal sealed class UserCommands(SimWorld world)
     /// <summary>Whether the commands are the user's, from a workload or a script.</summary>
     public bool AreUserSupplied => HasCustomCommands || world.Options.SampleQueries is not null;
 
+    /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>; null if there are none.</summary>
+    public Func<ISimCaller>? ClientFactory => CustomWorkload?.Caller;
+
     // WithWorkload may set only the request rate, and leave the payloads to the options.
     private Workload? CustomWorkload => IfCustom(world.Runner.Workload) ?? IfCustom(world.Options.Workload);
 
     private static Workload? IfCustom(Workload? workload) => workload is { Command: not null } ? workload : null;
-
-    /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>, if there are any.</summary>
-    public ISimCaller? CreateClient() => CustomWorkload?.Caller?.Invoke();
 
     /// <summary>Runs custom client code. If it throws, the run fails, but no server is blamed.</summary>
     public void RunClientCode(Action act) => world.RunChecked(() =>

@@ -4,8 +4,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// The client load on a running world: mostly commands, some reads, some in sessions, each sent to a random server. Use
-/// <see cref="Of"/> to supply commands and queries for a custom state machine.
+/// The client load of <see cref="SimWorld.StartWorkload"/> and <see cref="SimWorld.Run"/>: mostly commands, some reads, some in
+/// sessions, each sent to a random server. Use <see cref="Of"/> to supply commands and queries for a custom state machine.
 /// </summary>
 public sealed record Workload
 {
@@ -100,8 +100,8 @@ public sealed record Workload
     }
 }
 
-/// <summary>Generates the requests of a workload. The n-th request depends only on the seed and n.</summary>
-internal sealed class WorkloadDriver(SimWorld world, Workload workload)
+/// <summary>Generates a world's requests. The n-th depends only on the seed and n, which continues after a stop.</summary>
+internal sealed class WorkloadDriver(SimWorld world)
 {
     // Enough for checkers that need some writes, and cheap to simulate.
     private static readonly Duration _lowLoadGap = Duration.Milliseconds(160);
@@ -117,27 +117,66 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     private const int RarePart = 9;
 
     private readonly Draw _draw = Draw.Of(world.Seed, RandomStream.Workload);
-    private readonly SessionClient[] _clients = Enumerable.Range(0, workload.SessionClients)
-        .Select(_ => new SessionClient(world))
-        .ToArray();
-
-    private readonly RequestBursts _bursts = new(world.Seed, workload.HasBursts);
+    private readonly List<SessionClient> _clients = [];
     private readonly Lookup<ServerRequest, SharedReaders> _sharedReads = new();
     private readonly WatchClient[] _watchers = [new(world), new(world)];
     private readonly RareRequests _rare = new(world);
+    private Workload _workload = Workload.None;
+    private RequestBursts _bursts = new(world.Seed, isOn: false);
+    private Func<ISimCaller>? _clientFactory;
     private ISimCaller? _customClient;
     private ulong _count;
     private bool _isLowLoad;
-    private bool _isStopped;
 
-    private bool IsBetweenPeaks => workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
+    public bool IsRunning { get; private set; }
 
-    private Duration Gap => (_isLowLoad || IsBetweenPeaks) && workload.Gap < _lowLoadGap ? _lowLoadGap : workload.Gap;
+    /// <summary>Whether a story started the workload last, rather than <see cref="SimWorld.Run"/>.</summary>
+    public bool IsForStory { get; private set; }
 
-    public void Begin()
+    public bool HasRunForStory { get; private set; }
+
+    private bool IsBetweenPeaks => _workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
+
+    private Duration Gap => (_isLowLoad || IsBetweenPeaks) && _workload.Gap < _lowLoadGap ? _lowLoadGap : _workload.Gap;
+
+    public void StartForStory()
     {
-        world.Commands.RunClientCode(() => _customClient = world.Commands.CreateClient());
-        if (workload.Gap > Duration.Zero)
+        if (!IsRunning)
+        {
+            world.Log("the workload starts");
+            Begin(isForStory: true);
+        }
+    }
+
+    public void StopForStory()
+    {
+        world.Tracer.ReportChange(IsRunning, WorldEvent.Of("the workload stops"));
+        Stop();
+    }
+
+    /// <summary>Starts the world's current workload, in place of one that is running.</summary>
+    public void Begin(bool isForStory)
+    {
+        _workload = world.Runner.Workload;
+        _bursts = new(world.Seed, _workload.HasBursts);
+        _isLowLoad = false;
+        IsForStory = isForStory;
+        HasRunForStory |= isForStory;
+        IsRunning = true;
+        world.Checkers.Times.UpdateWait();
+        while (_clients.Count < _workload.SessionClients)
+        {
+            _clients.Add(new SessionClient(world));
+        }
+
+        // Custom clients keep what they remember.
+        if (_clientFactory != world.Commands.ClientFactory)
+        {
+            _clientFactory = world.Commands.ClientFactory;
+            world.Commands.RunClientCode(() => _customClient = _clientFactory?.Invoke());
+        }
+
+        if (_workload.Gap > Duration.Zero)
         {
             Schedule();
         }
@@ -148,25 +187,23 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     public void Stop()
     {
-        _isStopped = true;
-        world.Clients.HaveStopped = true;
-        Array.ForEach(_clients, static client => client.Abandon());
+        IsRunning = false;
+        world.Checkers.Times.UpdateWait();
+        _clients.ForEach(static client => client.Abandon());
     }
+
+    /// <summary>Returns whether a scheduled request is still wanted. A later start schedules another in its place.</summary>
+    public bool IsDue(int slot) => IsRunning && _workload.Gap > Duration.Zero && slot == unchecked((int)_count);
 
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
     public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
 
     public void Next()
     {
-        if (_isStopped)
-        {
-            return;
-        }
-
         Draw draw = _draw.At(_count);
         Draw kind = _bursts.KindOf(_count) ?? draw;
         int? chosen = ChooseServer(_bursts.Of(_count) ?? draw);
-        if (world.Runner.Backend?.Recorder is { } recorder && !kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        if (world.Runner.Backend?.Recorder is { } recorder && !kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille))
         {
             recorder.OnWriteSent(chosen);
         }
@@ -177,9 +214,10 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
             {
                 RunCustomClient(custom, server, draw);
             }
-            else if (kind.PerMille(WorkloadKey.HasSession, workload.SessionsPerMille))
+            else if (kind.PerMille(WorkloadKey.HasSession, _workload.SessionsPerMille))
             {
-                _clients[kind.Below(WorkloadKey.Client, _clients.Length)].Act(draw.At(ClientPart), server, () => Payload(draw));
+                SessionClient client = _clients[kind.Below(WorkloadKey.Client, _workload.SessionClients)];
+                client.Act(draw.At(ClientPart), server, () => Payload(draw));
             }
             else
             {
@@ -191,7 +229,11 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
                 _watchers[draw.Below(WorkloadKey.Watcher, _watchers.Length)].Act(draw.At(WatcherPart), server);
             }
 
-            _rare.Act(draw.At(RarePart), server, Gap);
+            if (!IsForStory)
+            {
+                _rare.Act(draw.At(RarePart), server, Gap);
+            }
+
             world.Filter.SetCause(null);
         }
 
@@ -200,7 +242,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     private void Call(int server, ServerRequest request, Draw draw)
     {
-        if (!workload.HasBursts || request is ProposeRequest or QueryRequest)
+        if (!_workload.HasBursts || request is ProposeRequest or QueryRequest)
         {
             world.Calls.CallAsClient(server, request);
             return;
@@ -222,7 +264,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
     {
         _count++;
         Duration gap = _draw.At(_count).Around(WorkloadKey.Gap, _bursts.GapBefore(_count, Gap));
-        world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload);
+        world.Timeline.Schedule(world.Timeline.Now + gap.Nanos, SimEventKind.Workload, slot: unchecked((int)_count));
     }
 
     // Returns the first server that is up, searching from a random one; null if all are down.
@@ -243,7 +285,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     private ServerRequest CreateRequest(Draw kind, Draw draw)
     {
-        if (kind.PerMille(WorkloadKey.IsRead, workload.ReadsPerMille))
+        if (kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille))
         {
             bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
             byte[] payload = new byte[sizeof(ulong)];
@@ -262,7 +304,7 @@ internal sealed class WorkloadDriver(SimWorld world, Workload workload)
 
     private byte[] Payload(Draw draw)
     {
-        int longest = workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
+        int longest = _workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
         int padding = draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1));
         byte[] payload = new byte[sizeof(ulong) + padding];
 

@@ -49,7 +49,10 @@ public sealed record SimulationResult
     /// <summary>The number of requests that got a reply. The others went to a server that stopped.</summary>
     public required int Answered { get; init; }
 
-    /// <summary>The number of client commands that were acknowledged.</summary>
+    /// <summary>
+    /// The number of commands (writes) that servers have acknowledged since the start of the world, from the workload or from
+    /// <see cref="SimWorld.Propose"/>. A session's retry counts again. For one phase of a story, subtract an earlier value.
+    /// </summary>
     public required int Acknowledged { get; init; }
 
     /// <summary>How often each kind of fault occurred.</summary>
@@ -70,7 +73,10 @@ public sealed record SimulationResult
     /// <summary>The checks of liveness that were left out, each with the setting that would make the wait endless.</summary>
     public IReadOnlyList<string> Unchecked { get; init; } = [];
 
-    /// <summary>Client latencies and failover times, up to the end of the faults.</summary>
+    /// <summary>
+    /// Command latencies, failovers and the longest unavailability: <c>Commands.Max</c>, <c>Failovers.Count</c>,
+    /// <c>Standstill</c>. From the start of the world up to now, or in <see cref="SimWorld.Run"/> up to the end of the faults.
+    /// </summary>
     public RunTimes Times { get; init; } = new();
 
     /// <summary>The coverage states that were reached.</summary>
@@ -147,7 +153,7 @@ public sealed record SimulationResult
 }
 
 /// <summary>
-/// Reports a violation in a world. The message contains the checker, the time, and how to reproduce the run.
+/// Reports a violation in a world, or a failed story. The message contains the checker, the time, and how to reproduce the run.
 /// </summary>
 public sealed class SimulationFailedException : Exception
 {
@@ -163,7 +169,8 @@ public sealed class SimulationFailedException : Exception
     /// <summary>Creates an exception without a result that was caused by another exception.</summary>
     public SimulationFailedException(string message, Exception inner) : base(message, inner) { }
 
-    internal SimulationFailedException(string message, SimulationResult result) : base(message) => Result = result;
+    internal SimulationFailedException(string message, SimulationResult result, Exception? inner = null)
+        : base(message, inner) => Result = result;
 
     /// <summary>The result of the run up to the failure.</summary>
     public SimulationResult? Result { get; }

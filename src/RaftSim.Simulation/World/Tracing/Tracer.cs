@@ -49,6 +49,11 @@ internal sealed class Tracer(SimWorld world)
     {
         string message = raised.Text;
         Trace?.Write($"{world.Now} {message}\n");
+        if (raised.Kind != WorldEventKind.RequestReceived)
+        {
+            world.History.AddStep(message);
+        }
+
         world.Runner.Backend?.Recorder?.OnLog(raised);
         Record?.RecordWorldEvent(message, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)

@@ -18,7 +18,7 @@ internal sealed class WorldDescription(SimWorld world)
     private bool IsAsDrawn => world.Origin is { DisabledTraits: SwarmTraits.None, IsAdjusted: false } drawn
         && ReferenceEquals(world.Runner.Workload, drawn.Workload) && ReferenceEquals(world.Runner.Plan, drawn.Plan);
 
-    private bool HasSteps => world.Runner.Backend?.Scenario.Steps.Count > 0;
+    private bool HasSteps => world.Runner.Backend?.Scenario.Steps.Count > 0 || world.Runner.Driver.HasRunForStory;
 
     private bool HasPlannedLength => world.Runner.PlannedLength is null || world.Runner.PlannedLength == world.Runner.Length;
 

@@ -1,0 +1,103 @@
+using System.Runtime.CompilerServices;
+
+namespace RaftSim.Simulation;
+
+/// <summary>Runs a story for many seeds, and reports the first one that fails.</summary>
+internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOptions? options)
+{
+    private const int HistoryLines = 40;
+
+    /// <inheritdoc cref="SimWorld.RunSeeds"/>
+    public SimCampaign Run(int seeds, ulong firstSeed)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(seeds, 1);
+        bool isAsync = story.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false);
+        Rule.Require(!isAsync, nameof(story), "async", "must be synchronous, or its failure would be lost");
+        SimCampaign campaign = new();
+        for (ulong i = 0; i < (ulong)seeds; i++)
+        {
+            SimWorld world = new(firstSeed + i, servers, options);
+            campaign.Add(Play(world) is { } failure ? throw Report(world, failure) : world.Result);
+        }
+
+        return campaign;
+    }
+
+    private static Exception? Catch(Action action)
+    {
+        try
+        {
+            action();
+            return null;
+        }
+        catch (Exception exception) when (exception is not OperationCanceledException)
+        {
+            return exception;
+        }
+    }
+
+    // Unless a checker has found a violation, the story's exception counts as one.
+    private static SimulationResult ResultOf(SimWorld world, Exception failure) => world.Result with
+    {
+        Violation = world.Loop.Violation ?? new("story", world.Now, $"{failure.GetType().Name}: {failure.Message}"),
+        ReplayCommand = $"the same call of RunSeeds, with seeds: 1, firstSeed: {world.Seed}",
+    };
+
+    private Exception? Play(SimWorld world)
+    {
+        Exception? failure = null;
+        try
+        {
+            // SimWorld.Run only returns a violation, and the story may have caught one.
+            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.RequireLogs);
+        }
+        finally
+        {
+            Exception? closing = Catch(world.CloseStateMachines);
+            failure ??= closing;
+        }
+
+        return failure;
+    }
+
+    private SimulationFailedException Report(SimWorld world, Exception failure)
+    {
+        SimulationResult result = ResultOf(world, failure);
+        List<string> lines =
+        [
+            $"seed {result.Seed}: {result.Verdict}",
+            .. result.Violation!.Explanation.ReplaceLineEndings("\n").Split('\n').Skip(1),
+            $"replay: {result.ReplayCommand}",
+            $"clients: {result.Acknowledged} commands acknowledged, longest standstill {result.Times.Standstill.Rounded()}"
+                + (world.Runner.Driver.HasRunForStory ? "" : "; StartWorkload was not called"),
+            .. world.Servers.Select(static server => $"s{server.Number}: {(server.IsUp ? server.Status.Role : "down")}, "
+                + $"term {server.Status.Term}, last index {server.Status.LastIndex}, id {server.Status.Self}"),
+            world.History.DescribeLatest(HistoryLines),
+        ];
+        if (Catch(() => WriteTimeline(world, lines)) is { } error)
+        {
+            lines.Add($"the timeline could not be written: {error.Message}");
+        }
+
+        return new SimulationFailedException(string.Join('\n', lines), result, failure);
+    }
+
+    private void WriteTimeline(SimWorld failed, List<string> report)
+    {
+        SimWorld world = new(failed.Seed, servers, options) { Record = new RunRecord() };
+        Exception? failure = Play(world);
+        if (failure is null || world.Tracer.Hash != failed.Tracer.Hash)
+        {
+            report.Add($"the seed {(failure is null ? "passed" : "failed differently")} when it ran again for the timeline, "
+                + "so the story depends on a clock, random numbers or shared state");
+        }
+
+        // The hash tells apart the stories that fail for one seed.
+        string path = Path.GetFullPath($"seed-{failed.Seed}-{failed.Tracer.Hash % 0x1_0000_0000UL:x8}.html");
+        using StreamWriter page = new(path);
+        world.Record!.Result = failure is null ? null : ResultOf(world, failure);
+        world.Record.WriteHtml(page);
+        page.Flush();
+        report.Add($"timeline: {path}");
+    }
+}
