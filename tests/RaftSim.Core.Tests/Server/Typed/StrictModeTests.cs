@@ -83,6 +83,8 @@ public sealed partial class StrictModeTests
 
         [JsonIgnore]
         public int Sum => _entries.Sum();
+
+        public void Increment() => Count++;
     }
 
     private sealed record Doubled(int Count)

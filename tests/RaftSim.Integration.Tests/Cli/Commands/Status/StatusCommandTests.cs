@@ -46,11 +46,11 @@ public sealed class StatusCommandTests
     [ClassData(typeof(Engines))]
     public async Task A_rollback_gets_its_reason_and_a_remedy_that_works(string engine)
     {
-        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine, configure: options =>
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: options =>
         {
             options.InitialAutopilot = options.InitialAutopilot with { EnableCustomUpgrades = true, CleanupDeadServers = false };
             options.UpgradeVersion = options.Name is "s4" ? "1.9.0" : "2.0.0";
-        });
+        }, engine: engine);
         await cluster.StabilizeAsync();
         await using WebApplication api = await TestWeb.ServeAsync(await cluster.AddServerAsync().DefaultTimeout());
         string address = $"-address={api.Urls.Single()}";

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
