@@ -72,7 +72,7 @@ internal sealed class ClusterStatus
         Verdict.Degraded when Responses.OwnReasonKind is "copy" =>
             $"Degraded: {QueriedServer} has a running copy, and their writes may differ",
         Verdict.Degraded when Responses.OwnReasonKind is "refused" =>
-            $"Degraded: {QueriedServer} leads its own cluster, and its --join or --peers refuses it",
+            $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
         Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
         Verdict.NoLeader => $"No leader: {NoLeaderReason}",
