@@ -6,7 +6,7 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Nanos">Nanoseconds; may be negative.</param>
 [TypeConverter(typeof(DurationConverter))]
-public readonly partial record struct Duration(long Nanos) : IComparable<Duration>
+public readonly partial record struct Duration(long Nanos) : IComparable<Duration>, IComparable
 {
     /// <summary>A duration of zero.</summary>
     public static Duration Zero => default;
@@ -31,6 +31,8 @@ public readonly partial record struct Duration(long Nanos) : IComparable<Duratio
 
     /// <inheritdoc/>
     public int CompareTo(Duration other) => Nanos.CompareTo(other.Nanos);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Adds two durations; throws <see cref="OverflowException"/> if the sum is out of range.</summary>
     public static Duration operator +(Duration left, Duration right) => new(checked(left.Nanos + right.Nanos));

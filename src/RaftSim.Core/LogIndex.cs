@@ -7,7 +7,7 @@ namespace RaftSim;
 /// A position in the log. The first entry has index 1; 0 is the position before it. Source: Raft dissertation §3.5.
 /// </summary>
 /// <param name="Value">The number.</param>
-public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
+public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>, IComparable
 {
     /// <summary>The index before the first entry.</summary>
     public static LogIndex Zero => default;
@@ -28,6 +28,8 @@ public readonly record struct LogIndex(ulong Value) : IComparable<LogIndex>
 
     /// <inheritdoc/>
     public int CompareTo(LogIndex other) => Value.CompareTo(other.Value);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Returns the index <paramref name="count"/> entries further on.</summary>
     public static LogIndex operator +(LogIndex index, ulong count) => new(checked(index.Value + count));

@@ -6,7 +6,7 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Nanos">Nanoseconds since the origin.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct MonoTime(long Nanos) : IComparable<MonoTime>
+public readonly record struct MonoTime(long Nanos) : IComparable<MonoTime>, IComparable
 {
     /// <summary>An instant that is never reached: "no deadline".</summary>
     public static MonoTime Never => new(long.MaxValue);
@@ -19,6 +19,8 @@ public readonly record struct MonoTime(long Nanos) : IComparable<MonoTime>
 
     /// <inheritdoc/>
     public int CompareTo(MonoTime other) => Nanos.CompareTo(other.Nanos);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Returns the instant <paramref name="span"/> later; saturates at <see cref="Never"/>.</summary>
     public static MonoTime operator +(MonoTime time, Duration span) =>

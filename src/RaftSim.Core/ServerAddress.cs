@@ -5,13 +5,15 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Value">The address string; <see langword="null"/> only in <c>default</c>.</param>
 [TypeConverter(typeof(ServerAddressConverter))]
-public readonly record struct ServerAddress(string Value) : IComparable<ServerAddress>
+public readonly record struct ServerAddress(string Value) : IComparable<ServerAddress>, IComparable
 {
     /// <summary>Whether there is no address.</summary>
     public bool IsNone => string.IsNullOrEmpty(Value);
 
     /// <summary>Compares the strings by ordinal order, which is a total order.</summary>
     public int CompareTo(ServerAddress other) => string.CompareOrdinal(Value, other.Value);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>
     /// Whether both addresses name the same host and port, regardless of letter case and of how an IPv6 address is written. Names

@@ -8,7 +8,7 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Value">The id string; <see langword="null"/> only in <c>default</c>.</param>
 [TypeConverter(typeof(ServerIdConverter))]
-public readonly record struct ServerId(string Value) : IComparable<ServerId>
+public readonly record struct ServerId(string Value) : IComparable<ServerId>, IComparable
 {
     /// <summary>Whether the id means "no server".</summary>
     public bool IsNone => string.IsNullOrEmpty(Value);
@@ -32,6 +32,8 @@ public readonly record struct ServerId(string Value) : IComparable<ServerId>
         // smaller than those of some single characters.
         static int Rank(char one) => char.IsSurrogate(one) ? one + char.MaxValue : one;
     }
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Whether the ids are equal byte for byte. An empty string equals <c>default</c>: both mean "no server".</summary>
     public bool Equals(ServerId other) => ReferenceEquals(Value, other.Value) || IsSame(Value ?? "", other.Value ?? "");

@@ -5,7 +5,7 @@ namespace RaftSim;
 
 /// <summary>A Raft term: 0 before the first election, and never decreasing. Source: Raft dissertation §3.3.</summary>
 /// <param name="Value">The number.</param>
-public readonly record struct Term(ulong Value) : IComparable<Term>
+public readonly record struct Term(ulong Value) : IComparable<Term>, IComparable
 {
     /// <summary>The term before the first election.</summary>
     public static Term Zero => default;
@@ -16,6 +16,8 @@ public readonly record struct Term(ulong Value) : IComparable<Term>
 
     /// <inheritdoc/>
     public int CompareTo(Term other) => Value.CompareTo(other.Value);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Whether the left term is older.</summary>
     public static bool operator <(Term left, Term right) => left.Value < right.Value;

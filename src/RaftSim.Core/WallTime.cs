@@ -5,7 +5,7 @@ namespace RaftSim;
 /// never for timeouts or scheduling.
 /// </summary>
 /// <param name="UnixNanos">Nanoseconds since 1970; <see cref="None"/> has the smallest value.</param>
-public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>
+public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>, IComparable
 {
     /// <summary>No instant: Go's zero time, <c>0001-01-01T00:00:00Z</c>. Earlier than every other value.</summary>
     public static WallTime None => new(long.MinValue);
@@ -31,6 +31,8 @@ public readonly record struct WallTime(long UnixNanos) : IComparable<WallTime>
 
     /// <inheritdoc/>
     public int CompareTo(WallTime other) => UnixNanos.CompareTo(other.UnixNanos);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Returns the instant <paramref name="span"/> later; <see cref="None"/> stays <see cref="None"/>.</summary>
     public static WallTime operator +(WallTime time, Duration span) =>

@@ -3,10 +3,12 @@ namespace RaftSim.Storage;
 /// <summary>A file in the data directory, identified by its name without a path.</summary>
 /// <param name="Name">The name.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct FileId(string Name) : IComparable<FileId>
+public readonly record struct FileId(string Name) : IComparable<FileId>, IComparable
 {
     /// <summary>Compares the names by ordinal order.</summary>
     public int CompareTo(FileId other) => string.CompareOrdinal(Name, other.Name);
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>The name.</summary>
     public override string ToString() => Name ?? "";

@@ -27,7 +27,7 @@ public enum DecisionKind : byte
 /// on the properties here. So it can be left out without changing the others: <see cref="SimWorld.WithOnly"/>.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct Decision : IComparable<Decision>
+public readonly record struct Decision : IComparable<Decision>, IComparable
 {
     private const string InjectionWord = "strike";
     private const string TriggeredWord = "blow";
@@ -177,6 +177,8 @@ public readonly record struct Decision : IComparable<Decision>
 
         return order != 0 ? order : Part.CompareTo(other.Part);
     }
+
+    int IComparable.CompareTo(object? obj) => BoxedComparison.Compare(this, obj);
 
     /// <summary>Returns the string that <see cref="TryParse(string, out Decision)"/> reads.</summary>
     public override string ToString()
