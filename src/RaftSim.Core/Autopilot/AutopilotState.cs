@@ -138,7 +138,7 @@ public sealed record AutopilotServerState
     /// <summary>Its role in Raft.</summary>
     public RaftState State { get; init; }
 
-    /// <summary>What it last reported.</summary>
+    /// <summary>What it last reported. If newer stats are lost, its health is computed from these.</summary>
     public ServerStats Stats { get; init; }
 
     /// <summary>What the API shows, if that differs from <see cref="Stats"/>: see <see cref="PublishedStatsTracker"/>.</summary>

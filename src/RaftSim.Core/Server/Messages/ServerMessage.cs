@@ -17,10 +17,13 @@ public enum ServerMessageKind : byte
     /// <summary>A server introduces itself: an <see cref="Server.Announcement"/>.</summary>
     Announcement = 2,
 
-    /// <summary>The leader requests a server's stats: a <see cref="Server.StatsRequest"/>.</summary>
+    /// <summary>The leader requests a server's stats. If that is lost, its last stats count: <see cref="StatsReply"/>.</summary>
     StatsRequest = 3,
 
-    /// <summary>The response to a stats request: a <see cref="Server.StatsReply"/>.</summary>
+    /// <summary>
+    /// The response to a stats request: a <see cref="Server.StatsReply"/>. If only these are lost, the server's last stats count,
+    /// so it stays healthy until they fall behind the leader's term or log.
+    /// </summary>
     StatsReply = 4,
 
     /// <summary>A client request forwarded to the leader: a <see cref="ForwardedRequest"/>.</summary>

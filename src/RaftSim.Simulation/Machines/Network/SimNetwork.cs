@@ -59,8 +59,9 @@ public sealed partial class SimNetwork
     /// <summary>
     /// Decides what happens to each message that is not lost anyway, given the numbers of the sender and the receiver. The
     /// result must depend only on the arguments and on earlier calls, or the run cannot be reproduced.
-    /// <see cref="SimWorld.Settle"/> removes the rule. While there is a rule, liveness under faults is not checked. Default:
-    /// none.
+    /// <see cref="SimWorld.Settle"/> removes the rule. While there is a rule, liveness under faults is not checked. A
+    /// follower whose stats alone are dropped stays healthy, because its last stats count, until they fall behind the leader's
+    /// term or log. Default: none.
     /// </summary>
     public Func<int, int, Envelope, Verdict>? Rule
     {
