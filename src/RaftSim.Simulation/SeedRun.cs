@@ -9,6 +9,8 @@ namespace RaftSim.Simulation;
 /// <summary>The phases of a simulation run for one seed; see <see cref="Run"/> for their order.</summary>
 internal sealed class SeedRun(SimWorld world)
 {
+    public const string LostDisks = "more disks were lost than the cluster can tolerate";
+
     private const int QuietPeriodPerMille = 800;
 
     private static readonly Duration _catchUpMax = Duration.Seconds(5);
@@ -96,7 +98,8 @@ internal sealed class SeedRun(SimWorld world)
             RunWithFaults();
             Settle();
             IsRecoverable = Injector!.IsRecoverable();
-            bool recovers = IsRecoverable && world.Checkers.Checksums is not { HasDivergence: true };
+            bool recovers = CanCheck("recovery", IsRecoverable ? null : LostDisks)
+                && world.Checkers.Checksums is not { HasDivergence: true };
             if (recovers)
             {
                 RequireRecovery();

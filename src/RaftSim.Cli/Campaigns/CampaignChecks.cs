@@ -72,17 +72,5 @@ internal static class CampaignChecks
         return neverInjected.Count == 0 && unreached.Count == 0 && violations.Length == 0 ? 0 : 1;
     }
 
-    /// <summary>Prints how many worlds were not required to recover; prints nothing if all were.</summary>
-    public static void PrintUnrecoverable(SimCampaign campaign, TextWriter output)
-    {
-        if (campaign.Unrecoverable > 0)
-        {
-            output.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{campaign.Unrecoverable} of {campaign.Worlds} worlds lost more disks than a cluster can tolerate, ")
-                + "so their recovery was not checked");
-        }
-    }
-
     private static string Join(IEnumerable<string> names) => string.Join(", ", names);
 }

@@ -34,7 +34,11 @@ internal static class CampaignReport
         output.WriteLine($"faults: {campaign.Faults.Describe(faults.Kinds)}");
         output.WriteLine($"reached {campaign.Reached}");
         CoverageTable.Print(campaign, output);
-        CampaignChecks.PrintUnrecoverable(campaign, output);
+        foreach (string line in campaign.DescribeUnchecked())
+        {
+            output.WriteLine(line);
+        }
+
         output.WriteLine($"trace {campaign.TraceSum:x32}");
     }
 

@@ -49,6 +49,10 @@ internal sealed record CampaignDto
     // Per-checker coverage: the number of worlds with a non-vacuous check.
     public required SortedDictionary<string, ulong> Judged { get; init; }
 
+    // Left out if empty. Files of earlier versions have only Unrecoverable.
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SortedDictionary<string, ulong>? Unchecked { get; init; }
+
     public required HistogramDto Commands { get; init; }
 
     public required HistogramDto Failovers { get; init; }
@@ -82,6 +86,7 @@ internal sealed record CampaignDto
             Reached = [.. StatesReached.All.ToArray().Where(campaign.Reached.Contains).Select(StatesReached.NameOf)],
             Sometimes = Sorted(campaign.Sometimes),
             Judged = Sorted(campaign.Judged),
+            Unchecked = campaign.Unchecked.Count > 0 ? Sorted(campaign.Unchecked) : null,
             Commands = HistogramDto.Of(campaign.Times.Commands),
             Failovers = HistogramDto.Of(campaign.Times.Failovers),
             StandstillNanos = campaign.Times.Standstill.Nanos,

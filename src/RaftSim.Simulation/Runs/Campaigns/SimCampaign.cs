@@ -12,6 +12,7 @@ public sealed class SimCampaign
 {
     private readonly SortedDictionary<string, ulong> _sometimes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ulong> _coverage = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ulong> _unchecked = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, CampaignFailure> _failures = [];
 
     /// <summary>The number of worlds.</summary>
@@ -46,6 +47,9 @@ public sealed class SimCampaign
     /// </summary>
     public IReadOnlyDictionary<string, ulong> Judged => _coverage;
 
+    /// <summary>The number of worlds with each entry of <see cref="SimulationResult.Unchecked"/>.</summary>
+    public IReadOnlyDictionary<string, ulong> Unchecked => _unchecked;
+
     /// <summary>The sum of the trace hashes.</summary>
     public UInt128 TraceSum { get; private set; }
 
@@ -71,11 +75,8 @@ public sealed class SimCampaign
         Times.Add(result.Times);
         Reached = Reached.Union(result.Reached);
         TraceSum = unchecked(TraceSum + result.TraceHash);
-        foreach (string name in result.Sometimes)
-        {
-            _sometimes[name] = _sometimes.GetValueOrDefault(name) + 1;
-        }
-
+        Count(_sometimes, result.Sometimes);
+        Count(_unchecked, result.Unchecked);
         foreach ((string checker, bool hasChecked) in result.Judged)
         {
             _coverage.TryAdd(checker, 0UL);
@@ -111,6 +112,7 @@ public sealed class SimCampaign
         TraceSum = unchecked(TraceSum + other.TraceSum);
         Sum(_sometimes, other._sometimes);
         Sum(_coverage, other._coverage);
+        Sum(_unchecked, other._unchecked);
         if (Failure is null || (other.Failure is not null && other.Failure.Seed < Failure.Seed))
         {
             Failure = other.Failure;
@@ -150,6 +152,12 @@ public sealed class SimCampaign
 
         Sum(_sometimes, dto.Sometimes);
         Sum(_coverage, dto.Judged);
+        Sum(_unchecked, dto.Unchecked ?? []);
+        if (dto is { Unchecked: null, Unrecoverable: > 0 })
+        {
+            _unchecked[$"recovery, because {SeedRun.LostDisks}"] = Unrecoverable;
+        }
+
         foreach (FailureDto failure in dto.Failures)
         {
             _failures[failure.Seed] = failure.ToFailure();
@@ -163,6 +171,14 @@ public sealed class SimCampaign
     public IReadOnlyList<string> NeverReached(params IEnumerable<string> names) =>
         [.. names.Where(name => !_sometimes.ContainsKey(name))];
 
+    private static void Count(SortedDictionary<string, ulong> counts, IEnumerable<string> names)
+    {
+        foreach (string name in names)
+        {
+            counts[name] = counts.GetValueOrDefault(name) + 1;
+        }
+    }
+
     private static void Sum(SortedDictionary<string, ulong> counts, SortedDictionary<string, ulong> others)
     {
         foreach ((string name, ulong count) in others)
@@ -175,8 +191,11 @@ public sealed class SimCampaign
     public IReadOnlyList<FaultKind> NeverStruck(params IEnumerable<FaultKind> kinds) =>
         [.. kinds.Where(kind => Faults[kind] == 0)];
 
-    /// <summary>A few human-readable lines: the number of worlds, the latencies, and the faults.</summary>
+    /// <summary>A few human-readable lines: the number of worlds, the latencies, the faults, and what was not checked.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Worlds} {(Worlds == 1 ? "world" : "worlds")}, {Failures.Count} failed, {Simulated.Rounded()} of virtual time\n"
-        + $"{Times}\nfaults: {Faults.Describe([])}");
+        + $"{Times}\nfaults: {Faults.Describe([])}{string.Concat(DescribeUnchecked().Select(static line => $"\n{line}"))}");
+
+    internal IEnumerable<string> DescribeUnchecked() => _unchecked.Select(one =>
+        string.Create(CultureInfo.InvariantCulture, $"not checked in {one.Value} of {Worlds} worlds: {one.Key}"));
 }

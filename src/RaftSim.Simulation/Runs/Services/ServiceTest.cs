@@ -93,7 +93,6 @@ public sealed class ServiceTest<TMachine>
 
         SimCampaign campaign = new();
         SimulationResult? last = null;
-        SortedSet<string> omitted = new(StringComparer.Ordinal);
         bool hasCommands = false;
         SortedSet<string> vacuous = new(_invariants.Select(static create => create().Name), StringComparer.Ordinal);
         for (ulong i = 0; i < (ulong)seeds; i++)
@@ -111,7 +110,6 @@ public sealed class ServiceTest<TMachine>
 
             campaign.Add(result);
             last = result;
-            omitted.UnionWith(result.Unchecked);
             hasCommands |= history.Commands.Count > 0;
             vacuous.ExceptWith(history.Invariants.Where(static one => one.HasChecked).Select(static one => one.Name));
         }
@@ -123,9 +121,9 @@ public sealed class ServiceTest<TMachine>
                 $"{violation.Checker}: {violation.Explanation}", last with { Violation = violation });
         }
 
-        if (omitted.Count > 0)
+        if (campaign.Unchecked.Count > 0)
         {
-            Warn($"not checked in every world: {string.Join("; ", omitted)}");
+            Warn($"not checked in every world: {string.Join("; ", campaign.Unchecked.Keys)}");
         }
 
         if (!hasCommands)

@@ -65,12 +65,12 @@ public sealed record SimulationResult
     public required string Traits { get; init; }
 
     /// <summary>
-    /// Whether a majority of the disks survived the run. If not, the world did not have to recover. This happens only in worlds
-    /// of a swarm that take this risk.
+    /// Whether a majority of the disks survived the run. If not, the world did not have to recover: the run can still pass,
+    /// and <see cref="Unchecked"/> says so.
     /// </summary>
     public bool IsRecoverable { get; init; } = true;
 
-    /// <summary>The checks of liveness that were left out, each with the setting that would make the wait endless.</summary>
+    /// <summary>The checks of liveness that were left out, each with the setting or fault that makes its wait endless.</summary>
     public IReadOnlyList<string> Unchecked { get; init; } = [];
 
     /// <summary>
@@ -135,11 +135,6 @@ public sealed record SimulationResult
         if (Sometimes.Count > 0)
         {
             text.Append(culture, $", and {string.Join(", ", Sometimes)}");
-        }
-
-        if (!IsRecoverable)
-        {
-            text.Append("\nmore disks were lost than the cluster can tolerate, so its recovery was not checked");
         }
 
         text.AppendJoin("", Unchecked.Select(static one => $"\nnot checked: {one}")).Append(traits);

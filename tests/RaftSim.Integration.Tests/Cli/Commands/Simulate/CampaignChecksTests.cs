@@ -83,18 +83,24 @@ public sealed class CampaignChecksTests
     [Fact]
     public void A_campaign_reports_how_many_worlds_were_unrecoverable()
     {
-        using StringWriter told = new() { NewLine = "\n" };
+        SimWorld world = new(seed: 1, servers: 3);
+        world.RunFor(Duration.Seconds(10));
+        world.Wipe(0);
+        world.Wipe(1);
         SimCampaign campaign = Of(197, _plain);
-        CampaignChecks.PrintUnrecoverable(campaign, told);
-        Assert.Equal("", told.ToString());
-        for (int i = 0; i < 3; i++)
-        {
-            campaign.Add(_plain with { IsRecoverable = false });
-        }
+        Assert.Empty(UncheckedLines(campaign));
 
-        CampaignChecks.PrintUnrecoverable(campaign, told);
+        campaign.Add(Of(3, world.Run(Duration.Seconds(1))));
         Assert.Equal(
-            "3 of 200 worlds lost more disks than a cluster can tolerate, so their recovery was not checked\n", told.ToString());
+            ["not checked in 3 of 200 worlds: recovery, because more disks were lost than the cluster can tolerate"],
+            UncheckedLines(campaign));
+    }
+
+    private static string[] UncheckedLines(SimCampaign campaign)
+    {
+        using StringWriter output = new() { NewLine = "\n" };
+        CampaignReport.Print(campaign, FaultPlan.None, output);
+        return [.. output.ToString().Split('\n').Where(line => line.Contains("not checked", StringComparison.Ordinal))];
     }
 
     private static SimCampaign Of(int worlds, SimulationResult each)
