@@ -48,6 +48,9 @@ internal sealed class SeedRun(SimWorld world)
     /// <inheritdoc cref="SimulationResult.Unchecked"/>
     public IReadOnlyList<string> Unchecked { get; private set; } = [];
 
+    /// <inheritdoc cref="SimulationResult.NeverStruck"/>
+    public IReadOnlyList<FaultKind> NeverStruck { get; private set; } = [];
+
     /// <summary>The kinds of faults that can be injected in this world.</summary>
     public IReadOnlyList<FaultKind> RequestedKinds => world.Membership.IsHeterogeneous || !Plan.IsSwarm
         ? Plan.KindsOf(world.Seed)
@@ -108,16 +111,16 @@ internal sealed class SeedRun(SimWorld world)
             CompareResults();
 
             // The remaining checks stop servers, which must not count as a requested fault.
-            FaultKind[] missing = FindMissingFaults();
+            NeverStruck = FindMissingFaults();
             if (recovers && world.Has(Profile.Swarm) && !world.HasUserMachine
                 && CanCheck("stops and services without faults", Delays.AdmissionObstacle ?? Delays.HealthReportObstacle))
             {
                 RunFaultFreeChecks();
             }
 
-            if (missing.Length > 0)
+            if (NeverStruck.Count > 0)
             {
-                world.Fail(MissingFaults.Name, MissingFaults.Describe(missing, world));
+                world.Fail(MissingFaults.Name, MissingFaults.Describe(NeverStruck, world));
             }
         }
         catch (SimulationFailedException)

@@ -150,6 +150,7 @@ public sealed class SimWorld
         Faults = Faults,
         IsRecoverable = Runner.IsRecoverable,
         Unchecked = Runner.Unchecked,
+        NeverStruck = Runner.NeverStruck,
         Asked = Runner.RequestedKinds,
         Traits = Description.DescribeTraits(),
         Reached = Checkers.States.Reached,

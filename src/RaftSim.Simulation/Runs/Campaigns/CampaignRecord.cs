@@ -52,7 +52,8 @@ public sealed class CampaignRecord
             throw new ArgumentException($"seed {result.Seed} has already run", nameof(result));
         }
 
-        Campaign.Add(result);
+        // A failure must not depend on which other seeds are in the same shard.
+        Campaign.Add(result with { NeverStruck = [] });
     }
 
     /// <summary>

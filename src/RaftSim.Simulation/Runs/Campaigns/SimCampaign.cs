@@ -1,5 +1,6 @@
 using System.Globalization;
 using RaftSim.Simulation.Campaigns;
+using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
@@ -14,6 +15,11 @@ public sealed class SimCampaign
     private readonly SortedDictionary<string, ulong> _coverage = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ulong> _unchecked = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, CampaignFailure> _failures = [];
+
+    // The runs that failed only for a missing fault, and the part of Faults that only their last checks caused.
+    private readonly List<SimulationResult> _lackingFaults = [];
+    private readonly FaultCounts _incidental = new();
+    private SimulationResult? _failure;
 
     /// <summary>The number of worlds.</summary>
     public ulong Worlds { get; private set; }
@@ -54,12 +60,14 @@ public sealed class SimCampaign
     public UInt128 TraceSum { get; private set; }
 
     /// <summary>The failed run with the smallest seed; <see langword="null"/> for none.</summary>
-    public SimulationResult? Failure { get; private set; }
+    public SimulationResult? Failure =>
+        StillLackingFaults().Prepend(_failure).OfType<SimulationResult>().MinBy(static result => result.Seed);
 
     /// <summary>All runs that failed, in the order of the seeds.</summary>
-    public IReadOnlyCollection<CampaignFailure> Failures => _failures.Values;
+    public IReadOnlyCollection<CampaignFailure> Failures =>
+        [.. _failures.Values.Concat(StillLackingFaults().Select(FailureOf)).OrderBy(static failure => failure.Seed)];
 
-    /// <summary>Adds a run.</summary>
+    /// <summary>Adds a run. Its <c>never-struck</c> is disregarded for the faults that occur in another world.</summary>
     public void Add(SimulationResult result)
     {
         ArgumentNullException.ThrowIfNull(result);
@@ -86,15 +94,19 @@ public sealed class SimCampaign
             }
         }
 
-        if (result.Violation is { } violation)
+        foreach (FaultKind kind in result.NeverStruck)
         {
-            if (Failure is null || result.Seed < Failure.Seed)
-            {
-                Failure = result;
-            }
+            _incidental.Add(kind, result.Faults[kind]);
+        }
 
-            _failures[result.Seed] =
-                new(result.Seed, violation.Checker, violation.Time, violation.Explanation, result.ReplayCommand);
+        if (result is { Violation.Checker: MissingFaults.Name, NeverStruck.Count: > 0 })
+        {
+            _lackingFaults.Add(result);
+        }
+        else if (result.Violation is not null)
+        {
+            KeepIfFirst(result);
+            _failures[result.Seed] = FailureOf(result);
         }
     }
 
@@ -113,11 +125,9 @@ public sealed class SimCampaign
         Sum(_sometimes, other._sometimes);
         Sum(_coverage, other._coverage);
         Sum(_unchecked, other._unchecked);
-        if (Failure is null || (other.Failure is not null && other.Failure.Seed < Failure.Seed))
-        {
-            Failure = other.Failure;
-        }
-
+        _incidental.Add(other._incidental);
+        _lackingFaults.AddRange(other._lackingFaults);
+        KeepIfFirst(other._failure);
         foreach ((ulong seed, CampaignFailure failure) in other._failures)
         {
             _failures[seed] = failure;
@@ -171,6 +181,26 @@ public sealed class SimCampaign
     public IReadOnlyList<string> NeverReached(params IEnumerable<string> names) =>
         [.. names.Where(name => !_sometimes.ContainsKey(name))];
 
+    private void KeepIfFirst(SimulationResult? failure)
+    {
+        if (_failure is null || failure?.Seed < _failure.Seed)
+        {
+            _failure = failure;
+        }
+    }
+
+    // An explanation must not name a fault that another world has had.
+    private IEnumerable<SimulationResult> StillLackingFaults() =>
+        from result in _lackingFaults
+        let missing = NeverStruck(result.NeverStruck)
+        where missing.Count > 0
+        select missing.Count == result.NeverStruck.Count
+            ? result
+            : result with { Violation = result.Violation! with { Explanation = MissingFaults.DescribeCampaign(missing) } };
+
+    private static CampaignFailure FailureOf(SimulationResult result) =>
+        new(result.Seed, result.Violation!.Checker, result.Violation.Time, result.Violation.Explanation, result.ReplayCommand);
+
     private static void Count(SortedDictionary<string, ulong> counts, IEnumerable<string> names)
     {
         foreach (string name in names)
@@ -189,7 +219,7 @@ public sealed class SimCampaign
 
     /// <summary>Returns which of these kinds of faults were not injected in any world.</summary>
     public IReadOnlyList<FaultKind> NeverStruck(params IEnumerable<FaultKind> kinds) =>
-        [.. kinds.Where(kind => Faults[kind] == 0)];
+        [.. kinds.Where(kind => Faults[kind] == _incidental[kind])];
 
     /// <summary>A few human-readable lines: the number of worlds, the latencies, the faults, and what was not checked.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,

@@ -114,6 +114,9 @@ public sealed record SimulationResult
     /// <summary>The run's statistics and the world's configuration, in a few human-readable lines.</summary>
     public string Figures => Describe($"\nsetup: {Traits}");
 
+    /// <summary>The named faults that the run lacked. <see cref="Faults"/> may count some that its last checks caused.</summary>
+    internal IReadOnlyList<FaultKind> NeverStruck { get; init; } = [];
+
     // Splits off the first line, because an explanation may contain a stack trace.
     private string[] ExplanationParts => Violation?.Explanation.ReplaceLineEndings("\n").Split('\n', 2) ?? [];
 
