@@ -74,8 +74,13 @@ public static class SimOperatorExtensions
         world.RemovePeer(new ServerId(id ?? throw new ArgumentNullException(nameof(id))), via);
 
     /// <inheritdoc cref="RemovePeer(SimWorld, ServerId, int?)"/>
-    public static void RemovePeer(this SimWorld world, int server, int? via = null) =>
-        ClientOf(world, via).Send<DoneReply>(new RemoveServerRequest(Id: null, $"{world.ServerOf(server).Options.Address}"));
+    /// <remarks>A number stands for the server's id if the configuration has that, and otherwise for its address.</remarks>
+    public static void RemovePeer(this SimWorld world, int server, int? via = null)
+    {
+        SimOperatorClient client = ClientOf(world, via);
+        (string? id, string? address) = world.Addresses.Identify(world.ServerOf(server));
+        client.Send<DoneReply>(new RemoveServerRequest(id, address));
+    }
 #pragma warning restore RS0026
 
     private static bool Write(SimWorld world, AutopilotConfig config, ulong? cas, int? via)

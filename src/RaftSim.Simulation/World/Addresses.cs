@@ -10,7 +10,6 @@ internal sealed class Addresses(SimWorld world)
     private static readonly Duration _leaderTimeout = Duration.Seconds(5);
 
     private int _addressCount;
-    private bool _hasMoved;
     private long _removeAt;
     private long _cleanUpAt;
 
@@ -18,7 +17,23 @@ internal sealed class Addresses(SimWorld world)
     public ListedPeer[] Peers { get; private set; } =
         [.. Enumerable.Range(0, world.ServerCount).Select(static i => new ListedPeer($"s{i}", FirstAddressOf(i)))];
 
+    public bool HasMoved { get; private set; }
+
     public static ServerAddress FirstAddressOf(int server) => new($"s{server}:4647");
+
+    /// <summary>
+    /// Names a server in an operator's request: by its id if the configuration has that, and otherwise by its address, as after a
+    /// wipe. An address at which another server is still configured is never used.
+    /// </summary>
+    public (string? Id, string? Address) Identify(SimServer server)
+    {
+        int informed = world.Leader ?? world.Servers.MaxBy(static one => one.Status.ConfigurationIndex)!.Number;
+        Configuration configuration = world.Status(informed).Configuration;
+        string address = server.Options.Address.Value;
+        bool isTaken = ServerLookup.TryFind(configuration, id: null, address, out ConfiguredServer member)
+            && Array.Exists(world.Servers, one => one.Status.Self == member.Id);
+        return configuration.Contains(server.Status.Self) || isTaken ? (server.Status.Self.ToString(), null) : (null, address);
+    }
 
     /// <inheritdoc cref="SimWorld.Readdress"/>
     public void Readdress(params ReadOnlySpan<int> servers)
@@ -58,7 +73,7 @@ internal sealed class Addresses(SimWorld world)
     /// <summary>Assigns new addresses to stopped servers, and an up-to-date peer list for their next start.</summary>
     public void Move(ReadOnlySpan<int> servers, ReadOnlySpan<ServerAddress> addresses)
     {
-        _hasMoved = true;
+        HasMoved = true;
         ListedPeer[] peers = [.. Peers];
         for (int i = 0; i < servers.Length; i++)
         {
@@ -98,7 +113,7 @@ internal sealed class Addresses(SimWorld world)
         {
             world.Membership.PrepareJoin(target);
         }
-        else if (_hasMoved)
+        else if (HasMoved)
         {
             target.Options = target.Options with { Peers = Peers[..target.Options.Peers.Count] };
         }
@@ -136,7 +151,7 @@ internal sealed class Addresses(SimWorld world)
 
         _cleanUpAt = 0;
         world.Membership.Readmit(leader);
-        if (!_hasMoved && world.Clones.All.Count == 0)
+        if (!HasMoved && world.Clones.All.Count == 0)
         {
             return;
         }
@@ -161,7 +176,7 @@ internal sealed class Addresses(SimWorld world)
     // have had such a server's address, and the others cannot tell which of the two the list refers to.
     private void RemoveRetiredPeers()
     {
-        if (!_hasMoved || !Array.Exists(world.Servers, IsRetiredPeer))
+        if (!HasMoved || !Array.Exists(world.Servers, IsRetiredPeer))
         {
             return;
         }

@@ -40,13 +40,15 @@ internal sealed partial class ScenarioVerb
     {
         backend.ReportAction("the operator transfers leadership to {who}", to);
         backend.Recorder?.OnTransfer(to);
-        Send(backend, target, new TransferLeadershipRequest(null, backend.AddressOf(to).Value));
+        (string? id, string? address) = backend.Identify(to);
+        Send(backend, target, new TransferLeadershipRequest(id, address));
     }
 
     private static void Remove(SimBackend backend, int target, int removed)
     {
         backend.ReportAction("the operator removes {who}", removed);
-        Send(backend, target, new RemoveServerRequest(null, backend.AddressOf(removed).Value));
+        (string? id, string? address) = backend.Identify(removed);
+        Send(backend, target, new RemoveServerRequest(id, address));
     }
 
     // The configuration changes by one server at a time. The operator times out if the leader rejects a removal or there is no
@@ -72,7 +74,8 @@ internal sealed partial class ScenarioVerb
             {
                 target = dead.Dequeue();
                 backend.ForceLeave(target.Value);
-                backend.Request(leader, new RemoveServerRequest(null, backend.AddressOf(target.Value).Value));
+                (string? id, string? address) = backend.Identify(target.Value);
+                backend.Request(leader, new RemoveServerRequest(id, address));
             }
 
             return dead.Count > 0 && backend.Now < end;

@@ -90,6 +90,9 @@ internal abstract class SimBackend
     /// <summary>Returns the address that a server has now.</summary>
     public abstract ServerAddress AddressOf(int server);
 
+    /// <summary>Names a server in an operator's request. The address is enough until a server moves.</summary>
+    public virtual (string? Id, string? Address) Identify(int server) => (null, AddressOf(server).Value);
+
     /// <summary>Returns whether a server's process runs.</summary>
     public abstract bool IsUp(int server);
 

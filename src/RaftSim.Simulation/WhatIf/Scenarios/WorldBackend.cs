@@ -39,6 +39,9 @@ internal sealed class WorldBackend(SimWorld world, SimScenario scenario) : SimBa
 
     public override ServerAddress AddressOf(int server) => world.AddressOf(server);
 
+    public override (string? Id, string? Address) Identify(int server) =>
+        world.Addresses.HasMoved ? world.Addresses.Identify(world.At(server)) : base.Identify(server);
+
     public override bool IsUp(int server) => world.IsUp(server);
 
     public override bool IsPresent(int server) => world.IsPresent(server);
