@@ -203,9 +203,28 @@ public sealed class PlantedDefectTests
     [Theory]
     [InlineData("one-voter-per-zone", "zone z0 has 2 voters")]
     [InlineData("upgrade-ends", "s0 runs 0.1.0 and still votes")]
-    public void An_autopilot_that_does_nothing_is_detected(string checker, string why)
+    public void An_autopilot_that_does_nothing_is_detected_by_the_final_check(string checker, string why)
     {
-        bool isZones = checker == "one-voter-per-zone";
+        SimWorld world = WithIdleAutopilot(isZones: checker == "one-voter-per-zone");
+
+        // AutopilotLiveness would fail first.
+        world.Checkers.Health!.OnValidated = null;
+        Violation violation = Assert.IsType<Violation>(world.Run(Duration.Seconds(5)).Violation);
+        Assert.Equal(checker, violation.Checker);
+        Assert.Matches($"after all faults ended, .*{why}", violation.Explanation);
+    }
+
+    [Theory]
+    [InlineData("one-voter-per-zone")]
+    [InlineData("upgrade-ends")]
+    public void An_autopilot_that_does_nothing_is_detected_after_one_round(string checker)
+    {
+        SimWorld world = WithIdleAutopilot(isZones: checker == "one-voter-per-zone");
+        Assert.Matches("did nothing for", FailureOf(checker, () => world.RunFor(Duration.Seconds(60))));
+    }
+
+    private static SimWorld WithIdleAutopilot(bool isZones)
+    {
         SimWorld world = new(seed: 629, servers: 6, new SimOptions
         {
             Configure = (server, options) => options with
@@ -222,11 +241,7 @@ public sealed class PlantedDefectTests
 
         // The checkers must not know that autopilot never runs.
         Array.ForEach(world.Servers, one => one.Options = one.Options with { AutopilotReconcileInterval = Duration.Seconds(10) });
-        Violation violation = Assert.IsType<Violation>(world.Run(Duration.Seconds(5)).Violation);
-        Assert.Equal(checker, violation.Checker);
-        (string name, string reason) = new VoterPolicyCheck(world).FindViolation();
-        Assert.Equal(checker, name);
-        Assert.Contains(why, reason, StringComparison.Ordinal);
+        return world;
     }
 
     // Keeps dead servers in the configuration.

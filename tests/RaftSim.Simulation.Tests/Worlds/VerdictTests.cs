@@ -52,24 +52,17 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void A_leader_that_never_heard_from_a_member_starts_its_failure_timeout_again()
+    public void A_new_leader_starts_the_failure_timeout_again()
     {
-        SimWorld world = new(1, 5, new()
-        {
-            Newcomers = 1,
-            NewcomersJoin = true,
-            Configure = (number, options) => options.WithLeaderPriority(number == 4 ? 1 : 0) with
-            {
-                FailureTimeout = _second * 400, AutopilotReconcileInterval = _second * 60,
-            },
-        });
-        world.RunFor(_second * 10);
-        world.Wipe((world.Leader!.Value + 1) % 4);
-        world.AddServer();
+        SimWorld world = Started(options => options with { FailureTimeout = _second * 400 });
+        int leader = world.Leader!.Value;
+        int wiped = world.Next(leader);
+        TransferLeadershipRequest transfer = new(world.Status(world.Next(wiped)).Self.Value, null);
+        world.Wipe(wiped);
+        world.Clients.After(_second * 300, () => world.Request(leader, transfer));
 
-        // The newcomer votes and leads after one round, and promotes the wiped server in its seventh. The checker then
-        // watches two more rounds.
-        AssertRecoversAfter(world, 590);
+        // The wiped server is admitted a whole failure timeout after the transfer.
+        AssertRecoversAfter(world, 700);
     }
 
     [Fact]
