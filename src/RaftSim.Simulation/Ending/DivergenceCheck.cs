@@ -17,8 +17,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     /// <inheritdoc/>
     public override string Name => "checksums";
 
-    // The leader compares checksums over many health reports: an idle server samples only for every fifth.
-    private Duration Bound => Duration.Seconds(60) + (World.Runner.Delays.HealthReport * 10);
+    private Duration Bound => World.Checkers.Checksums!.ReportBound;
 
     /// <inheritdoc/>
     public void Raised(int server, in ServerEvent raised)

@@ -13,8 +13,7 @@ internal sealed class FinalChecksumCheck(SimWorld world) : IChecker
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; }
 
-    // The leader compares checksums over many health reports: an idle server samples only for every fifth.
-    private Duration Bound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 10);
+    private Duration Bound => world.Checkers.Checksums!.ReportBound;
 
     /// <summary>Checks the states once the servers have applied everything.</summary>
     public void Run()

@@ -1,5 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Ending;
 
@@ -9,9 +10,6 @@ namespace RaftSim.Simulation.Ending;
 /// </summary>
 internal sealed class RecoveryDelays(SimWorld world)
 {
-    // Votes may split ten times, and each attempt takes up to two election timeouts.
-    private const int ElectionTimeouts = 20;
-
     // A server is probed before it is admitted, and a health report needs the stats of an earlier check.
     private const int Exchanges = 3;
 
@@ -27,8 +25,8 @@ internal sealed class RecoveryDelays(SimWorld world)
         world.Servers.Where(static server => server.IsUp).Select(static server => server.Node!.State)
             .MaxBy(static state => state.ModifyIndex)?.Autopilot ?? world.Servers[0].Options.InitialAutopilot;
 
-    public Duration Election => (Excess(static one => one.ElectionTimeout) * ElectionTimeouts) + Announcements
-        + Excess(static one => one.FormationDelay);
+    public Duration Election => (Excess(static one => one.ElectionTimeout) * LivenessUnderFaults.ElectionTimeouts)
+        + Announcements + Excess(static one => one.FormationDelay);
 
     public Duration Reply => Excess(static one => one.RpcHoldTimeout) + Excess(static one => one.RequestTimeout);
 

@@ -1,6 +1,9 @@
 namespace RaftSim.Server;
 
-/// <summary>The retries of autopilot's operations, which are the same on real servers and in the simulator.</summary>
+/// <summary>
+/// What the retries of autopilot's operations share between real servers and the simulator. Each has its own loop: only the
+/// simulator's follows the leader, repeats a read of unknown outcome, and allows for long election timeouts.
+/// </summary>
 internal static class OperatorRetries
 {
     public static readonly Duration Time = Duration.Seconds(15);

@@ -21,7 +21,7 @@ internal sealed class LivenessUnderFaults(SimWorld world)
     // The number of pairs grows quadratically, so worlds of many servers are not checked.
     private const int ServersMax = 15;
 
-    // Votes may split repeatedly, and each attempt takes up to two election timeouts.
+    // Votes may split ten times, and each attempt takes up to two election timeouts.
     public const int ElectionTimeouts = 20;
 
     // One or two in-flight writes may be lost when the leader changes.

@@ -20,6 +20,9 @@ internal sealed class Checksums(SimWorld world) : IChecker
     /// <summary>Whether divergence was injected, so that the cluster need not become healthy.</summary>
     public bool HasDivergence => _suspects.Count > 0;
 
+    /// <summary>How long divergence may go unreported. An idle server samples only for every fifth health report.</summary>
+    public Duration ReportBound => Duration.Seconds(60) + (world.Runner.Delays.HealthReport * 10);
+
     /// <summary>Records that the state of a server has diverged, or may diverge, from now on.</summary>
     public void MarkDiverged(int server)
     {
