@@ -7,6 +7,31 @@ namespace RaftSim.Simulation.Tests.Worlds;
 /// <summary>Tests saving and restoring the replicated state, step by step, in virtual time.</summary>
 public sealed class RestoreTests
 {
+    [Fact]
+    public void A_restore_whose_commit_waits_for_a_silent_follower_is_not_idle()
+    {
+        Duration timeout = Duration.Seconds(60);
+        SimWorld world = new(seed: 1, servers: 3, new()
+        {
+            Configure = (_, server) => server with { FailureTimeout = timeout, RequestTimeout = timeout * 2 },
+        });
+        world.StartWorkload();
+        world.RunFor(Duration.Seconds(5));
+        int leader = world.Leader!.Value;
+        SimOperatorClient client = new(world, leader);
+        SavedPartReply saved = client.Send<SavedPartReply>(new SaveSnapshotRequest(Stale: false));
+        world.Kill((leader + 1) % 3);
+        byte[] machine = Encoding.UTF8.GetBytes(saved.StateMachine);
+        LogIndex restore = client.Send<CommandReply>(new RestoreSnapshotRequest(new(RestoreVerb.Begin), machine)).Index;
+        client.Send<CommandReply>(new RestoreSnapshotRequest(new(RestoreVerb.Write, restore), saved.Content));
+        client.Send<CommandReply>(new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 1)));
+        Duration requestedAt = world.Now;
+
+        client.Send<CommandReply>(new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
+
+        Assert.True(world.Now - requestedAt > Duration.Seconds(50));
+    }
+
     // If the caller disconnects during a restore, the log can still be compacted later.
     [Fact]
     public void A_restore_without_a_caller_is_dropped_and_snapshots_continue()

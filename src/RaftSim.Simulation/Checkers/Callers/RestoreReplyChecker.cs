@@ -44,6 +44,11 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
             {
                 _abandoned.Add(restore.Step.Restore, true);
             }
+            else if (restore.Step.Verb == RestoreVerb.Commit && _open?.Name == restore.Step.Restore)
+            {
+                // A request has this timeout at the server that forwards it, and again at the leader.
+                _open.MayWaitUntil = world.Now + (world.At(server).Options.RequestTimeout * 2);
+            }
         }
     }
 
@@ -242,7 +247,7 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
 
         // It can drop the restore only while it can propose.
         ulong backlog = status.LastIndex - LogIndex.Min(status.Applied, status.DurableIndex);
-        bool isIdle = status.Applied >= open.Steps[^1] && status.TransferTarget.IsNone
+        bool isIdle = status.Applied >= open.Steps[^1] && status.TransferTarget.IsNone && world.Now >= open.MayWaitUntil
             && backlog < (ulong)world.At(leader).Options.UncommittedEntriesMax;
         open.IdleSince = isIdle ? open.IdleSince ?? world.Now : null;
         if (open.IdleSince is { } idleSince && world.Now - idleSince > _idleTimeoutMax)
@@ -279,6 +284,9 @@ internal sealed class RestoreReplyChecker(SimWorld world, CommitHistory history,
 
         /// <summary>Whether the state machine may have rejected a step.</summary>
         public bool MayHaveFailed { get; set; }
+
+        /// <summary>Until when a commit may wait for the followers. The restore is not idle meanwhile.</summary>
+        public Duration MayWaitUntil { get; set; }
 
         public Duration? IdleSince { get; set; }
 
