@@ -356,6 +356,7 @@ public sealed class SimWorld
     /// <c>world.WithWorkload(new() { Gap = Duration.Milliseconds(5) }).StartWorkload()</c>. Does nothing if they are running.
     /// <see cref="Settle"/> does not stop them. Starting again, or <see cref="Run"/>, continues the same stream of requests.
     /// </summary>
+    /// <exception cref="InvalidOperationException"><see cref="Run"/> has been called.</exception>
     public void StartWorkload() => Runner.Driver.StartForStory();
 
     /// <summary>

@@ -62,6 +62,7 @@ public sealed class StoryWorkloadTests
         string[] commands = [.. Commands(world).Select(static command => Convert.ToHexString(command.Payload.Span))];
         Assert.InRange(commands.Length, 400, 560);
         Assert.Distinct(commands);
+        Assert.Throws<InvalidOperationException>(world.StartWorkload);
         Assert.Equal(0, CommandsIn(world, _tenSeconds));
     }
 

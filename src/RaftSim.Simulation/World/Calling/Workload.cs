@@ -141,6 +141,12 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     public void StartForStory()
     {
+        // A run ends the measurement of times, and its last checks may leave a server's state diverged.
+        if (world.Runner.Injector is not null)
+        {
+            throw new InvalidOperationException("StartWorkload must be called before Run");
+        }
+
         if (!IsRunning)
         {
             world.Log("the workload starts");
@@ -159,7 +165,6 @@ internal sealed class WorkloadDriver(SimWorld world)
     {
         _workload = world.Runner.Workload;
         _bursts = new(world.Seed, _workload.HasBursts);
-        _isLowLoad = false;
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
         IsRunning = true;
