@@ -32,33 +32,31 @@ internal sealed class GeneratedScript
             Network = LinkOptions.Calm with { DelayMin = latency, DelayMean = LinkOptions.Calm.DelayMean + latency },
             ApplyMean = Setting("ApplyMean", Duration.Microseconds(50), Duration.Milliseconds(20)),
             StepMean = Setting("StepMean", Duration.Zero, Duration.Milliseconds(1)),
-            Workload = new()
-            {
-                Gap = Setting("Gap", Duration.Milliseconds(50), Seconds(1, 20)),
-                ReadsPerMille = Setting("ReadsPerMille", 200, OneOf(0, 1_000)),
-                SessionsPerMille = Setting("SessionsPerMille", 0, 500),
-            },
+            Workload = DrawWorkload(),
             DriftPpmMax = Setting("DriftPpmMax", 0, 500),
             WallSkewMax = Setting("WallSkewMax", Duration.Zero, Seconds(1, 3_600)),
         });
     }
 
-    public SimWorld World { get; }
+    public SimWorld World { get; private set; }
 
-    /// <summary>Plays the steps, and then <see cref="SimWorld.Run"/>.</summary>
+    /// <summary>Plays the steps, and then <see cref="SimWorld.Run"/>, or else the checks that follow a story.</summary>
     public SimulationResult Run()
     {
         try
         {
-            World.RunFor(Noted("RunFor", Seconds(0, 1, 10, 10)));
-            for (int steps = OneOf(0, 1, 2, 4, 8); steps > 0; steps--)
+            if (_random.Chance(1, 4))
             {
-                Step();
+                _lines.Add("RunSeeds");
+                SimWorld.RunSeeds(PlayOnce, World.ServerCount, World.Options, seeds: 1, firstSeed: World.Seed);
+                return World.Result;
             }
+
+            PlaySteps();
         }
-        catch (SimulationFailedException)
+        catch (SimulationFailedException failure)
         {
-            return World.Result;
+            return failure.Result!;
         }
 
         FaultPlan named = FaultPlan.Of([.. Enumerable.Range(0, OneOf(1, 2, 3, 5)).Select(_ => OneOf(FaultCounts.Kinds))]);
@@ -80,6 +78,14 @@ internal sealed class GeneratedScript
 
     // Most settings keep their default, and only the others are noted.
     private T Setting<T>(string name, T usual, T other) => _random.Chance(1, 5) ? Noted(name, other) : usual;
+
+    private Workload DrawWorkload() => new()
+    {
+        Gap = Setting("Gap", Duration.Milliseconds(50), Seconds(1, 20)),
+        ReadsPerMille = Setting("ReadsPerMille", 200, OneOf(0, 1_000)),
+        SessionsPerMille = Setting("SessionsPerMille", 0, 500),
+        SessionClients = Setting("SessionClients", 3, OneOf(1, 8)),
+    };
 
     private AutopilotConfig DrawAutopilot() => new()
     {
@@ -132,13 +138,41 @@ internal sealed class GeneratedScript
             .WithPruneDelay(delay);
     }
 
+    // After a failure, the story is called again for a timeline, but the random numbers of this script are used up.
+    private void PlayOnce(SimWorld world)
+    {
+        if (world.Record is null)
+        {
+            World = world;
+            PlaySteps();
+        }
+    }
+
+    private void PlaySteps()
+    {
+        if (Noted("StartWorkload", OneOf(true, false)))
+        {
+            World.StartWorkload();
+        }
+
+        World.RunFor(Noted("RunFor", Seconds(0, 1, 10, 10)));
+        for (int steps = OneOf(0, 1, 2, 4, 8); steps > 0; steps--)
+        {
+            Step();
+        }
+
+        AssertEachIfAny(World.ServerEvents, raised => Assert.True(raised.Time <= World.Now));
+        Assert.True(World.Result.Times.Standstill <= World.Now);
+    }
+
     private void Step()
     {
         int any = (int)_random.Below((ulong)World.ServerCount);
         int server = OneOf(any, World.Leader ?? any);
         int other = (server + 1) % World.ServerCount;
-        (string name, Action action) =
-            OneOf([.. ServerSteps(server), .. OperatorSteps(server), .. server == other ? [] : LinkSteps(server, other)]);
+        (string name, Action action) = _random.Chance(1, 5)
+            ? OneOf(WorkloadSteps())
+            : OneOf([.. ServerSteps(server), .. OperatorSteps(server), .. server == other ? [] : LinkSteps(server, other)]);
         _lines.Add($"at {World.Now.Rounded()} {name}({server})");
         try
         {
@@ -153,6 +187,13 @@ internal sealed class GeneratedScript
 
         World.RunFor(Seconds(0, 0, 1, 20));
     }
+
+    private (string, Action)[] WorkloadSteps() =>
+    [
+        ("StartWorkload", World.StartWorkload),
+        ("StopWorkload", World.StopWorkload),
+        ("WithWorkload", () => World.WithWorkload(DrawWorkload())),
+    ];
 
     private (string, Action)[] ServerSteps(int server) =>
     [
