@@ -471,15 +471,20 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
 
         string name = DroppedMembers.NameOfCommands(Contract.Command!);
-        string lost = string.Join(", ", JsonReadOptions.DescribeRepairs(Contract.Command!));
         if (!DroppedMembers.Allowed.Contains(name))
         {
-            throw new PartialCommandException(name, lost, cause);
+            throw new PartialCommandException(name, LostMembers(), cause);
         }
 
-        WarnOnce(name, $"{DroppedMembers.Variable} has {name}, so the command at index {index}, and each later one that cannot "
-            + $"be read whole, is applied without {lost}: {cause.Message}");
+        if (OnTypeProblem is not null && !_warnedOf.Contains(name))
+        {
+            WarnOnce(name, $"{DroppedMembers.Variable} has {name}, so the command at index {index}, and each later one that "
+                + $"cannot be read whole, is applied without {LostMembers()}: {cause.Message}");
+        }
+
         return partial;
+
+        string LostMembers() => string.Join(", ", JsonReadOptions.DescribeRepairs(Contract.Command!));
     }
 
     private T Read<T>(ReadOnlyMemory<byte> request) =>
