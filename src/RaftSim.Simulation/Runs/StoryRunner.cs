@@ -71,6 +71,7 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
             $"clients: {result.Acknowledged} commands acknowledged, longest standstill {result.Times.Standstill.Rounded()}"
                 + (world.Runner.Driver.HasRunForStory ? "" : "; StartWorkload was not called"),
             .. world.Servers.Select(static server => $"s{server.Number}: {(server.IsUp ? server.Status.Role : "down")}, "
+                + (server.Status.Configuration.IsVoter(server.Status.Self) ? "voter, " : "no vote, ")
                 + $"term {server.Status.Term}, last index {server.Status.LastIndex}, id {server.Status.Self}"),
             world.History.DescribeLatest(HistoryLines),
         ];
