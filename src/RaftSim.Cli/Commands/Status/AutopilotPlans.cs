@@ -45,7 +45,8 @@ internal static partial class AutopilotPlans
         [
             .. status.Peers.Where(static server => server.Version.Length > 0)
                 .CountBy(static server => server.Version, StringComparer.Ordinal)
-                .OrderBy(static version => version.Key, StringComparer.Ordinal)
+                .OrderBy(static version => UpgradeVersion.Parse(version.Key),
+                    Comparer<UpgradeVersion>.Create(UpgradeVersion.Compare))
                 .Select(static version => Invariant($"{version.Value} on {version.Key}")),
         ];
         bool mayBeRollback =

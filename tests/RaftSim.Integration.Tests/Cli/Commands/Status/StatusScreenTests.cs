@@ -14,6 +14,12 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class StatusScreenTests
 {
     [Fact]
+    public void Versions_are_ordered_by_their_numbers() => Assert.Contains(
+        "the versions differ: 1 on 0.9.0, 1 on 0.10.0",
+        Screen(ResponsesOf([new FakeServer("n1") { Build = "0.10.0" }, new FakeServer("n2") { Build = "0.9.0" }])),
+        StringComparison.Ordinal);
+
+    [Fact]
     public void Failing_servers_come_first()
     {
         FakeServer[] servers = [.. Enumerable.Range(1, 25).Select(static i => new FakeServer($"n{i}"))];
