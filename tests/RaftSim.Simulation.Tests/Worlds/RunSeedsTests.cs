@@ -19,12 +19,12 @@ public sealed class RunSeedsTests : IDisposable
         List<SimWorld> worlds = [];
         SimOptions options = new() { EncodesMessages = true };
 
-        SimCampaign campaign = SimWorld.RunSeeds(servers: 2, options: options, seeds: 3, firstSeed: 7, story: world =>
+        SimCampaign campaign = SimWorld.RunSeeds(world =>
         {
             worlds.Add(world);
             world.RunFor(Duration.Seconds(3));
             world.Kill(0);
-        });
+        }, servers: 2, options: options, seeds: 3, firstSeed: 7);
 
         Assert.Equal([7UL, 8UL, 9UL], worlds.Select(static world => world.Seed));
         Assert.Equal((3UL, Duration.Seconds(9)), (campaign.Worlds, campaign.Simulated));
@@ -151,7 +151,7 @@ public sealed class RunSeedsTests : IDisposable
         List<string> directories = [];
         SimOptions options = new() { StateMachine = static () => new FileCounter(Storing.OneFile) };
 
-        Exception? failure = Record.Exception(() => SimWorld.RunSeeds(servers: 1, options: options, seeds: 1, story: world =>
+        Exception? failure = Record.Exception(() => SimWorld.RunSeeds(world =>
         {
             world.RunFor(Duration.Seconds(3));
             directories.Add(((FileCounter)world.StateMachine(0)).Folder);
@@ -160,7 +160,7 @@ public sealed class RunSeedsTests : IDisposable
             {
                 throw (Exception)Activator.CreateInstance(thrown)!;
             }
-        }));
+        }, servers: 1, options: options, seeds: 1));
 
         NoteTimeline(failure);
         Assert.Equal(thrown == typeof(FormatException) ? typeof(SimulationFailedException) : thrown, failure?.GetType());

@@ -152,7 +152,7 @@ public sealed class StoryWorkloadTests
     }
 
     [Fact]
-    public void Time_without_clients_is_no_standstill() => SimWorld.RunSeeds(seeds: 5, story: static world =>
+    public void Time_without_clients_is_no_standstill() => SimWorld.RunSeeds(static world =>
     {
         world.WaitForHealth(static health => health.FailureTolerance == 1);
         world.StartWorkload();
@@ -163,7 +163,7 @@ public sealed class StoryWorkloadTests
 
         Assert.InRange(world.Result.Times.Standstill.Nanos, 1, 100_000_000);
         Assert.InRange(world.Run(Duration.Seconds(1)).Times.Standstill.Nanos, 1, 100_000_000);
-    });
+    }, seeds: 5);
 
     [Fact]
     public void A_standstill_ends_when_the_last_client_gives_up()
