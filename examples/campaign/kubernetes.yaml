@@ -43,6 +43,9 @@ spec:
             - --seeds=1..100000
             - --shard=$(JOB_COMPLETION_INDEX)/20
             - --results=/results/$(JOB_COMPLETION_INDEX).json
+          # Without a request, all shards can land on one node, and starve beside its other pods.
+          resources:
+            requests: { cpu: 1 }
           volumeMounts:
             - name: results
               mountPath: /results
