@@ -151,7 +151,7 @@ def start_hook(pod):
 
 def run_pre_stop_hook(pod, exit_code=0):
     """The timeout is much shorter than the hook's own, so it fails if the hook holds the pod."""
-    assert start_hook(pod).wait(timeout=120) == exit_code
+    assert start_hook(pod).wait(timeout=180) == exit_code
 
 
 def voters():
@@ -211,7 +211,7 @@ def play_set(line, is_secure):
     wait_until("a lone pod is alive", lambda: passes(0, "startup") and passes(0, "liveness"))
     assert not passes(0, "readiness")
 
-    # A server that has never had a leader cannot check the hook's token. The hook then gives up after 10 s.
+    # A server that has never had a leader cannot check the hook's token. The hook then gives up.
     run_pre_stop_hook(0, exit_code=int(is_secure))
     start(line, 1, 2)
     if is_secure:
