@@ -1,0 +1,40 @@
+# An idle pod with the archives and the variables of backup.yaml, in which to restore an archive as docs/guides/OPERATIONS.md
+# shows. Put your registry in place of REGISTRY. Delete the pod afterwards: while it runs, no other node can mount the volume.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: raftsim-restore
+spec:
+  enableServiceLinks: false
+  automountServiceAccountToken: false
+  terminationGracePeriodSeconds: 1
+  securityContext:
+    runAsNonRoot: true
+    fsGroup: 1654
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile: { type: RuntimeDefault }
+  containers:
+    - name: restore
+      image: REGISTRY/raftsim:1
+      workingDir: /backups
+      command: [sleep, infinity]
+      envFrom:
+        - configMapRef: { name: raftsim-backup }
+        - secretRef: { name: raftsim-backup, optional: true }
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        - { name: backups, mountPath: /backups }
+        - { name: ca, mountPath: /ca, readOnly: true }
+        - { name: tmp, mountPath: /tmp }
+  volumes:
+    - name: backups
+      persistentVolumeClaim: { claimName: raftsim-backup }
+    - name: ca
+      secret:
+        secretName: raftsim
+        optional: true
+        items: [{ key: nomad-agent-ca.pem, path: nomad-agent-ca.pem }]
+    - { name: tmp, emptyDir: {} }
