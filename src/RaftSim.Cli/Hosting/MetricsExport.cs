@@ -63,7 +63,7 @@ internal static class MetricsExport
         return exporters.Contains("otlp", StringComparer.Ordinal);
     }
 
-    private static MeterProvider Export(Dictionary<string, string?> variables, Terminal terminal)
+    private static ExportFailureListener Export(Dictionary<string, string?> variables, Terminal terminal)
     {
         // The SDK reads only the general variables, so copy the metrics-specific ones over them.
         foreach (string name in variables.Keys.Where(static key => key.StartsWith(MetricsPrefix, StringComparison.Ordinal))
@@ -82,7 +82,7 @@ internal static class MetricsExport
         variables[MetricsPrefix + "PROTOCOL"] = protocol;
         variables[GeneralPrefix + "PROTOCOL"] = protocol;
         IConfiguration environment = new ConfigurationBuilder().AddInMemoryCollection(variables).Build();
-        return Sdk.CreateMeterProviderBuilder()
+        MeterProvider provider = Sdk.CreateMeterProviderBuilder()
             .ConfigureServices(services => services.AddSingleton(environment))
             .SetResourceBuilder(ResourceBuilder.CreateEmpty()
                 .AddService("raftsim").AddTelemetrySdk().AddEnvironmentVariableDetector())
@@ -96,6 +96,7 @@ internal static class MetricsExport
                 }
             })
             .Build();
+        return new(provider, protocol is "http/protobuf" ? protocol : "grpc", terminal);
     }
 
     private static bool IsUrl(string text) =>

@@ -13,6 +13,7 @@ public sealed class MetricsExportTests : IDisposable
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string MetricsEndpoint = "OTEL_EXPORTER_OTLP_METRICS_ENDPOINT";
     private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
+    private const string FailureWarning = "warning: cannot export metrics";
 
     private readonly TempDirectory _directory = new();
 
@@ -44,6 +45,35 @@ public sealed class MetricsExportTests : IDisposable
             .Single(attribute => attribute.Key is "service.name").Value.StringValue);
         Assert.Equal(protocol is "grpc" ? null : "/v1/metrics", collector.Path);
         Assert.Equal(0, await run.InterruptAsync());
+        Assert.DoesNotContain(FailureWarning, run.Error.Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("grpc", false)]
+    [InlineData("http/protobuf", false)]
+    [InlineData("grpc", true)]
+    [InlineData("http/protobuf", true)]
+    public async Task A_failing_export_warns_once(string protocol, bool isClosed)
+    {
+        await using Collector otherProtocol = await Collector.StartAsync(isGrpc: protocol is not "grpc");
+        string address = isClosed ? $"127.0.0.1:{ChildServer.FreePorts(1)[0]}" : new Uri(otherProtocol.Url).Authority;
+        Dictionary<string, string> environment = new(StringComparer.Ordinal)
+        {
+            ["OTEL_METRIC_EXPORT_INTERVAL"] = "1",
+            [Protocol] = protocol,
+        };
+        await using InProcess run = InProcess.StartWith(
+            _directory.Path, environment,
+            "cluster", "--ephemeral", "--servers", "1", "--base-port", "0", "--otlp", $"http://user:secret@{address}");
+
+        await run.Error.WaitForAsync(FailureWarning);
+        await run.Out.WaitForAsync("Try: ");
+        Assert.Equal(0, await run.InterruptAsync());
+
+        string warning = Assert.Single(
+            run.Error.Text.Split('\n'), static line => line.StartsWith(FailureWarning, StringComparison.Ordinal));
+        Assert.StartsWith($"{FailureWarning} to {address} with {protocol}: ", warning, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", run.Error.Text, StringComparison.Ordinal);
     }
 
     [Theory]
