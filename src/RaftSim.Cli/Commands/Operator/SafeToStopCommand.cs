@@ -19,8 +19,11 @@ internal static class SafeToStopCommand
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(350);
 
-    // When waiting seems futile, a new server may still be starting, or an election may be under way.
+    // When waiting seems futile, a new server may still be starting.
     private static readonly TimeSpan _futileWaitMax = TimeSpan.FromSeconds(10);
+
+    // On an overloaded machine, an election takes several timeouts.
+    private static readonly TimeSpan _leaderWaitMax = TimeSpan.FromSeconds(60);
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -36,7 +39,8 @@ internal static class SafeToStopCommand
                 "wait", "TIME", "Repeats the check until it passes, for at most this time, or 10 s if the cluster is too small."),
             ApiOptions.Flag(
                 "pre-stop",
-                "For a hook that a stop always follows: lets only one of concurrent hooks pass, and waits 10 s for a leader."),
+                "For a hook that a stop always follows: lets only one of concurrent hooks pass. Without a verdict, it waits "
+                + "60 s while a server responds without a leader, and otherwise 10 s."),
         });
         command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
         return command;
@@ -69,28 +73,33 @@ internal static class SafeToStopCommand
         OperatorClient client, string[] servers, bool isHook, TimeSpan wait, TimeProvider time, CancellationToken cancellation)
     {
         string path = SafeToStopEndpoint.PathFor(servers) + (isHook ? "&reserve" : "");
+        bool isLeaderless = false;
 
         // During an upgrade, only some of the addresses have the endpoint.
         RetryPolicy policy = RetryPolicy.Once(TimeSpan.FromSeconds(15)) with
         {
-            ShouldRetry = static response => response.IsTransient || response.Status is 404,
+            ShouldRetry = response =>
+            {
+                isLeaderless |= response.BodyContains(ErrorPrefix.NoLeader);
+                return response.IsTransient || response.Status is 404;
+            },
         };
         long startedAt = time.GetTimestamp();
         long futileSince = startedAt;
+        long verdictAt = startedAt;
         while (true)
         {
+            isLeaderless = false;
             ApiResponse response = await client.Servers.SendAsync(HttpMethod.Get, path, null, policy, cancellation);
             StopVerdict? received = SafeToStopEndpoint.Read(response);
             StopVerdict verdict = received ?? StopVerdict.NotYet(DescribeTransientFailure(client, response));
 
-            // A server that hangs or has no leader helps no write, and its restart may be the repair.
-            bool isFutile = verdict.Kind == StopVerdictKind.TooFewServers || (isHook && received is null);
-            if (!isFutile)
-            {
-                futileSince = time.GetTimestamp();
-            }
-
-            bool isOver = time.GetElapsedTime(startedAt) >= wait || time.GetElapsedTime(futileSince) >= _futileWaitMax;
+            // A server that hangs or stays without a leader helps no write, and its restart may be the repair.
+            bool isFutile = verdict.Kind == StopVerdictKind.TooFewServers || (isHook && received is null && !isLeaderless);
+            futileSince = isFutile ? futileSince : time.GetTimestamp();
+            verdictAt = received is null ? verdictAt : time.GetTimestamp();
+            bool isOver = time.GetElapsedTime(startedAt) >= wait || time.GetElapsedTime(futileSince) >= _futileWaitMax
+                || (isHook && time.GetElapsedTime(verdictAt) >= _leaderWaitMax);
             if (verdict.AllowsStop || isOver)
             {
                 return verdict;

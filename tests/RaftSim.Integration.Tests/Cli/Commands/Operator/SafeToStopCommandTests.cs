@@ -80,13 +80,43 @@ public sealed class SafeToStopCommandTests
     {
         await using LocalCluster cluster = await TestBed.StartAsync(1);
         await using WebApplication single = await TestWeb.ServeAsync((await cluster.StabilizeAsync()).Leader);
-        await using WebApplication leaderless = await TestWeb.ServeAsync(new FakeOperator { Servers = 3, HasLeader = false });
 
-        string[] errors =
-            await Task.WhenAll(RunAsync(single, 1, "-wait 1h s1"), RunAsync(leaderless, 1, "-wait 1h -pre-stop s2"));
+        string error = await RunAsync(single, 1, "-wait 1h s1");
 
-        Assert.Contains("0 of 1 voters would be available", errors[0], StringComparison.Ordinal);
-        Assert.Contains("No cluster leader", errors[1], StringComparison.Ordinal);
+        Assert.Contains("0 of 1 voters would be available", error, StringComparison.Ordinal);
+    }
+
+    // A letter is a response that takes 5 s, and the last one repeats: L is "No cluster leader", and O is another failure.
+    [Theory]
+    [InlineData("-pre-stop -wait 1h", "L", false, 60)]
+    [InlineData("-pre-stop -wait 1h", "L", true, 60)]
+    [InlineData("-pre-stop -wait 1h", "LLLLOL", false, 60)]
+    [InlineData("-pre-stop -wait 1h", "O", false, 10)]
+    [InlineData("-pre-stop -wait 1h", "LLLLO", false, 30)]
+    [InlineData("-pre-stop -wait 20s", "L", false, 20)]
+    [InlineData("-wait 70s", "L", false, 70)]
+    public async Task A_hook_waits_a_minute_only_for_a_leader(string options, string responses, bool asksAnother, int seconds)
+    {
+        SteppedClock clock = new();
+        ErrorReply other = new(ServerErrorKind.NotReady, "not ready");
+        int requests = 0;
+        await using WebApplication second = await TestWeb.ServeAsync(new FakeOperator { Script = _ => other });
+        await using WebApplication first = await TestWeb.ServeAsync(new FakeOperator
+        {
+            Script = _ =>
+            {
+                clock.Seconds += 5;
+                bool isLeaderless = responses[Math.Min(requests++, responses.Length - 1)] is 'L';
+                return isLeaderless ? new ErrorReply(ServerErrorKind.NoLeader, "No cluster leader") : other;
+            },
+        });
+        string addresses = first.Urls.Single() + (asksAnother ? $",{second.Urls.Single()}" : "");
+
+        await InProcess.EndAsync(
+            1, ".", terminal => terminal with { Time = clock },
+            ["operator", "safe-to-stop", "-address", addresses, .. options.Split(' '), "s2"]);
+
+        Assert.Equal(seconds, clock.Seconds);
     }
 
     [Theory]
@@ -121,5 +151,15 @@ public sealed class SafeToStopCommandTests
         (string output, string error) = await InProcess.EndAsync(
             exit, ".", null, ["operator", "safe-to-stop", "-address", api.Urls.Single(), .. arguments.Split(' ')]);
         return output + error;
+    }
+
+    // Only the test advances its timestamps. Its timers follow the real clock.
+    private sealed class SteppedClock : TimeProvider
+    {
+        public long Seconds { get; set; }
+
+        public override long TimestampFrequency => 1;
+
+        public override long GetTimestamp() => Seconds;
     }
 }
