@@ -23,6 +23,9 @@ internal sealed class EndpointClient : IDisposable
     private readonly string _parameters;
     private readonly List<string> _secrets = [];
 
+    // Whether the server has asked for a client certificate in the latest handshake. Through a proxy, that stays unknown.
+    private volatile bool _mayNeedCertificate = true;
+
     public EndpointClient(ApiAddress address, ClusterClientOptions options, ApiCertificates certificates, Uri[] configured)
     {
         Address = address;
@@ -131,7 +134,7 @@ internal sealed class EndpointClient : IDisposable
             AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
 
             // With TLS 1.3, the server verifies the client certificate only after the client has completed the handshake.
-            IOException when Address.IsSecure => " has closed the connection; it may require a "
+            IOException when Address.IsSecure && _mayNeedCertificate => " has closed the connection; it may require a "
                 + $"{_options.NameOf(NomadEnvironment.ClientCert)} from a CA that it trusts",
             _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}",
         };
@@ -248,13 +251,24 @@ internal sealed class EndpointClient : IDisposable
     private async Task<Stream> HandshakeAsync(NetworkStream plain, Uri target, CancellationToken cancellation)
     {
         SslStream tls = new(plain);
+        SslClientAuthenticationOptions options = _certificates.OptionsFor(target.IdnHost);
+        bool wasAsked = false;
+
+        // Only without a configured certificate, this is called: before the handshake, and again if the server asks for one.
+        options.LocalCertificateSelectionCallback = (_, _, _, serverCertificate, _) =>
+        {
+            wasAsked |= serverCertificate is not null;
+            return null!;
+        };
         try
         {
-            await tls.AuthenticateAsClientAsync(_certificates.OptionsFor(target.IdnHost), cancellation).ConfigureAwait(false);
+            await tls.AuthenticateAsClientAsync(options, cancellation).ConfigureAwait(false);
+            _mayNeedCertificate = wasAsked || tls.LocalCertificate is not null;
             return tls;
         }
         catch
         {
+            _mayNeedCertificate = wasAsked;
             await tls.DisposeAsync().ConfigureAwait(false);
             throw;
         }

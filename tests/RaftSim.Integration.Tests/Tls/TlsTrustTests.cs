@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
@@ -116,6 +117,25 @@ public sealed class TlsTrustTests : IDisposable
         Assert.Contains("it may require a -client-cert", line, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_client_certificate_is_suggested_only_if_the_server_asks_for_one(bool asks, bool hasCertificate)
+    {
+        TlsOptions options = _middle.Issue();
+        options.VerifyHttpsClient = asks;
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using WebApplication api = await ServeAsync(certificates, static context => context.Abort());
+        string[] own = hasCertificate ? ["-client-cert", options.CertFile, "-client-key", options.KeyFile] : [];
+
+        string line = await InProcess.FailAsync(
+            _root.PathOf(""), null, ["server", "members", "-address", api.Urls.Single(), "-ca-cert", _middle.CaFile, .. own]);
+
+        Assert.True(asks == line.Contains("-client-cert", StringComparison.Ordinal), line);
+    }
+
     // A server does not start with a chain that other servers would refuse because of an authority's uses.
     [Fact]
     public void An_authority_for_servers_only_is_refused_at_the_start()
@@ -209,10 +229,15 @@ public sealed class TlsTrustTests : IDisposable
         return certificate.ExportCertificatePem();
     }
 
-    private static async Task<WebApplication> ServeAsync(TlsCertificates certificates)
+    private static async Task<WebApplication> ServeAsync(TlsCertificates certificates, Action<HttpContext>? onRequest = null)
     {
         WebApplication api = OperatorWebHost.Create(new FakeOperator(), "127.0.0.1:0", builder =>
             builder.Services.Configure<OperatorApiOptions>(options => options.Certificates = certificates));
+        api.Use((context, next) =>
+        {
+            onRequest?.Invoke(context);
+            return next(context);
+        });
         await api.StartAsync();
         return api;
     }
