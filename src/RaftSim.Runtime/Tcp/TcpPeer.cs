@@ -41,6 +41,9 @@ internal sealed class TcpPeer
     /// <summary>Whether the latest message was a sole voter's inquiry, whose receiver may have left for good.</summary>
     public bool IsOnlyInquired { get; set; }
 
+    /// <summary>Whether the latest message was an announcement to a join address that may lead to any member.</summary>
+    public bool MayBeAlias { get; set; }
+
     /// <summary>Creates connections to the address.</summary>
     public TcpDialer Dialer { get; }
 
@@ -69,13 +72,13 @@ internal sealed class TcpPeer
     /// Records that this peer's messages for another address arrive here. The announcement that notifies the peer must not
     /// follow the same stale DNS records.
     /// </summary>
-    public void RecordMisrouted(ServerAddress intended)
+    public void RecordMisrouted(ServerAddress intended, bool isExpected)
     {
         bool isNew;
         lock (_failureReasons)
         {
-            isNew = _lastMisrouted != intended;
-            _lastMisrouted = intended;
+            isNew = !isExpected && _lastMisrouted != intended;
+            _lastMisrouted = isNew ? intended : _lastMisrouted;
         }
 
         if (isNew)
@@ -137,12 +140,12 @@ internal sealed class TcpPeer
     }
 
     /// <summary>Reports that a connection could not be made. Each distinct reason is logged once per outage.</summary>
-    public void OnConnectFailed(string reason)
+    public void OnConnectFailed(string reason, bool isExpected = false)
     {
         bool isNew;
         lock (_failureReasons)
         {
-            isNew = !IsOnlyInquired && _failureReasons.Add(reason);
+            isNew = !isExpected && !IsOnlyInquired && _failureReasons.Add(reason);
         }
 
         if (isNew && !_owner.ExpectsPeersToStop)

@@ -42,7 +42,7 @@ public sealed partial class TcpTransport
         if (envelope.Message.Body is Server.Announcement { MisroutedAddress: { IsNone: false } intended }
             && _peers.TryGetValue(intended, out TcpPeer? peer))
         {
-            peer.OnConnectFailed($"it leads to another server, {envelope.FromAddress}; check DNS");
+            peer.OnConnectFailed($"it leads to another server, {envelope.FromAddress}; check DNS", isExpected: peer.MayBeAlias);
         }
 
         _received(envelope);

@@ -120,11 +120,12 @@ public sealed partial class TcpTransport : IStreamTransport, IAsyncDisposable
             return false;
         }
 
-        if (envelope.Message.Body is Announcement { MisroutedAddress: { IsNone: false } intended })
+        if (envelope.Message.Body is Announcement { MisroutedAddress: { IsNone: false } intended } notification)
         {
-            peer.RecordMisrouted(intended);
+            peer.RecordMisrouted(intended, isExpected: notification.MayBeAlias);
         }
 
+        peer.MayBeAlias = envelope.Message.Body is Announcement { MayBeAlias: true, MisroutedAddress.IsNone: true };
         peer.IsOnlyInquired = envelope.Message.Body is Announcement { InquiringCluster.IsNone: false };
         return peer.TrySend(envelope);
     }

@@ -69,6 +69,7 @@ internal sealed class Announcer(
         AddedAt = localEntry.AddedAt,
         ConfiguredAddress = members.Addresses.PreviousAddress(localEntry),
         Intent = joinState.Intent,
+        MayBeAlias = self.Options.Join.Contains(receiver) && !members.IsServerAddress(receiver),
         CommandLevel = ClusterCommand.RemovedPartsLevel,
         CodeVersion = self.CodeVersion,
         Skips = self.Skips.Agreed,

@@ -125,7 +125,10 @@ internal sealed class MisroutedMessageHandler(
         if (_respondedAt is not { } last || now - last >= self.Options.AnnounceInterval)
         {
             _respondedAt = now;
-            announcer.Announce(envelope.FromAddress, announcer.Build(envelope.FromAddress) with { MisroutedAddress = misrouted });
+            bool mayBeAlias = envelope.To.IsNone && (self.HasEmptyLog || envelope.Cluster == self.Cluster)
+                && !members.IsServerAddress(misrouted);
+            announcer.Announce(envelope.FromAddress,
+                announcer.Build(envelope.FromAddress) with { MisroutedAddress = misrouted, MayBeAlias = mayBeAlias });
         }
     }
 

@@ -88,6 +88,10 @@ internal sealed class MemberDirectory
     /// <summary>Whether the address is in this server's initial peer list.</summary>
     public bool IsInitialPeer(ServerAddress address) => Addresses.IsInitialPeer(address);
 
+    /// <summary>Whether the address is that of an initial peer or of a configured server.</summary>
+    public bool IsServerAddress(ServerAddress address) =>
+        IsInitialPeer(address) || _self.Raft.Configuration.Members.Any(server => server.Address.IsSameAs(address));
+
     /// <summary>Returns a configured server's effective address (see <see cref="MemberAddresses"/>).</summary>
     public ServerAddress AddressOf(in ConfiguredServer server) => Addresses.AddressOf(server);
 

@@ -189,6 +189,12 @@ public sealed record Announcement
     /// <summary>An address to which the receiver sent a message for another server, which reached the sender instead.</summary>
     internal ServerAddress MisroutedAddress { get; init; }
 
+    /// <summary>
+    /// Whether <see cref="MisroutedAddress"/>, or without one the destination, may be a join address that is meant to lead to any
+    /// member. It is not sent: it keeps the local transport from warning about DNS.
+    /// </summary>
+    internal bool MayBeAlias { get; init; }
+
     /// <summary>The sender's <see cref="ServerOptions.EngineName"/>; empty up to release 0.4.0.</summary>
     internal string Engine { get; init; } = "";
 

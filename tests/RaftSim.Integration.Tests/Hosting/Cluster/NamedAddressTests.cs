@@ -35,10 +35,48 @@ public sealed class NamedAddressTests
         await new[] { member, joiner }.StabilizeAsync();
     }
 
+    // As with a Kubernetes service. A member without a leader announces itself to its join address again.
+    [TheoryOn(Systems.Linux)]
+    [ClassData(typeof(Engines))]
+    public async Task A_join_address_that_is_an_alias_causes_no_warning(string engine)
+    {
+        ListeningLogger log = new();
+        using LoggerFactory loggers = new([log.AsProvider()]);
+        await using ManualCluster servers = new() { Engine = engine, Loggers = loggers };
+        ServerHost first = await servers.StartAsync("s1", null, TestBed.KeepDeadServers);
+        IPEndPoint target = IPEndPoint.Parse(first.Address.Value);
+        int lookups = 0;
+        ServerHost second = await servers.StartAsync("s2", null, options =>
+        {
+            options.Join.Add(new($"service.example:{target.Port}"));
+            options.Tcp = tcp => tcp with { Resolve = LookUpAsync };
+        });
+        ServerHost[] others = await Task.WhenAll(Enumerable.Range(3, 2).Select(i =>
+            servers.StartAsync($"s{i}", null, options => options.Join.Add(first.Address))));
+        ServerHost[] all = [first, second, .. others];
+        await all.StabilizeAsync();
+
+        // Each notification that another server has received the announcement causes a lookup.
+        int before = Volatile.Read(ref lookups);
+        await Task.WhenAll(others.Select(static server => server.StopAsync())).DefaultTimeout();
+        await Wait.UntilAsync(() => Volatile.Read(ref lookups) >= before + 3);
+        await servers.StopAllAsync();
+
+        Assert.Null(log.Find("check DNS"));
+
+        Task<IPAddress[]> LookUpAsync(string name)
+        {
+            Interlocked.Increment(ref lookups);
+            return Task.FromResult<IPAddress[]>([target.Address]);
+        }
+    }
+
     [FactOn(Systems.Linux)]
     public async Task A_DNS_record_that_leads_to_another_server_is_skipped()
     {
-        await using ManualCluster servers = new();
+        ListeningLogger log = new();
+        using LoggerFactory loggers = new([log.AsProvider()]);
+        await using ManualCluster servers = new() { Loggers = loggers };
         IPAddress[] records = NextRecords();
         ServerHost foreign = await servers.StartAsync("other", null, options =>
         {
@@ -54,6 +92,8 @@ public sealed class NamedAddressTests
             options.Tcp = Resolving;
         })));
         await listed.StabilizeAsync();
+        await log.LineWithAsync("it leads to another server");
+        await log.LineWithAsync("arrive at this server instead");
 
         TcpTransportOptions Resolving(TcpTransportOptions tcp) =>
             tcp with { Resolve = name => Task.FromResult<IPAddress[]>([records[0], records[name[1] - '0']]) };
