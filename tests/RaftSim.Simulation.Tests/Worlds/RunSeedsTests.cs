@@ -40,7 +40,7 @@ public sealed class RunSeedsTests : IDisposable
     {
         List<(ulong Seed, bool IsRecorded)> runs = [];
 
-        SimulationFailedException failure = Fail(seeds: 5, story: world =>
+        SimulationFailedException failure = Fail(world =>
         {
             runs.Add((world.Seed, world.Record is not null));
             world.SetAutopilot(new() { MinQuorum = 3 });
@@ -50,7 +50,7 @@ public sealed class RunSeedsTests : IDisposable
             world.Network.Rule = static (_, _, _) => Verdict.Keep;
             world.RunFor(Duration.Seconds(30));
             Assert.NotEqual(2UL, world.Seed);
-        });
+        }, seeds: 5);
 
         Assert.Equal([(1UL, false), (2UL, false), (2UL, true)], runs);
         Assert.IsType<Xunit.Sdk.NotEqualException>(failure.InnerException);
