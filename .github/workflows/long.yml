@@ -16,8 +16,9 @@ jobs:
       steps: ${{ steps.list.outputs.steps }}
     steps:
       - uses: actions/checkout@v6
+      # A job has no Kubernetes cluster.
       - id: list
-        run: echo "steps=$(.ci/long --list | jq -Rnc '[inputs | split(" ") | last]')" >> "$GITHUB_OUTPUT"
+        run: echo "steps=$(.ci/long --list | grep -v kubernetes-cluster | jq -Rnc '[inputs | split(" ") | last]')" >> "$GITHUB_OUTPUT"
 
   step:
     needs: list
