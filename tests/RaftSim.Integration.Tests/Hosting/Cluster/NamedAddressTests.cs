@@ -64,7 +64,7 @@ public sealed class NamedAddressTests
 
         Assert.Null(log.Find("check DNS"));
 
-        Task<IPAddress[]> LookUpAsync(string name)
+        Task<IPAddress[]> LookUpAsync(string _)
         {
             Interlocked.Increment(ref lookups);
             return Task.FromResult<IPAddress[]>([target.Address]);
