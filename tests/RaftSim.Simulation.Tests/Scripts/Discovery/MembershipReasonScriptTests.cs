@@ -187,7 +187,10 @@ public sealed class MembershipReasonScriptTests
         Form(1, _members);
         Array.ForEach([ReasonCode.SameName, ReasonCode.Rejected, ReasonCode.Unavailable], _cluster.Expect);
         string taken = World.At(1).Options.Name;
-        _cluster.Start(Outsider, [Outsider], options => options with { Name = taken, Peers = [], Join = [World.AddressOf(0)] });
+        _cluster.Start(Outsider, [Outsider], options => options with
+        {
+            Name = taken, Peers = [new(taken, options.Address)], Join = [World.AddressOf(0)],
+        });
         World.RunFor(Expiry);
         Assert.Contains("Restart one of the two servers with a --name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
     }
