@@ -273,13 +273,15 @@ internal sealed class GeneratedScript
         }
     }
 
-    // The budget of a script is one lost disk, address or member, in a cluster that tolerates a failure.
+    // The budget of a script is one lost disk, address or member, in a cluster that tolerates a failure. With two zones, it
+    // tolerates one only until autopilot has demoted the surplus voters.
     private void SpendBudget(Action fault)
     {
         if (!_hasSpentBudget)
         {
             World.Settle();
-            World.WaitForHealth(health => health is { Healthy: true, FailureTolerance: > 0 }, Duration.Seconds(30));
+            World.WaitForHealth(
+                health => health is { Healthy: true, FailureTolerance: > 0, RedundancyZones.Count: not 2 }, Duration.Seconds(30));
             _hasSpentBudget = true;
             fault();
         }
