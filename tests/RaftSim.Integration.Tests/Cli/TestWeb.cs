@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -10,10 +11,18 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>Starts web servers on free ports for the commands under test, and sends requests to commands that serve.</summary>
 internal static class TestWeb
 {
-    /// <summary>Serves the operator API of a server.</summary>
+    /// <summary>Serves the operator API of a server. A fake gets only the test's requests, and no polls of the web UI.</summary>
     public static async Task<WebApplication> ServeAsync(IOperator server, Action<WebApplicationBuilder>? configure = null)
     {
-        WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0", configure);
+        WebApplication api = OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
+        {
+            if (server is FakeOperator)
+            {
+                ApiServer.StopClock(builder);
+            }
+
+            configure?.Invoke(builder);
+        });
         await api.StartAsync();
         return api;
     }
