@@ -29,13 +29,18 @@ internal sealed class Announcer(
     /// Asks which cluster the server at an address belongs to. The envelope has no cluster, so that no release admits the sender:
     /// a copy or a recovered server has the cluster id of servers whose log differs from its own.
     /// </summary>
-    public void Inquire(ServerAddress address)
+    /// <param name="address">The address to ask.</param>
+    /// <param name="mayBeOlderMember">
+    /// Addresses the inquiry to this server's own id. Releases up to 0.9.0 then drop it silently, as meant for a predecessor.
+    /// </param>
+    public void Inquire(ServerAddress address, bool mayBeOlderMember)
     {
         Announcement inquiry = Build(address) with
         {
             WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [], AwaitedSkip = null,
         };
-        outbox.Send(default, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
+        ServerId receiver = mayBeOlderMember ? self.Id : default;
+        outbox.Send(receiver, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
     }
 
     /// <summary>Responds to an announcement, with the rejection reason if there is one.</summary>

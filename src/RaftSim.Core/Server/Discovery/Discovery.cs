@@ -103,8 +103,9 @@ internal sealed class Discovery
     /// <summary>Handles the announcement of another server.</summary>
     public AnnouncementOutcome HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        _contacts.RecordResponse(envelope.FromAddress, envelope.From);
-        _contacts.RecordResponse(announcement.AskedAt, envelope.From);
+        ClusterId cluster = announcement.InquiringCluster.IsNone ? envelope.Cluster : announcement.InquiringCluster;
+        _contacts.RecordResponse(envelope.FromAddress, cluster);
+        _contacts.RecordResponse(announcement.AskedAt, cluster);
         if (TryHandleInquiry(envelope, announcement) || Joining.TryHandleInquiryResponse(envelope, announcement))
         {
             return AnnouncementOutcome.None;

@@ -1,9 +1,13 @@
 namespace RaftSim.Server;
 
-/// <summary>Tracks which server has responded at each of this server's join addresses and initial peers.</summary>
+/// <summary>Tracks the latest response at each of this server's join addresses and initial peers.</summary>
 internal sealed class JoinContacts(ThisServer self, MemberDirectory members, JoinState joinState)
 {
-    private readonly SortedDictionary<ServerAddress, (ServerId Server, MonoTime At)> _responses = [];
+    private readonly SortedDictionary<ServerAddress, (bool IsOtherCluster, MonoTime At)> _responses = [];
+
+    /// <summary>The join addresses and initial peers, without this server's own address.</summary>
+    public IEnumerable<ServerAddress> Others =>
+        self.Options.Join.Union(Peers).Where(address => !address.IsSameAs(self.Options.Address));
 
     private IEnumerable<ServerAddress> Peers => self.Options.Peers.Select(static peer => peer.Address);
 
@@ -11,13 +15,16 @@ internal sealed class JoinContacts(ThisServer self, MemberDirectory members, Joi
     public bool Contains(ServerAddress address) => members.IsInitialPeer(address) || self.Options.Join.Any(address.IsSameAs);
 
     /// <summary>Records that a server was heard from at an address. Ignores the addresses of other servers.</summary>
-    public void RecordResponse(ServerAddress address, ServerId server)
+    public void RecordResponse(ServerAddress address, ClusterId cluster)
     {
         if (Contains(address))
         {
-            _responses[address.Normalized] = (server, self.HandledAt);
+            _responses[address.Normalized] = (!cluster.IsNone && !self.HasEmptyLog && cluster != self.Cluster, self.HandledAt);
         }
     }
+
+    /// <summary>Whether the latest response at an address came from another cluster.</summary>
+    public bool LeadsToOtherCluster(ServerAddress address) => _responses.GetValueOrDefault(address.Normalized).IsOtherCluster;
 
     /// <summary>
     /// Returns the silent contacts that this server waits for. Once it has had a cluster with others, its contacts may have left.
@@ -29,27 +36,12 @@ internal sealed class JoinContacts(ThisServer self, MemberDirectory members, Joi
         bool isForming = self.HasEmptyLog && joinState.Intent != JoinIntent.Asks;
         IEnumerable<ServerAddress> awaited = isForming ? Peers : self.Options.Join.Union(hasFormedAlone ? Peers : []);
         return awaited.Where(address => (self.HasEmptyLog || hasFormedAlone) && !address.IsSameAs(self.Options.Address)
-            && !(_responses.TryGetValue(address.Normalized, out (ServerId, MonoTime At) response) && IsRecent(response.At, now)));
+            && !(_responses.TryGetValue(address.Normalized, out (bool, MonoTime At) response) && IsRecent(response.At, now)));
     }
 
-    /// <summary>
-    /// Returns whom a sole voter asks: its running copy, and the contacts that it does not know as servers of its own cluster.
-    /// Releases up to 0.9.0 would log an inquiry from their own leader as one from another cluster.
-    /// </summary>
-    public IEnumerable<ServerAddress> ToInquire(MonoTime now) => self.Options.Join.Union(Peers)
-        .Where(address => !address.IsSameAs(self.Options.Address) && !IsOfThisCluster(address, now)).Union(CopyAt(now));
-
-    private ServerAddress[] CopyAt(MonoTime now) =>
+    /// <summary>Returns the address of this server's copy, if it has been heard from recently.</summary>
+    public ServerAddress[] CopyAt(MonoTime now) =>
         members.Addresses.Duplicate is { } copy && IsRecent(copy.HeardAt, now) ? [copy.Address] : [];
-
-    private bool IsOfThisCluster(ServerAddress address, MonoTime now)
-    {
-        ServerId responder = _responses.GetValueOrDefault(address.Normalized).Server;
-        return (responder != self.Id && self.Raft.Configuration.Contains(responder))
-            || self.Raft.Configuration.Servers.ToArray().Any(server => server.Address.IsSameAs(address))
-            || self.Raft.Configuration.Absent.Any(server => server.Address.IsSameAs(address))
-            || (members.Table.FindLatest(address) is { } heard && heard.Id != self.Id && IsRecent(heard.HeardAt, now));
-    }
 
     private bool IsRecent(MonoTime time, MonoTime now) => self.Listening.Elapsed(time, now) <= self.Options.FailureTimeout;
 }

@@ -13,6 +13,7 @@ internal sealed class JoinCoordinator(
     // Members of the cluster to join, as named by an operator or by other members.
     private readonly SortedSet<ServerAddress> _contacts = [];
     private readonly List<JoinAttempt> _attempts = [];
+    private readonly InquiryTargets _inquiries = new(self, members, contacts);
 
     // The outcomes for the join addresses given at startup, until this server has joined.
     private JoinAttempt? _startupJoin;
@@ -117,10 +118,10 @@ internal sealed class JoinCoordinator(
     /// <summary>Sole voter only: asks its contacts for their cluster, to learn whether it was meant to be in another.</summary>
     public void Inquire(MonoTime now)
     {
-        foreach (ServerAddress address in contacts.ToInquire(now))
+        foreach ((ServerAddress address, bool mayBeOlderMember) in _inquiries.List(now))
         {
             _hasInquired = true;
-            announcer.Inquire(address);
+            announcer.Inquire(address, mayBeOlderMember);
         }
     }
 
@@ -135,6 +136,13 @@ internal sealed class JoinCoordinator(
             || _attempts.Exists(attempt => attempt.Contains(target)))
         {
             return false;
+        }
+
+        // A server of this cluster refuses nobody, even if it still names a former leader, as it does after a pause.
+        _inquiries.RecordResponse(envelope, response);
+        if (_inquiries.IsFromOwnServer(envelope) || !contacts.Contains(target))
+        {
+            return true;
         }
 
         // A late response may name the server to which this one has transferred its leadership.
@@ -204,7 +212,7 @@ internal sealed class JoinCoordinator(
     {
         ServerAddress address = envelope.ToAddress;
         string text = $"{address} is {self.Options.Name} itself";
-        contacts.RecordResponse(address, self.Id);
+        contacts.RecordResponse(address, self.Cluster);
         bool isFinal = !outbox.Reroute(address);
         ForAllJoins(attempt => attempt.RecordFailure(address, text, isFinal));
         RecordWaiting(address, text);

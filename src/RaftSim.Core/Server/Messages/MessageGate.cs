@@ -77,9 +77,10 @@ internal sealed class MessageGate(
     }
 
     // A message to this server's predecessor, which had another disk id, is not for this server: it must not vote or respond
-    // under that identity.
+    // under that identity. An inquiry is for whichever server is at the address.
     private bool IsAddressedToSelf(in Envelope envelope) =>
-        (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
+        ((envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk))
+        || envelope.Message.Body is Announcement { InquiringCluster.IsNone: false };
 
     private bool TryMatchOrJoinCluster(in Envelope envelope)
     {

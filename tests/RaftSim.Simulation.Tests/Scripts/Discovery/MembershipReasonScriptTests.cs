@@ -7,8 +7,11 @@ namespace RaftSim.Simulation.Tests.Scripts;
 /// <summary>Tests the reasons that a server gives for being outside its cluster, and the inquiries of a sole voter.</summary>
 public sealed class MembershipReasonScriptTests
 {
+    private const int Replica = 1;
     private const int Outsider = 3;
 
+    private static readonly ServerAddress _alias = new("servers:4647");
+    private static readonly int[] _pair = [0, Replica];
     private static readonly int[] _members = [0, 1, 2];
 
     private DiscoveryCluster _cluster = null!;
@@ -113,18 +116,107 @@ public sealed class MembershipReasonScriptTests
     public void A_sole_voter_with_a_replica_and_former_peers_has_no_reason(ulong seed)
     {
         Form(seed, _members);
-        _cluster.AlterAnnouncements(static (_, _, said) => said with { InquiringCluster = default });
-        _cluster.Start(1, _members, static options => options with
-        {
-            Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },
-        });
+        ActAsOlderReceivers();
+        StartReplica(_members);
         World.RunFor(_cluster.Interval * 2);
         World.Kill(2);
         _cluster.Ask<DoneReply>(0, new RemoveServerRequest(null, World.AddressOf(2).Value));
         _cluster.Await(() => World.Status(0).Configuration.VoterCount == 1, Duration.Seconds(60), "the replica keeps its vote");
         World.RunFor(Expiry);
         Assert.Empty(ReasonsOf(0));
-        Assert.Empty(ReasonsOf(1));
+        Assert.Empty(ReasonsOf(Replica));
+    }
+
+    [Theory]
+    [Seeds]
+    public void Another_cluster_at_the_address_of_a_pruned_peer_refuses_a_sole_voter(ulong seed)
+    {
+        FormWithReplica(seed);
+        PruneReplica();
+        _cluster.Expect(ReasonCode.OtherCluster);
+        World.Wipe(Replica);
+        Lead(Replica);
+        World.RunFor(Expiry * 2);
+        Require(0, Refused, Replica, "has a log of cluster");
+    }
+
+    // Any refusal fails the script. After a pause, the peer still names its former leader.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_pruned_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isOlder)
+    {
+        FormWithReplica(1);
+        PruneReplica();
+        _cluster.AlterAnnouncements((_, _, said) => said with
+        {
+            InquiringCluster = isOlder ? default : said.InquiringCluster,
+            LeaderAt = said.AskedAt.IsNone ? said.LeaderAt : World.AddressOf(Outsider),
+        });
+        World.Network.Rule = static (from, _, sent) =>
+            from == Replica && sent.Message.Body is Announcement { AskedAt.IsNone: true } ? Verdict.Drop : Verdict.Keep;
+        World.Restart(Replica);
+        World.RunFor(_cluster.Interval * 3);
+        Assert.Empty(ReasonsOf(0));
+
+        World.Network.Rule = null;
+        _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
+    }
+
+    // Any refusal fails the script. At first, the alias leads to the sole voter itself.
+    [Theory]
+    [Seeds]
+    public void A_join_address_that_leads_to_an_older_replica_causes_no_refusal(ulong seed)
+    {
+        FormWithReplica(seed);
+        ActAsOlderReceivers();
+        World.Network.Move(0, _alias, _alias);
+        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
+        World.RunFor(Expiry);
+        World.Network.Move(Replica, _alias, _alias);
+        World.RunFor(Expiry);
+        Assert.Empty(ReasonsOf(0));
+        Assert.Empty(ReasonsOf(Replica));
+    }
+
+    // Any refusal fails the script.
+    [Theory]
+    [Seeds]
+    public void A_replica_behind_a_join_address_is_rolled_back_without_a_refusal(ulong seed)
+    {
+        FormWithReplica(seed);
+        World.Network.Move(Replica, _alias, _alias);
+        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
+        World.RunFor(Expiry);
+        _cluster.AlterAnnouncements(static (from, _, said) =>
+            from == Replica ? said with { Version = "0.0.1" } : said with { InquiringCluster = default });
+        StartReplica(_pair);
+        World.RunFor(Expiry);
+        Assert.Empty(ReasonsOf(0));
+        Assert.Empty(ReasonsOf(Replica));
+    }
+
+    // Beside an older replica, only the response to the join request at startup shows that the address is no alias.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_sole_voter_with_a_replica_is_refused_by_its_join_address(bool isReplicaOlder)
+    {
+        FormWithReplica(1);
+        _cluster.Expect(ReasonCode.OtherCluster);
+        Lead(Outsider);
+        _cluster.AlterAnnouncements((_, to, said) =>
+            isReplicaOlder && to == World.AddressOf(Replica) ? said with { InquiringCluster = default } : said);
+        if (!isReplicaOlder)
+        {
+            World.Isolate(Outsider);
+        }
+
+        _cluster.Start(0, _pair, options => options with { Join = [World.AddressOf(Outsider)] });
+        World.RunFor(Expiry);
+        World.Network.Heal();
+        World.RunFor(Expiry * 2);
+        Require(0, Refused, Outsider, "has a log of cluster");
     }
 
     [Theory]
@@ -202,6 +294,31 @@ public sealed class MembershipReasonScriptTests
         _cluster.Await(() => founders.All(server => _cluster.IsMember(server, 0)), Expiry, "no cluster forms");
         World.RunFor(_cluster.Interval * 2);
     }
+
+    // Server 0 is the sole voter.
+    private void FormWithReplica(ulong seed)
+    {
+        Form(seed, _pair);
+        StartReplica(_pair);
+        _cluster.Await(() => World.Status(0).Configuration.VoterCount == 1, Duration.Seconds(60), "the replica keeps its vote");
+        World.RunFor(_cluster.Interval * 2);
+    }
+
+    private void StartReplica(int[] peers) => _cluster.Start(Replica, peers, static options => options with
+    {
+        Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },
+    });
+
+    private void PruneReplica()
+    {
+        World.Kill(Replica);
+        _cluster.Await(() => World.Status(0).Configuration.Absent.Count == 1, Duration.Seconds(60), "the replica is not pruned");
+        World.RunFor(Expiry);
+    }
+
+    // Releases up to 0.9.0 skip the field that marks an inquiry.
+    private void ActAsOlderReceivers() =>
+        _cluster.AlterAnnouncements(static (_, _, said) => said with { InquiringCluster = default });
 
     private void Lead(int server)
     {
