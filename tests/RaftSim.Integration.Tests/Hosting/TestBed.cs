@@ -140,6 +140,10 @@ internal static class TestBed
         where T : ServerReply =>
         (T)await Wait.UntilAsync(() => through.RequestAsync(request), static reply => reply is T, typeof(T).Name);
 
+    /// <summary>Repeats a removal until the server is gone. An attempt that an election fails may still remove it.</summary>
+    public static Task RemoveAsync(IOperator through, RemoveServerRequest request) => Wait.UntilAsync(
+        () => through.RequestAsync(request), static reply => reply is DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound });
+
     /// <summary>Reads the sum of a <see cref="SumMachine"/>.</summary>
     public static async Task<long> SumAsync(IOperator through, bool stale = false) =>
         SumMachine.SumOf(await ReplyAsync<QueryReply>(through, new QueryRequest(new byte[1], stale)));

@@ -110,7 +110,7 @@ public sealed class OperatorExtensionsTests
         await dead.KillAsync().DefaultTimeout();
         AutopilotState silent = await server.WaitForHealthAsync(
             health => health.Healthy || health.FindByName(dead.Name)!.Server.NodeStatus == NodeStatus.Failed).DefaultTimeout();
-        await server.RemovePeerAsync(dead.Status.Id).DefaultTimeout();
+        await TestBed.RemoveAsync(server, new RemoveServerRequest(dead.Status.Id.Value, null));
         AutopilotState removed = await server.WaitForHealthAsync(_ => true).DefaultTimeout();
 
         Assert.False(silent.Healthy);

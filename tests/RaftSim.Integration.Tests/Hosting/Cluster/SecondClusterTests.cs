@@ -1,6 +1,5 @@
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -59,9 +58,7 @@ public sealed class SecondClusterTests
         await new[] { other }.StabilizeAsync(voters: 1);
     }
 
-    private static Task<ServerReply> RemoveFounderAsync(ServerHost through) => Wait.UntilAsync(
-        () => through.RequestAsync(new RemoveServerRequest(null, "s1:1")),
-        static reply => reply is DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound });
+    private static Task RemoveFounderAsync(ServerHost through) => TestBed.RemoveAsync(through, new(null, "s1:1"));
 
     // Returns the two that remain, once a leader knows of the loss.
     private static async Task<ServerHost[]> LoseFounderAsync(ManualCluster servers)

@@ -59,7 +59,7 @@ public sealed class StatusReasonTests : IDisposable
         await using ServerHost leader = await StartAsync(engine, "s1");
         await using ServerHost removed = await StartAsync(engine, "s2", join: "s1:1");
         await WaitForStatusAsync(removed, 0, "Healthy: 2 servers, 2 voters");
-        await TestBed.ReplyAsync<DoneReply>(leader, new RemoveServerRequest(removed.Status.Id.Value, null));
+        await TestBed.RemoveAsync(leader, new RemoveServerRequest(removed.Status.Id.Value, null));
 
         await WaitForStatusAsync(removed, 3, "s2 was removed from its cluster", "s2 none", "restart it with --join s1:1");
         await WaitForStatusAsync(leader, 0, "s2 none", " refused ");
