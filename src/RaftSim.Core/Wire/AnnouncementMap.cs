@@ -33,6 +33,7 @@ internal static class AnnouncementMap
             RejectionReason = (uint)announcement.RejectionReason,
             InquiringClusterHigh = announcement.InquiringCluster.High,
             InquiringClusterLow = announcement.InquiringCluster.Low,
+            SupportsInquiries = announcement.SupportsInquiries,
         };
         WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -79,6 +80,7 @@ internal static class AnnouncementMap
             Engine = announcement.Engine,
             RejectionReason = unchecked((ReasonCode)announcement.RejectionReason),
             InquiringCluster = new(announcement.InquiringClusterHigh, announcement.InquiringClusterLow),
+            SupportsInquiries = announcement.SupportsInquiries,
         };
     }
 

@@ -35,17 +35,18 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
-    public void The_cluster_of_an_inquiry_and_the_reason_of_a_rejection_round_trip()
+    public void The_fields_of_inquiries_and_the_reason_of_a_rejection_round_trip()
     {
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
-            InquiringCluster = new(1, 2), RejectionReason = ReasonCode.SameName,
+            InquiringCluster = new(1, 2), RejectionReason = ReasonCode.SameName, SupportsInquiries = true,
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Assert.Equal(new ClusterId(1, 2), ((Announcement)back.Message.Body!).InquiringCluster);
         Assert.Equal(ReasonCode.SameName, ((Announcement)back.Message.Body!).RejectionReason);
+        Assert.True(((Announcement)back.Message.Body!).SupportsInquiries);
     }
 
     [Fact]

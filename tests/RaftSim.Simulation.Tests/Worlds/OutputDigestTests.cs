@@ -21,12 +21,14 @@ public sealed class OutputDigestTests
                 .Select(_ => samples.Envelope(kind)));
 
         // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
-        // UpgradeInfo.Start. Announcement.MayBeAlias is not sent.
+        // UpgradeInfo.Start. Announcement.MayBeAlias is not sent, and all simulated servers set SupportsInquiries.
+        // RejectionReason only selects a text.
         Assert.Equal(
             [
-                "Announcement.MayBeAlias", "Announcement.Rejection", "AutopilotExplanation.Problem", "ErrorReply.Text",
-                "PastAutopilotEvent.Text", "RaftMessage.Disk", "ServerExplanation.HealthReason", "ServerExplanation.Outlook",
-                "ServerStats.StalledFor", "UpgradeInfo.Start",
+                "Announcement.MayBeAlias", "Announcement.Rejection", "Announcement.RejectionReason",
+                "Announcement.SupportsInquiries", "AutopilotExplanation.Problem", "ErrorReply.Text", "PastAutopilotEvent.Text",
+                "RaftMessage.Disk", "ServerExplanation.HealthReason", "ServerExplanation.Outlook", "ServerStats.StalledFor",
+                "UpgradeInfo.Start",
             ],
             Ignored(envelopes, envelope => digest.Of(envelope)));
     }

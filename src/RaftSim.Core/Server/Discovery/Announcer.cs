@@ -29,17 +29,15 @@ internal sealed class Announcer(
     /// Asks which cluster the server at an address belongs to. The envelope has no cluster, so that no release admits the sender:
     /// a copy or a recovered server has the cluster id of servers whose log differs from its own.
     /// </summary>
-    /// <param name="address">The address to ask.</param>
-    /// <param name="mayBeOlderMember">
-    /// Addresses the inquiry to this server's own id. Releases up to 0.9.0 then drop it silently, as meant for a predecessor.
-    /// </param>
-    public void Inquire(ServerAddress address, bool mayBeOlderMember)
+    public void Inquire(ServerAddress address)
     {
         Announcement inquiry = Build(address) with
         {
             WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [], AwaitedSkip = null,
         };
-        ServerId receiver = mayBeOlderMember ? self.Id : default;
+
+        // A pruned server may return with release 0.9.0 or earlier, which silently drops a message for another server's id.
+        ServerId receiver = self.Raft.Configuration.Absent.Any(server => server.Address.IsSameAs(address)) ? self.Id : default;
         outbox.Send(receiver, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
     }
 
@@ -80,5 +78,6 @@ internal sealed class Announcer(
         Skips = self.Skips.Agreed,
         AwaitedSkip = self.Skips.Awaited,
         Engine = self.Options.EngineName,
+        SupportsInquiries = true,
     };
 }

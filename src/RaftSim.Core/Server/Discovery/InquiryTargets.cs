@@ -4,52 +4,34 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Chooses the receivers of a sole voter's inquiries. Releases up to 0.9.0 log an inquiry as a refusal even if it comes from
-/// their own leader, so a server of this cluster must get only inquiries that those releases drop.
+/// their own leader, so none must reach such a server of this cluster.
 /// </summary>
 internal sealed class InquiryTargets(ThisServer self, MemberDirectory members, JoinContacts contacts)
 {
     private Configuration Configuration => self.Raft.Configuration;
 
-    /// <summary>Lists the addresses to ask now, and whether each may lead to an older server of this cluster.</summary>
-    public IEnumerable<(ServerAddress Address, bool MayBeOlderMember)> List(MonoTime now)
+    /// <summary>Lists this server's running copy, and the contacts that it does not know as servers of its cluster.</summary>
+    public IEnumerable<ServerAddress> List(MonoTime now)
     {
-        ServerAddress[] unknown = [.. contacts.Others.Where(address => !IsOfThisCluster(address, now))];
+        SortedSet<ServerAddress> configured = [.. Configuration.Members.Select(static server => server.Address.Normalized)];
+        IEnumerable<ServerAddress> unknown = contacts.Others.Where(
+            address => !configured.Contains(address.Normalized) && !IsHeard(members.Table.FindLatest(address), now));
 
-        // An alias may lead to any server of this cluster, so each of them must first have responded to an inquiry.
-        ServerAddress[] unconfirmed = Array.Exists(unknown, MayBeAlias) ? [.. ListUnconfirmed(now)] : [];
-        return unknown.Where(address => unconfirmed is [] || !MayBeAlias(address)).Union(contacts.CopyAt(now))
-            .Select(address => (address, IsOfAbsentServer(address)))
-            .Concat(unconfirmed.Select(static address => (address, true)));
+        // Any address may be an alias of the older server, unless another cluster has responded there.
+        return (MayHaveOlderServer(now) ? unknown.Where(contacts.LeadsToOtherCluster) : unknown).Union(contacts.CopyAt(now));
     }
 
-    /// <summary>Records that the sender's release supports inquiries.</summary>
-    public void RecordResponse(in Envelope envelope, Announcement response) =>
-        members.SenderOf(envelope)?.InquiryResponseVersion = response.Version;
+    // A server that is about to be readmitted, or has just been removed, is heard although it is not in the configuration.
+    private bool MayHaveOlderServer(MonoTime now)
+    {
+        bool awaitsAnnouncements = self.Listening.Elapsed(members.LeaderSince, now) <= self.Options.FailureTimeout;
+        return Configuration.Members.Any(server => server.Id != self.Id && MayBeOlder(members.Find(server)?.Announcement))
+            || members.Table.All.Any(
+                member => member.Announcement is { SupportsInquiries: false, IsEmpty: false } && IsHeard(member, now));
 
-    /// <summary>Whether the sender is in the configuration, or is readmitted when it returns.</summary>
-    public bool IsFromOwnServer(in Envelope envelope) =>
-        (Configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
-        || Configuration.FindAbsent(envelope.From)?.Disk == envelope.FromDisk;
+        bool MayBeOlder(Announcement? announced) => announced is null ? awaitsAnnouncements : !announced.SupportsInquiries;
+    }
 
-    private static bool SupportsInquiries(Member? member) =>
-        member?.InquiryResponseVersion is { } version
-        && string.Equals(version, member.Announcement?.Version, StringComparison.Ordinal);
-
-    // A server that is about to be admitted, or has just been removed, is heard although it is not in the configuration.
-    private IEnumerable<ServerAddress> ListUnconfirmed(MonoTime now) => Configuration.Members
-        .Where(server => server.Id != self.Id && !SupportsInquiries(members.Find(server)))
-        .Select(server => members.AddressOf(server))
-        .Union(members.Table.All.Where(member => IsHeard(member, now) && !SupportsInquiries(member))
-            .Select(static member => member.Address));
-
-    private bool MayBeAlias(ServerAddress address) =>
-        !members.IsInitialPeer(address) && !IsOfAbsentServer(address) && !contacts.LeadsToOtherCluster(address);
-
-    private bool IsOfThisCluster(ServerAddress address, MonoTime now) =>
-        Configuration.Members.Any(server => server.Address.IsSameAs(address))
-        || (members.Table.FindLatest(address) is { } member && IsHeard(member, now));
-
-    private bool IsOfAbsentServer(ServerAddress address) => Configuration.Absent.Any(server => server.Address.IsSameAs(address));
-
-    private bool IsHeard(Member member, MonoTime now) => member.Id != self.Id && members.Detector.IsHeard(member, now);
+    private bool IsHeard(Member? member, MonoTime now) =>
+        member is not null && member.Id != self.Id && members.Detector.IsHeard(member, now);
 }

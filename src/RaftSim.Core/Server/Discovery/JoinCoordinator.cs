@@ -14,6 +14,7 @@ internal sealed class JoinCoordinator(
     private readonly SortedSet<ServerAddress> _contacts = [];
     private readonly List<JoinAttempt> _attempts = [];
     private readonly InquiryTargets _inquiries = new(self, members, contacts);
+    private readonly OtherLeaderReports _otherLeaders = new(self);
 
     // The outcomes for the join addresses given at startup, until this server has joined.
     private JoinAttempt? _startupJoin;
@@ -118,10 +119,10 @@ internal sealed class JoinCoordinator(
     /// <summary>Sole voter only: asks its contacts for their cluster, to learn whether it was meant to be in another.</summary>
     public void Inquire(MonoTime now)
     {
-        foreach ((ServerAddress address, bool mayBeOlderMember) in _inquiries.List(now))
+        foreach (ServerAddress address in _inquiries.List(now))
         {
             _hasInquired = true;
-            announcer.Inquire(address, mayBeOlderMember);
+            announcer.Inquire(address);
         }
     }
 
@@ -138,20 +139,14 @@ internal sealed class JoinCoordinator(
             return false;
         }
 
-        // A server of this cluster refuses nobody, even if it still names a former leader, as it does after a pause.
-        _inquiries.RecordResponse(envelope, response);
-        if (_inquiries.IsFromOwnServer(envelope) || !contacts.Contains(target))
-        {
-            return true;
-        }
-
         // A late response may name the server to which this one has transferred its leadership.
         bool hasOtherLeader = self.LeadsAlone && !response.LeaderAt.IsNone && !response.LeaderAt.IsSameAs(self.Options.Address);
+        bool isSecondCluster = _otherLeaders.Confirm(envelope, hasOtherLeader);
         if (!response.IsEmpty && compatibility.FindMismatch(envelope, response) is { } mismatch)
         {
             RecordFailure(target, mismatch, envelope, isFinal: false);
         }
-        else if (!response.IsEmpty && hasOtherLeader)
+        else if (!response.IsEmpty && isSecondCluster)
         {
             string text = $"{response.Name} at {envelope.FromAddress} has the leader {response.LeaderAt}, and "
                 + $"{self.Options.Name} leads a second cluster with the same id";
@@ -191,6 +186,7 @@ internal sealed class JoinCoordinator(
     /// <summary>Handles the part of an announcement that concerns joining.</summary>
     public void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
+        _otherLeaders.Reset(envelope.From);
         if (!announcement.AskedAt.IsNone)
         {
             HandleResponse(envelope, announcement, now);

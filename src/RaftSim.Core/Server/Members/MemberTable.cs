@@ -58,9 +58,6 @@ public sealed class Member
 
     /// <summary>When its latest announcement arrived.</summary>
     internal MonoTime AnnouncedAt { get; set; }
-
-    /// <summary>The version with which it last responded to an inquiry; <see langword="null"/> if it never has.</summary>
-    internal string? InquiryResponseVersion { get; set; }
 }
 
 /// <summary>

@@ -203,6 +203,9 @@ public sealed record Announcement
 
     /// <summary>In an inquiry (see <see cref="Announcer.Inquire"/>): the sender's cluster. Default: none.</summary>
     internal ClusterId InquiringCluster { get; init; }
+
+    /// <summary>Whether the sender recognizes an inquiry; false up to release 0.9.0.</summary>
+    internal bool SupportsInquiries { get; init; }
 }
 
 /// <summary>

@@ -14,8 +14,12 @@ internal static class TextRedactor
     {
         switch (message.Body)
         {
-            case Announcement { Rejection.Length: > 0 } announcement:
-                return ServerMessage.Of(announcement with { Rejection = Of(announcement.Rejection), RejectionReason = default });
+            case Announcement announcement:
+                // All simulated servers support inquiries.
+                return ServerMessage.Of(announcement with
+                {
+                    Rejection = Of(announcement.Rejection), RejectionReason = default, SupportsInquiries = false,
+                });
             case ForwardedReply forwarded:
                 ServerReply reply = Of(forwarded.Reply);
                 return ReferenceEquals(reply, forwarded.Reply) ? message : ServerMessage.Of(forwarded with { Reply = reply });

@@ -116,7 +116,7 @@ public sealed class MembershipReasonScriptTests
     public void A_sole_voter_with_a_replica_and_former_peers_has_no_reason(ulong seed)
     {
         Form(seed, _members);
-        ActAsOlderReceivers();
+        ActAsOlderReplica();
         StartReplica(_members);
         World.RunFor(_cluster.Interval * 2);
         World.Kill(2);
@@ -140,82 +140,112 @@ public sealed class MembershipReasonScriptTests
         Require(0, Refused, Replica, "has a log of cluster");
     }
 
-    // Any refusal fails the script. After a pause, the peer still names its former leader.
+    [Theory]
+    [Seeds]
+    public void A_pruned_peer_that_follows_the_original_refuses_a_copy(ulong seed)
+    {
+        FormWithReplica(seed);
+        Array.ForEach([ReasonCode.OtherCluster, ReasonCode.CopiedFolder], _cluster.Expect);
+        StartIsolatedCopy(contact: Replica);
+        AwaitPruning(by: Outsider);
+        World.Network.Heal();
+        World.RunFor(Expiry * 2);
+        Require(Outsider, Refused, Replica, "leads a second cluster with the same id");
+    }
+
+    // Any refusal fails the script. At each return, the peer first names its former leader, as it does after a pause.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_pruned_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isOlder)
     {
         FormWithReplica(1);
-        PruneReplica();
         _cluster.AlterAnnouncements((_, _, said) => said with
         {
             InquiringCluster = isOlder ? default : said.InquiringCluster,
             LeaderAt = said.AskedAt.IsNone ? said.LeaderAt : World.AddressOf(Outsider),
         });
-        World.Network.Rule = static (from, _, sent) =>
-            from == Replica && sent.Message.Body is Announcement { AskedAt.IsNone: true } ? Verdict.Drop : Verdict.Keep;
-        World.Restart(Replica);
-        World.RunFor(_cluster.Interval * 3);
-        Assert.Empty(ReasonsOf(0));
+        for (int returns = 0; returns < 2; returns++)
+        {
+            PruneReplica();
+            World.Network.Rule = static (from, _, sent) =>
+                from == Replica && sent.Message.Body is Announcement { AskedAt.IsNone: true } ? Verdict.Drop : Verdict.Keep;
+            World.Restart(Replica);
+            World.RunFor(_cluster.Interval * 3);
+            Assert.Empty(ReasonsOf(0));
 
-        World.Network.Rule = null;
-        _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
+            World.Network.Rule = null;
+            _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
+        }
     }
 
-    // Any refusal fails the script. At first, the alias leads to the sole voter itself.
+    // Any refusal fails the script. The replica announces itself only after the restarted sole voter has begun to lead.
     [Theory]
     [Seeds]
     public void A_join_address_that_leads_to_an_older_replica_causes_no_refusal(ulong seed)
     {
         FormWithReplica(seed);
-        ActAsOlderReceivers();
-        World.Network.Move(0, _alias, _alias);
-        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
-        World.RunFor(Expiry);
+        ActAsOlderReplica();
         World.Network.Move(Replica, _alias, _alias);
-        World.RunFor(Expiry);
+        World.Pause(Replica, (_cluster.FailureTimeout / 2) + _cluster.Interval);
+        World.RunFor(DiscoveryCluster.Soon);
+        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
+        World.RunFor(Expiry * 2);
         Assert.Empty(ReasonsOf(0));
         Assert.Empty(ReasonsOf(Replica));
     }
 
-    // Any refusal fails the script.
+    // Any refusal fails the script, except that of the removed server's own request.
     [Theory]
     [Seeds]
-    public void A_replica_behind_a_join_address_is_rolled_back_without_a_refusal(ulong seed)
+    public void A_removed_older_server_behind_a_join_address_is_not_asked(ulong seed)
     {
-        FormWithReplica(seed);
+        Form(seed, [0]);
+        Array.ForEach([ReasonCode.NotListed, ReasonCode.Rejected], _cluster.Expect);
+        ActAsOlderReplica();
         World.Network.Move(Replica, _alias, _alias);
-        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
+        _cluster.Start(Replica, [Replica], options => AsReplica(options) with { Join = [World.AddressOf(0)] });
         World.RunFor(Expiry);
-        _cluster.AlterAnnouncements(static (from, _, said) =>
-            from == Replica ? said with { Version = "0.0.1" } : said with { InquiringCluster = default });
-        StartReplica(_pair);
+        _cluster.Start(0, [0], static options => options with { Join = [_alias] });
         World.RunFor(Expiry);
-        Assert.Empty(ReasonsOf(0));
-        Assert.Empty(ReasonsOf(Replica));
+        _cluster.Ask<DoneReply>(0, new RemoveServerRequest(World.Status(Replica).Self.Value, null));
+        World.RunFor(_cluster.Interval * 3);
+        Assert.False(_cluster.IsConfigured(Replica, by: 0));
     }
 
-    // Beside an older replica, only the response to the join request at startup shows that the address is no alias.
+    // The other cluster does not get the join request at startup.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_sole_voter_with_a_replica_is_refused_by_its_join_address(bool isReplicaOlder)
+    public void A_sole_voter_with_a_replica_keeps_asking_its_join_address(bool isReplicaDown)
     {
         FormWithReplica(1);
+        _cluster.Configure(Autopilot.AutopilotConfig.Default with { CleanupDeadServers = false });
         _cluster.Expect(ReasonCode.OtherCluster);
         Lead(Outsider);
-        _cluster.AlterAnnouncements((_, to, said) =>
-            isReplicaOlder && to == World.AddressOf(Replica) ? said with { InquiringCluster = default } : said);
-        if (!isReplicaOlder)
+        World.Isolate(Outsider);
+        if (isReplicaDown)
         {
-            World.Isolate(Outsider);
+            World.Kill(Replica);
         }
 
         _cluster.Start(0, _pair, options => options with { Join = [World.AddressOf(Outsider)] });
         World.RunFor(Expiry);
         World.Network.Heal();
-        World.RunFor(Expiry * 2);
+        World.RunFor(Expiry);
+        Require(0, Refused, Outsider, "has a log of cluster");
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_sole_voter_with_an_older_replica_keeps_asking_a_cluster_that_has_refused_it(ulong seed)
+    {
+        FormWithReplica(seed);
+        ActAsOlderReplica();
+        _cluster.Expect(ReasonCode.OtherCluster);
+        Lead(Outsider);
+        _cluster.Start(0, _pair, options => options with { Join = [World.AddressOf(Outsider)] });
+        World.RunFor(Expiry * 3);
         Require(0, Refused, Outsider, "has a log of cluster");
     }
 
@@ -287,6 +317,11 @@ public sealed class MembershipReasonScriptTests
         Assert.Contains("Restart one of the two servers with a --name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
     }
 
+    private static ServerOptions AsReplica(ServerOptions options) => options with
+    {
+        Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },
+    };
+
     private void Form(ulong seed, int[] founders)
     {
         _cluster = new(seed);
@@ -304,21 +339,24 @@ public sealed class MembershipReasonScriptTests
         World.RunFor(_cluster.Interval * 2);
     }
 
-    private void StartReplica(int[] peers) => _cluster.Start(Replica, peers, static options => options with
-    {
-        Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },
-    });
+    private void StartReplica(int[] peers) => _cluster.Start(Replica, peers, AsReplica);
 
     private void PruneReplica()
     {
         World.Kill(Replica);
-        _cluster.Await(() => World.Status(0).Configuration.Absent.Count == 1, Duration.Seconds(60), "the replica is not pruned");
+        AwaitPruning(by: 0);
         World.RunFor(Expiry);
     }
 
-    // Releases up to 0.9.0 skip the field that marks an inquiry.
-    private void ActAsOlderReceivers() =>
-        _cluster.AlterAnnouncements(static (_, _, said) => said with { InquiringCluster = default });
+    private void AwaitPruning(int by) =>
+        _cluster.Await(() => World.Status(by).Configuration.Absent.Count == 1, Duration.Seconds(60), "the replica is not pruned");
+
+    // Releases up to 0.9.0 neither send nor read the fields of inquiries.
+    private void ActAsOlderReplica() => _cluster.AlterAnnouncements((from, to, said) => said with
+    {
+        SupportsInquiries = from != Replica,
+        InquiringCluster = World.Network.Find(to) == Replica ? default : said.InquiringCluster,
+    });
 
     private void Lead(int server)
     {
