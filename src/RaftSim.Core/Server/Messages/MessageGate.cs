@@ -19,7 +19,8 @@ internal sealed class MessageGate(
             return false;
         }
 
-        if (!IsAddressedToSelf(received))
+        // An inquiry is for whichever server is at the address.
+        if (!IsAddressedToSelf(received) && received.Message.Body is not Announcement { InquiringCluster.IsNone: false })
         {
             misroutedHandler.Handle(received, now);
             return false;
@@ -77,10 +78,9 @@ internal sealed class MessageGate(
     }
 
     // A message to this server's predecessor, which had another disk id, is not for this server: it must not vote or respond
-    // under that identity. An inquiry is for whichever server is at the address.
+    // under that identity.
     private bool IsAddressedToSelf(in Envelope envelope) =>
-        ((envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk))
-        || envelope.Message.Body is Announcement { InquiringCluster.IsNone: false };
+        (envelope.To.IsNone || envelope.To == self.Id) && (envelope.ToDisk.IsNone || envelope.ToDisk == self.Disk);
 
     private bool TryMatchOrJoinCluster(in Envelope envelope)
     {
