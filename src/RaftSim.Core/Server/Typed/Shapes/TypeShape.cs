@@ -21,6 +21,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     private readonly ConditionalWeakTable<MemberShape, MemberDefaults> _defaults = [];
     private readonly ConditionalWeakTable<MemberShape, TypeShape?> _convertedShapes = [];
     private bool? _mayHideData;
+    private bool? _isSet;
 
     public JsonTypeInfo Info => info;
 
@@ -41,7 +42,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     public bool MayHaveHiddenFields => HiddenFields.Length > 0
         || (!RuntimeFeature.IsDynamicCodeSupported && info.Properties.All(static property => property.Get is not null));
 
-    public bool IsSet => TypeFacts.WithSupertypes(info.Type)
+    public bool IsSet => _isSet ??= TypeFacts.WithSupertypes(info.Type)
         .Any(static type => TypeFacts.Is(type, typeof(ISet<>)) || TypeFacts.Is(type, typeof(IImmutableSet<>)));
 
     public bool HasExtensionData => info.Properties.Any(static property => property.IsExtensionData);
