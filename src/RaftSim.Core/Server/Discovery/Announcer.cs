@@ -36,8 +36,10 @@ internal sealed class Announcer(
             WantsAnswer = true, Intent = JoinIntent.Asks, InquiringCluster = self.Cluster, Skips = [], AwaitedSkip = null,
         };
 
-        // A pruned server may return with release 0.9.0 or earlier, which silently drops a message for another server's id.
-        ServerId receiver = self.Raft.Configuration.Absent.Any(server => server.Address.IsSameAs(address)) ? self.Id : default;
+        // A former member may return with release 0.9.0 or earlier, which silently drops a message for another server's id.
+        bool mayBeOlder = self.Raft.Configuration.Absent.Any(server => server.Address.IsSameAs(address))
+            || members.Table.FindLatest(address)?.Announcement is { SupportsInquiries: false, IsEmpty: false };
+        ServerId receiver = mayBeOlder ? self.Id : default;
         outbox.Send(receiver, default, address, Lane.Datagram, ServerMessage.Of(inquiry), omitsCluster: true);
     }
 

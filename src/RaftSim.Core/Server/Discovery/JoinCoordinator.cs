@@ -141,7 +141,7 @@ internal sealed class JoinCoordinator(
 
         // A late response may name the server to which this one has transferred its leadership.
         bool hasOtherLeader = self.LeadsAlone && !response.LeaderAt.IsNone && !response.LeaderAt.IsSameAs(self.Options.Address);
-        bool isSecondCluster = _otherLeaders.Confirm(envelope, hasOtherLeader);
+        bool isSecondCluster = _otherLeaders.Confirm(envelope.From, hasOtherLeader);
         if (!response.IsEmpty && compatibility.FindMismatch(envelope, response) is { } mismatch)
         {
             RecordFailure(target, mismatch, envelope, isFinal: false);
@@ -186,7 +186,6 @@ internal sealed class JoinCoordinator(
     /// <summary>Handles the part of an announcement that concerns joining.</summary>
     public void HandleAnnouncement(in Envelope envelope, Announcement announcement, MonoTime now)
     {
-        _otherLeaders.Reset(envelope.From);
         if (!announcement.AskedAt.IsNone)
         {
             HandleResponse(envelope, announcement, now);

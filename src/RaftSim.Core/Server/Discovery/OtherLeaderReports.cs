@@ -1,30 +1,35 @@
-using RaftSim.Raft;
-
 namespace RaftSim.Server;
 
 /// <summary>
-/// Decides whether a server that names another leader to a sole voter is in a second cluster. A current or pruned member must do
-/// so for the failure timeout, because after a pause it still names its former leader.
+/// Decides whether a server that names another leader to a sole voter is in a second cluster. It must keep doing so for the
+/// failure timeout, because after a pause a server still names its former leader.
 /// </summary>
 internal sealed class OtherLeaderReports(ThisServer self)
 {
-    private readonly SortedDictionary<ServerId, MonoTime> _reportedSince = [];
+    private readonly SortedDictionary<ServerId, (MonoTime First, MonoTime Latest)> _reports = [];
 
     /// <summary>Records a response to an inquiry, and returns whether it shows a second cluster.</summary>
-    public bool Confirm(in Envelope response, bool namesOtherLeader)
+    public bool Confirm(ServerId responder, bool namesOtherLeader)
     {
-        Configuration configuration = self.Raft.Configuration;
-        bool isMember = configuration.Contains(response.From) || configuration.FindAbsent(response.From) is not null;
-        if (!namesOtherLeader || !isMember)
+        RemoveExpired();
+        if (!namesOtherLeader)
         {
-            _reportedSince.Remove(response.From);
-            return namesOtherLeader;
+            _reports.Remove(responder);
+            return false;
         }
 
-        _reportedSince.TryAdd(response.From, self.HandledAt);
-        return self.Listening.Elapsed(_reportedSince[response.From], self.HandledAt) > self.Options.FailureTimeout;
+        MonoTime first = _reports.TryGetValue(responder, out (MonoTime First, MonoTime) known) ? known.First : self.HandledAt;
+        _reports[responder] = (first, self.HandledAt);
+        return IsOlderThanTimeout(first);
     }
 
-    /// <summary>Forgets the reports of a server that has returned to this one.</summary>
-    public void Reset(ServerId server) => _reportedSince.Remove(server);
+    private void RemoveExpired()
+    {
+        foreach (ServerId server in _reports.Keys.Where(server => IsOlderThanTimeout(_reports[server].Latest)).ToArray())
+        {
+            _reports.Remove(server);
+        }
+    }
+
+    private bool IsOlderThanTimeout(MonoTime time) => self.Listening.Elapsed(time, self.HandledAt) > self.Options.FailureTimeout;
 }

@@ -155,28 +155,45 @@ public sealed class MembershipReasonScriptTests
 
     // Any refusal fails the script. At each return, the peer first names its former leader, as it does after a pause.
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_pruned_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isOlder)
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_former_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isOlder, bool isPruned)
     {
         FormWithReplica(1);
-        _cluster.AlterAnnouncements((_, _, said) => said with
+        _cluster.AlterAnnouncements((from, _, said) => said with
         {
+            SupportsInquiries = !isOlder || from != Replica,
             InquiringCluster = isOlder ? default : said.InquiringCluster,
             LeaderAt = said.AskedAt.IsNone ? said.LeaderAt : World.AddressOf(Outsider),
         });
+        World.RunFor(_cluster.Interval * 2);
+        ServerId replica = World.Status(Replica).Self;
+        World.Kill(Replica);
+        if (isPruned)
+        {
+            AwaitPruning(by: 0);
+        }
+        else
+        {
+            _cluster.Ask<DoneReply>(0, new RemoveServerRequest(replica.Value, null));
+        }
+
+        World.Network.Rule = static (from, _, sent) =>
+            from == Replica && sent.Message.Body is Announcement { AskedAt.IsNone: true } ? Verdict.Drop : Verdict.Keep;
         for (int returns = 0; returns < 2; returns++)
         {
-            PruneReplica();
-            World.Network.Rule = static (from, _, sent) =>
-                from == Replica && sent.Message.Body is Announcement { AskedAt.IsNone: true } ? Verdict.Drop : Verdict.Keep;
+            World.RunFor(Expiry);
             World.Restart(Replica);
             World.RunFor(_cluster.Interval * 3);
             Assert.Empty(ReasonsOf(0));
-
-            World.Network.Rule = null;
-            _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
+            World.Kill(Replica);
         }
+
+        World.Network.Rule = null;
+        World.Restart(Replica);
+        _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
     }
 
     // Any refusal fails the script. The replica announces itself only after the restarted sole voter has begun to lead.
