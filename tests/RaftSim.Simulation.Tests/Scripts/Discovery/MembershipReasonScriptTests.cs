@@ -164,7 +164,8 @@ public sealed class MembershipReasonScriptTests
         FormWithReplica(1);
         _cluster.AlterAnnouncements((from, _, said) => said with
         {
-            SupportsInquiries = !isOlder || from != Replica,
+            // The pruned peer is rolled back while it is down, so only the removed one has announced its older release.
+            SupportsInquiries = !isOlder || isPruned || from != Replica,
             InquiringCluster = isOlder ? default : said.InquiringCluster,
             LeaderAt = said.AskedAt.IsNone ? said.LeaderAt : World.AddressOf(Outsider),
         });
