@@ -128,6 +128,12 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     LogIndex IConsensus.KnownCommit => LastCommitted;
 
     /// <inheritdoc/>
+    LogPosition? IConsensus.CommitPosition => Node?.Log.CommitPosition;
+
+    /// <inheritdoc/>
+    bool IConsensus.HasReplacedEntries => Node is { Log.HasReplacedEntries: true };
+
+    /// <inheritdoc/>
     bool IConsensus.HasApplyBacklog => Commit < LastCommitted;
 
     /// <inheritdoc/>

@@ -51,6 +51,12 @@ public interface IConsensus
     /// <summary>The commit index, for an engine whose <see cref="Commit"/> advances only as it delivers the entries.</summary>
     internal LogIndex KnownCommit => Commit;
 
+    /// <summary>The last entry that is known to be committed; <see langword="null"/> if the engine does not tell.</summary>
+    internal LogPosition? CommitPosition => null;
+
+    /// <summary>Whether a leader's log shows that a recovery has replaced committed entries. The server must then stop.</summary>
+    internal bool HasReplacedEntries => false;
+
     /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
     internal bool HasApplyBacklog => false;
 

@@ -83,6 +83,22 @@ internal sealed class RaftLog(LogBudget budget)
         position.Index >= Start.Index && position.Index <= LastIndex && TermAt(position.Index) == position.Term;
 
     /// <summary>
+    /// Whether a position in a leader's log shows that it lacks the entries through a commit index. Terms never decrease along a
+    /// log, so this also decides for a compacted index. The term of the start counts only if it is the commit index, because a
+    /// migration may have estimated it.
+    /// </summary>
+    public bool ContradictsCommitted(in LogPosition position, LogIndex commit)
+    {
+        if (position.Index > commit)
+        {
+            return false;
+        }
+
+        bool isTermKnown = position.Index > Start.Index || position.Index == commit;
+        return isTermKnown ? !Has(position) : position.Term > TermAt(commit);
+    }
+
+    /// <summary>
     /// Drops all entries and resets the log to start after a position, because a snapshot replaces it (dissertation §5.2).
     /// </summary>
     public void Restart(in LogPosition start)

@@ -15,10 +15,11 @@ public sealed partial class RaftNode
     /// <summary>
     /// Whether this server may start elections: if it is a voter in the latest configuration, committed or not (§4.1), or if it
     /// lost its vote through a change that is not known to be committed. Without the second rule, a server that alone stored its
-    /// own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6).
+    /// own removal could neither win an election nor let another server win (§4.2.2 and figure 4.6). A server that has the
+    /// term of a recovery, but not its entry, must not (<see cref="RecoveryTerms"/>).
     /// </summary>
-    private bool MayCampaign => !IsDisplaced && (IsVoterIn(_configurations.Latest)
-        || (_configurations.LatestIndex > _commit && IsVoterIn(_configurations.Previous)));
+    private bool MayCampaign => !IsDisplaced && !RecoveryTerms.SpansRecovery(_log.LastTerm, _term)
+        && (IsVoterIn(_configurations.Latest) || (_configurations.LatestIndex > _commit && IsVoterIn(_configurations.Previous)));
 
     /// <inheritdoc/>
     public bool IsDisplaced { get; set; }

@@ -8,6 +8,10 @@ public sealed partial class RaftNode
     private (LogIndex Last, LogIndex Start, LogIndex Commit) _sentUpTo;
     private LogIndex _termStart;
     private MonoTime _heartbeatDeadline;
+    private bool _hasReplacedEntries;
+
+    /// <inheritdoc/>
+    bool IConsensus.HasReplacedEntries => _hasReplacedEntries;
 
     /// <inheritdoc/>
     public bool HasCommittedThisTerm => _role == RaftRole.Leader && _commit >= _termStart;
@@ -275,7 +279,8 @@ public sealed partial class RaftNode
     private void HandleAppend(in RaftMessage message)
     {
         ReadOnlySpan<LogEntry> entries = message.Entries.Span;
-        if (!AreConsecutive(entries, message.Index, message.LogTerm, message.Term) || !TryFollow(message.From))
+        if (!AreConsecutive(entries, message.Index, message.LogTerm, message.Term) || !TryFollow(message.From)
+            || DetectReplacedEntries(message))
         {
             return;
         }
@@ -320,6 +325,21 @@ public sealed partial class RaftNode
         }
 
         Acknowledge(message, match);
+    }
+
+    // Returns whether an Append or a snapshot offer, or an earlier one, has shown that a recovery has replaced committed entries.
+    private bool DetectReplacedEntries(in RaftMessage message)
+    {
+        if (RecoveryTerms.FollowsRecovery(message.Term) && message.Index <= _commit)
+        {
+            // If the logs match at an index, they match at all earlier ones (§3.5), so the last committed one decides.
+            ReadOnlySpan<LogEntry> entries = message.Entries.Span;
+            int committed = (int)Math.Min((ulong)entries.Length, _commit - message.Index);
+            Term term = committed > 0 ? entries[committed - 1].Term : message.LogTerm;
+            _hasReplacedEntries |= _log.ContradictsCommitted(new(message.Index + (ulong)committed, term), _commit);
+        }
+
+        return _hasReplacedEntries;
     }
 
     private void RejectAppend(in RaftMessage append, in LogPosition missing)

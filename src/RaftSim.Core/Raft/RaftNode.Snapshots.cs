@@ -115,7 +115,8 @@ public sealed partial class RaftNode
 
     private void HandleSnapshot(in RaftMessage message)
     {
-        if (message.LogTerm > message.Term || message.LogTerm == Term.Zero || !TryFollow(message.From))
+        if (message.LogTerm > message.Term || message.LogTerm == Term.Zero || !TryFollow(message.From)
+            || DetectReplacedEntries(message))
         {
             return;
         }

@@ -59,6 +59,9 @@ public sealed partial class RaftNode
     public LogIndex Commit => _commit;
 
     /// <inheritdoc/>
+    LogPosition? IConsensus.CommitPosition => new(_commit, _log.TermAt(_commit));
+
+    /// <inheritdoc/>
     public Configuration Configuration => _configurations.Latest;
 
     /// <inheritdoc/>

@@ -346,6 +346,12 @@ public sealed partial class RaftNode : IConsensus
     // this is also the only way to rejoin for a server whose term is ahead of the cluster's.
     private void RejectStaleTerm(in RaftMessage message)
     {
+        if (RecoveryTerms.SpansRecovery(message.Term, _term))
+        {
+            // With this term, servers that were given up as lost could elect a leader that replaces the recovered log.
+            return;
+        }
+
         switch (message.Kind)
         {
             case RaftMessageKind.PreVote:

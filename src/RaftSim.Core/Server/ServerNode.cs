@@ -113,7 +113,7 @@ public sealed class ServerNode
         _snapshots = new Snapshots(_self, _events, ids, _outbox, clients, _shutdown, _log, _applier, _applier.Gate, disk);
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
-        _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility);
+        _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility, _shutdown);
         _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
         _leadership = new Leadership(
             _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery, _probe);
@@ -203,6 +203,11 @@ public sealed class ServerNode
         for (int i = 0; i < inputs.Length && !_self.IsFailed; i++)
         {
             Dispatch(inputs[i], now);
+        }
+
+        if (_self.IsStarted && _self.Raft.HasReplacedEntries)
+        {
+            _discovery.Recovery.Stop();
         }
 
         if (_self.IsFailed)
@@ -365,6 +370,7 @@ public sealed class ServerNode
         switch (envelope.Message.Kind)
         {
             case ServerMessageKind.Raft:
+                _discovery.Recovery.ReportIfLostLeader(envelope);
                 _gate.PassToConsensus(envelope, now);
                 break;
             case ServerMessageKind.Announcement:

@@ -34,6 +34,9 @@ internal static class AnnouncementMap
             InquiringClusterHigh = announcement.InquiringCluster.High,
             InquiringClusterLow = announcement.InquiringCluster.Low,
             SupportsInquiries = announcement.SupportsInquiries,
+            CommittedIndex = announcement.Committed.Index.Value,
+            CommittedTerm = announcement.Committed.Term.Value,
+            MustStop = announcement.MustStop,
         };
         WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -81,6 +84,8 @@ internal static class AnnouncementMap
             RejectionReason = unchecked((ReasonCode)announcement.RejectionReason),
             InquiringCluster = new(announcement.InquiringClusterHigh, announcement.InquiringClusterLow),
             SupportsInquiries = announcement.SupportsInquiries,
+            Committed = new(new(announcement.CommittedIndex), new(announcement.CommittedTerm)),
+            MustStop = announcement.MustStop,
         };
     }
 

@@ -33,6 +33,7 @@ internal sealed partial class ReplicaLog
     private LogIndex _commit;
     private LogIndex _serverCommit;
     private TaskCompletionSource? _changed;
+    private volatile bool _hasReplacedEntries;
 
     /// <summary>Loads the recovered log, or begins an empty one if that has only recorded the bootstrap.</summary>
     /// <param name="start">The settings, and what the server has recovered.</param>
@@ -99,6 +100,15 @@ internal sealed partial class ReplicaLog
 
     /// <summary>The commit index.</summary>
     public long LastCommittedEntryIndex => (long)Read(static log => log._commit).Value;
+
+    /// <inheritdoc cref="IConsensus.CommitPosition"/>
+    public LogPosition CommitPosition => Read(static log => new LogPosition(log._commit, log._log.TermAt(log._commit)));
+
+    /// <inheritdoc cref="IConsensus.HasReplacedEntries"/>
+    public bool HasReplacedEntries => _hasReplacedEntries;
+
+    /// <summary>Whether this server has the term of a recovery, but not its entries.</summary>
+    public bool LacksRecovery => Read(static log => RecoveryTerms.SpansRecovery(log._log.LastTerm, log._hardState.Term));
 
     /// <summary>The last committed entry that is not internal.</summary>
     public LogIndex ServerCommit => Read(static log => log._serverCommit);
@@ -194,12 +204,18 @@ internal sealed partial class ReplicaLog
 
     /// <summary>
     /// Appends the entries of a leader's message. Only a conflict truncates the log, because a delayed message would otherwise
-    /// remove entries that were acknowledged since (dissertation §3.5).
+    /// remove entries that were acknowledged since (dissertation §3.5). Throws <see cref="IOException"/>, as for a broken
+    /// connection, once a recovery has replaced committed entries.
     /// </summary>
     public void AppendAsFollower(ReadOnlySpan<LogEntry> entries)
     {
         lock (_gate)
         {
+            if (DetectReplacedEntries(entries))
+            {
+                throw new IOException("a recovery has replaced committed entries");
+            }
+
             foreach (ref readonly LogEntry entry in entries)
             {
                 if (entry.Index <= _commit || _log.Has(new(entry.Index, entry.Term)))
@@ -272,6 +288,20 @@ internal sealed partial class ReplicaLog
     private static LogIndex IndexOf(long index) => new((ulong)index);
 
     private bool Leads(Term term) => term == _hardState.Term && term == _electedTerm;
+
+    private bool DetectReplacedEntries(ReadOnlySpan<LogEntry> entries)
+    {
+        if (RecoveryTerms.FollowsRecovery(_hardState.Term))
+        {
+            foreach (ref readonly LogEntry entry in entries)
+            {
+                _hasReplacedEntries |=
+                    _log.ContradictsCommitted(new(entry.Index, entry.Term), _commit) && !Membership.RepeatsRecovery(entry);
+            }
+        }
+
+        return _hasReplacedEntries;
+    }
 
     private T Read<T>(Func<ReplicaLog, T> read)
     {

@@ -53,6 +53,18 @@ internal sealed class LoggedMembership(LogPosition snapshot)
     public MembershipEntry? At(long index) => Array.Find(_entries, entry => entry.Index == index);
 
     /// <summary>
+    /// Whether an entry differs only by its term from one that a recovery has written here. That happens if equal logs were each
+    /// recovered with the same survivors.
+    /// </summary>
+    public bool RepeatsRecovery(in LogEntry entry) => At((long)entry.Index.Value) switch
+    {
+        { IsRecovered: true, Members: { } own } =>
+            EntryKinds.IsMemberList(entry) && MemberList.TryDecode(entry.Payload) is { } other && own.HasExactly(other.Names),
+        { IsRecovered: true, Configuration: { } own } => own.Payload.Span.SequenceEqual(entry.Payload.Span),
+        _ => false,
+    };
+
+    /// <summary>
     /// Whether the log has a stored list, and no other server has the name there. A list that arrives before its entry, with an
     /// advertisement or a snapshot, has names that this server cannot resolve: releases up to 0.5.0 reused them.
     /// </summary>

@@ -1,4 +1,4 @@
-using RaftSim.Server;
+using RaftSim.Raft;
 
 namespace RaftSim.DotNext;
 
@@ -83,9 +83,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         }
     }
 
-    /// <summary>
-    /// Whether an offline recovery lies between two terms. It skips more terms than elections ever use. Half of that gap is slack
-    /// for elections that the recovered server missed.
-    /// </summary>
-    public static bool SpansRecovery(long earlier, long later) => later - earlier >= (long)MembershipRecovery.TermGap / 2;
+    /// <inheritdoc cref="RecoveryTerms.SpansRecovery"/>
+    public static bool SpansRecovery(long earlier, long later) =>
+        RecoveryTerms.SpansRecovery(new((ulong)earlier), new((ulong)later));
 }

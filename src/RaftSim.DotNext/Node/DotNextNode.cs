@@ -188,13 +188,13 @@ internal sealed class DotNextNode : IAsyncDisposable
 
     /// <summary>
     /// Whether the stored members let this server campaign under a name. A list that is provisional, or ahead of the log, only
-    /// lets it vote.
+    /// lets it vote. So does a log that lacks a recovery (<see cref="RecoveryTerms"/>).
     /// </summary>
     public bool MayCampaignAs(string name)
     {
         (MemberList list, long version) = Members.Current;
         return list.Contains(name) && (version > MemberStore.Provisional || list.IsOnly(name))
-            && Log.Membership.Confirms((list, version), name, _disk);
+            && Log.Membership.Confirms((list, version), name, _disk) && !Log.LacksRecovery;
     }
 
     /// <summary>

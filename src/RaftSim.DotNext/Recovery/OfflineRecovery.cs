@@ -17,8 +17,7 @@ namespace RaftSim.DotNext;
 //    the gap.
 // 5. An interruption leaves members that differ from the log. Term, both entries, commit index and members are one batch.
 //
-// As with the built-in engine, only the operator can keep removed servers from returning with their old data directories, or
-// avoid recovering a server with a shorter log. The command warns about both.
+// RecoveryTerms has the rules for removed servers that return, and for survivors with a longer log.
 //
 // Two survivors always need the commit, because the other one may not know this one as a voter. A single one needs it if it was
 // not a voter, or moves. The other survivors recognize the recovery by its term, and do not campaign until they have its entries.
@@ -55,7 +54,7 @@ internal sealed class OfflineRecovery
     public IReadOnlyList<string> Notes => _newConfig.Servers.Count == 1 ? [] :
     [
         "the engine dotnext never replaces entries that a server has committed, so a server in --peers that has a longer log, "
-            + "or is recovered too, can end with a different state than the others",
+            + "or is recovered too, may stop, or keep the others from electing a leader",
     ];
 
     private bool IsCommitted => _commitReason is not null || _newConfig.Servers.Count == CommittedSurvivorsMax;

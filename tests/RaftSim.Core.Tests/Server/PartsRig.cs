@@ -16,8 +16,10 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
     private readonly Applier _applier;
     private readonly StatusChanges _changes;
 
-    /// <summary>Starts with an empty log, or as the only voter of a cluster with the given non-voters.</summary>
-    public PartsRig(int[]? nonVoters = null)
+    /// <summary>
+    /// Starts with an empty log, or as the only voter of a cluster with the given non-voters, and the terms of further entries.
+    /// </summary>
+    public PartsRig(int[]? nonVoters = null, ulong[]? terms = null)
     {
         ServerOptions options = new()
         {
@@ -38,14 +40,14 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         DurableLog log = new(Self, events, shutdown, identities, this);
         _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Compatibility compatibility = new(Self, members, callers, _applier.State);
-        Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility);
+        Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility, shutdown);
         StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier);
         Leadership = new Leadership(
             Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery,
             new AvailabilityProbe(Self, members, outbox, log, shutdown, reports));
         _changes = new StatusChanges(Self, events, members, Leadership.Autopilot);
 
-        RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters);
+        RecoveredState recovered = nonVoters is null ? RecoveredState.Empty : Formed(nonVoters, terms ?? []);
         Self.SetIdentity(new("s1"), new(0, 1));
         Self.EnterCluster(recovered.Cluster, isSaved: true);
         Self.Start(new RaftNode(options.Raft with { Self = Self.Id }, recovered, new Prng(2), Now), Now);
@@ -147,7 +149,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
 
     public void Query(ulong number, ReadOnlyMemory<byte> query) => throw new NotSupportedException();
 
-    private static RecoveredState Formed(int[] nonVoters)
+    private static RecoveredState Formed(int[] nonVoters, ulong[] terms)
     {
         Configuration configuration = new([.. nonVoters.Prepend(1).Select(static server => new ConfiguredServer(
             new($"s{server}"), new($"a{server}"), new(0, (ulong)server),
@@ -156,7 +158,11 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         {
             Cluster = Cluster,
             HardState = new(new(1), default),
-            Entries = [new(new(1), new(1), EntryKind.Configuration, WireCodec.Configurations.Encode(configuration))],
+            Entries =
+            [
+                new(new(1), new(1), EntryKind.Configuration, WireCodec.Configurations.Encode(configuration)),
+                .. terms.Select(static (term, i) => new LogEntry(new((ulong)i + 2), new(term), EntryKind.Noop, default)),
+            ],
         };
     }
 }

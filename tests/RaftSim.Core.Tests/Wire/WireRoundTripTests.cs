@@ -50,6 +50,17 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
+    public void The_commit_position_and_the_request_to_stop_round_trip()
+    {
+        Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
+        Announcement announcement = (Announcement)sent.Message.Body! with { Committed = new(new(7), new(3)), MustStop = true };
+        sent = sent with { Message = ServerMessage.Of(announcement) };
+        Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
+        Assert.Equal(new LogPosition(new(7), new(3)), ((Announcement)back.Message.Body!).Committed);
+        Assert.True(((Announcement)back.Message.Body!).MustStop);
+    }
+
+    [Fact]
     public void The_messages_of_a_stop_check_round_trip()
     {
         AvailabilityQuery query = new(new MonoTime(1))

@@ -36,6 +36,27 @@ public sealed class ReplicaLogTests
         Assert.Equal(expected, host.Terms());
     }
 
+    // The log has the terms 1, 1, 2, 2, and three entries are committed.
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, true)]
+    [InlineData(4, false)]
+    public async Task The_entries_of_a_recovery_replace_only_uncommitted_ones(long index, bool isRefused)
+    {
+        const long Recovered = (long)RecoveryTerms.Gap + 2;
+        await using EngineHost host = WithNode();
+        await host.ReceiveAsync(1, 1, 1, 2, 2);
+        host.Log.CommitAsFollower(3);
+        host.Log.SetHardState(Recovered, default);
+        Assert.True(host.Log.LacksRecovery);
+
+        Exception? error = await Record.ExceptionAsync(() => host.ReceiveAsync(index, Recovered, Recovered, Recovered));
+
+        Assert.Equal((isRefused, isRefused), (error is IOException, host.Log.HasReplacedEntries));
+        Assert.Equal(isRefused ? 2 : Recovered, host.Log.TermAt(4));
+        Assert.Equal(isRefused, host.Log.LacksRecovery);
+    }
+
     [Fact]
     public async Task A_message_that_is_cut_off_changes_nothing()
     {

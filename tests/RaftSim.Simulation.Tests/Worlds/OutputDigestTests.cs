@@ -22,10 +22,10 @@ public sealed class OutputDigestTests
 
         // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
         // UpgradeInfo.Start. Announcement.MayBeAlias is not sent, and all simulated servers set SupportsInquiries.
-        // RejectionReason only selects a text.
+        // RejectionReason only selects a text, and Committed follows from the hashed commits.
         Assert.Equal(
             [
-                "Announcement.MayBeAlias", "Announcement.Rejection", "Announcement.RejectionReason",
+                "Announcement.Committed", "Announcement.MayBeAlias", "Announcement.Rejection", "Announcement.RejectionReason",
                 "Announcement.SupportsInquiries", "AutopilotExplanation.Problem", "ErrorReply.Text", "PastAutopilotEvent.Text",
                 "RaftMessage.Disk", "ServerExplanation.HealthReason", "ServerExplanation.Outlook", "ServerStats.StalledFor",
                 "UpgradeInfo.Start",

@@ -58,6 +58,10 @@ internal sealed class Announcer(
         });
     }
 
+    /// <summary>Tells the sender of a message to stop. It is addressed by its ids, so no successor at its address does.</summary>
+    public void RequireStop(in Envelope envelope) =>
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Build(envelope.FromAddress) with { MustStop = true }));
+
     /// <summary>Builds the default announcement for a receiver.</summary>
     public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry);
 
@@ -81,5 +85,6 @@ internal sealed class Announcer(
         AwaitedSkip = self.Skips.Awaited,
         Engine = self.Options.EngineName,
         SupportsInquiries = true,
+        Committed = self.Raft.CommitPosition ?? default,
     };
 }

@@ -39,7 +39,7 @@ internal sealed class Discovery
 
     public Discovery(
         ThisServer self, Reporter events, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, DurableLog log,
-        GracefulLeave leave, Compatibility compatibility)
+        GracefulLeave leave, Compatibility compatibility, Shutdown shutdown)
     {
         _self = self;
         _events = events;
@@ -55,6 +55,7 @@ internal sealed class Discovery
         Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer, _contacts, Reasons);
         Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining, Reasons);
         Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining, Reasons);
+        Recovery = new RecoveryGuard(self, events, shutdown, Announcer, Reasons);
     }
 
     public MembershipReasons Reasons { get; }
@@ -66,6 +67,8 @@ internal sealed class Discovery
     public MisroutedMessageHandler Misrouted { get; }
 
     public DuplicateIdentityDetector Duplicates { get; }
+
+    public RecoveryGuard Recovery { get; }
 
     /// <summary>When <see cref="Tick"/> is due.</summary>
     public MonoTime NextDeadline => MonoTime.Min(NextAnnouncement, _bootstrap.NextDeadline);
@@ -145,8 +148,15 @@ internal sealed class Discovery
             Misrouted.ReportWrongRoute(envelope, now);
         }
 
+        if (announcement.MustStop)
+        {
+            Recovery.Stop();
+            return AnnouncementOutcome.None;
+        }
+
         Joining.HandleAnnouncement(envelope, announcement, now);
-        if (RefuseIfOtherEngine(envelope, announcement) || Misrouted.RefuseIfForeignCluster(envelope, announcement))
+        if (RefuseIfOtherEngine(envelope, announcement) || Misrouted.RefuseIfForeignCluster(envelope, announcement)
+            || Recovery.RefuseIfReplaced(envelope, announcement))
         {
             return AnnouncementOutcome.None;
         }

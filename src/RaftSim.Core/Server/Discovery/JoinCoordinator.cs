@@ -341,8 +341,11 @@ internal sealed class JoinCoordinator(
     {
         _attempts.ForEach(attempt => attempt.RecordFailure(target, failure.Text, isFinal));
         _startupJoin?.RecordResponse(new PeerIdentity(target, envelope.From, default));
-        events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}", envelope.From);
         Announcement response = (Announcement)envelope.Message.Body!;
+        string remedy = response.RejectionReason == ReasonCode.StateDiffers
+            ? $". {MembershipRemedies.ForReplacedEntries(self.Options.Address)}"
+            : "";
+        events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}{remedy}", envelope.From);
         if (failure.Reason != ReasonCode.Rejected)
         {
             reasons.RecordMismatch(envelope, response, failure.Reason, failure.Text);

@@ -20,7 +20,8 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     public MembershipReason[] List(MonoTime now) =>
     [
         .. _evidence.Values.Where(one => IsCurrent(one, now)).Select(static one => one.Reason)
-            .Concat(IsInCluster ? [] : contacts.Missing(now).Select(DescribeMissing)).OrderBy(static reason => reason.Kind),
+            .Concat(IsInCluster ? [] : DescribeMissedRecovery().Concat(contacts.Missing(now).Select(DescribeMissing)))
+            .OrderBy(static reason => reason.Kind),
     ];
 
     /// <summary>Records new evidence for a reason that involves the server at an address.</summary>
@@ -61,6 +62,17 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     private bool IsCurrent(Evidence evidence, MonoTime now) =>
         self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout
         && (evidence.Reason.Kind == Stranger || !IsInCluster);
+
+    private IEnumerable<MembershipReason> DescribeMissedRecovery()
+    {
+        if (self.Raft.Configuration.IsVoter(self.Id) && RecoveryTerms.SpansRecovery(self.Raft.Status.LastTerm, self.Raft.Term))
+        {
+            yield return new(
+                Waiting, self.Options.Address, $"{self.Options.Name} does not campaign, because it lacks the log of a recovery",
+                "Start the servers that the recovery has kept, and run raftsim status on them. Only if the recovered server is "
+                + "permanently lost, recover again: raftsim help storage recover");
+        }
+    }
 
     private MembershipReason DescribeMissing(ServerAddress address) => new(
         Waiting, address, JoinAttempt.DescribeSilence(address, self.Options.Address),

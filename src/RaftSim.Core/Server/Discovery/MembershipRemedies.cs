@@ -22,7 +22,15 @@ internal static class MembershipRemedies
         ReasonCode.Silent => "Start each server that does not respond. If it runs, check the network, TLS, and the Raft "
             + "addresses in --join, --peers and --advertise.",
         ReasonCode.Unavailable => "Run raftsim status on that server, or restart this one with --join and a member's address.",
+        ReasonCode.StateDiffers => ForReplacedEntries(outsider),
         _ => $"If this lasts, do what the reason says, or restart the server at {outsider} with a --name, --id and address "
             + "that no member has.",
     };
+
+    /// <summary>Returns the remedy for a server whose committed entries a recovery has replaced.</summary>
+    public static string ForReplacedEntries(ServerAddress server) =>
+        $"Keep the server at {server} stopped, and keep its data directory. To save its writes, run raftsim storage recover on a "
+        + "copy with only an unused address in --peers, start the copy alone there, and run raftsim operator snapshot save. "
+        + "To rejoin without them, move the directory aside, and start the server with Join (--join). If the others have no "
+        + "leader without it, first stop them, and repeat their recovery without it.";
 }

@@ -206,6 +206,12 @@ public sealed record Announcement
 
     /// <summary>Whether the sender recognizes an inquiry; false up to release 0.9.0.</summary>
     internal bool SupportsInquiries { get; init; }
+
+    /// <summary>The last entry that the sender knows to be committed; (0, 0) up to release 0.10.0.</summary>
+    internal LogPosition Committed { get; init; }
+
+    /// <summary>Whether the receiver is a member that must stop (see <see cref="RecoveryGuard"/>).</summary>
+    internal bool MustStop { get; init; }
 }
 
 /// <summary>

@@ -11,11 +11,6 @@ namespace RaftSim.Server;
 /// </summary>
 public sealed record MembershipRecovery
 {
-    // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of those
-    // terms. Another recovery may also have run on another data directory. An index and a term must never identify two different
-    // entries. So the new term exceeds any that elections can have reached, by a random offset.
-    internal const ulong TermGap = 1 << 20;
-
     private MembershipRecovery()
     {
     }
@@ -122,7 +117,10 @@ public sealed record MembershipRecovery
             stored = contents.LastTerm;
         }
 
-        Term term = new(stored.Value + TermGap + prng.Below(TermGap));
+        // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of those
+        // terms. Another recovery may also have run on another data directory. An index and a term must never identify two
+        // different entries. So the new term exceeds any that elections can have reached, by a random offset.
+        Term term = new(stored.Value + RecoveryTerms.Gap + prng.Below(RecoveryTerms.Gap));
         LogEntry[] entries =
             [new(last.Next, term, EntryKind.Configuration, WireCodec.Configurations.Encode(after))];
         return new MembershipRecovery

@@ -68,11 +68,12 @@ internal sealed class FollowerReads(
         return QueriesBefore(message.Command);
     }
 
-    /// <summary>Parks a query until this server has reached its read index.</summary>
-    public void Await(PendingRequest pending, LogIndex index)
+    /// <summary>Parks a query until this server has reached the read index that the leader of a term has issued.</summary>
+    public void Await(PendingRequest pending, LogIndex index, Term term)
     {
         requests.MarkInProgress(pending, PendingStage.CatchingUp);
         pending.Index = index;
+        pending.Term = term;
         RecordAwaited(index);
     }
 
@@ -96,9 +97,12 @@ internal sealed class FollowerReads(
     private void DispatchReady()
     {
         _awaitedIndex = null;
+        Term? committedTerm = self.Raft.CommitPosition?.Term;
         foreach (PendingRequest pending in requests.Of(PendingStage.CatchingUp))
         {
-            if (pending.Index <= applier.Submitted)
+            // The entry at a read index has the leader's term. With an earlier one, it is an entry that a recovery has replaced.
+            bool isReplaced = committedTerm < pending.Term;
+            if (pending.Index <= applier.Submitted && !isReplaced)
             {
                 queries.Begin(pending, (QueryRequest)pending.Request);
             }

@@ -127,7 +127,7 @@ internal sealed class RequestRouter(
                 clients.Complete(pending, error with { Forwarded = true });
                 break;
             case ReadIndexReply read:
-                followerReads.Await(pending, read.Index);
+                followerReads.Await(pending, read.Index, message.Term);
                 break;
             default:
                 clients.Complete(pending, message.Reply);

@@ -15,10 +15,11 @@ internal static class TextRedactor
         switch (message.Body)
         {
             case Announcement announcement:
-                // All simulated servers support inquiries.
+                // All simulated servers support inquiries. The commit position follows from events that are hashed already.
                 return ServerMessage.Of(announcement with
                 {
                     Rejection = Of(announcement.Rejection), RejectionReason = default, SupportsInquiries = false,
+                    Committed = default,
                 });
             case ForwardedReply forwarded:
                 ServerReply reply = Of(forwarded.Reply);

@@ -1,0 +1,78 @@
+using RaftSim.Raft;
+using RaftSim.Server;
+
+namespace RaftSim.Core.Tests.Server;
+
+/// <summary>Tests how a recovered server, whose log has the terms 1, 2, 2 and then that of the recovery, meets others.</summary>
+public sealed class RecoveryGuardTests
+{
+    private const ulong Recovered = RecoveryTerms.Gap + 2;
+
+    [Theory]
+    [InlineData(0, 0, false)]
+    [InlineData(3, 2, false)]
+    [InlineData(4, Recovered, false)]
+    [InlineData(9, Recovered + 1, false)]
+    [InlineData(3, 3, true)]
+    [InlineData(4, 2, true)]
+    [InlineData(300, 2, true)]
+    public void A_server_is_refused_if_the_log_lacks_its_last_committed_entry(ulong index, ulong term, bool isRefused)
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2, Recovered]);
+
+        AnnouncementOutcome outcome = rig.Hear(From(2, index, term));
+
+        Assert.Equal(isRefused ? AnnouncementOutcome.None : AnnouncementOutcome.FromNonMember, outcome);
+        Assert.Equal(isRefused, rig.Sent.Exists(static sent => sent.Message.Body is Announcement
+        {
+            RejectionReason: ReasonCode.StateDiffers, MustStop: false,
+        }));
+    }
+
+    [Fact]
+    public void A_server_that_is_ahead_is_not_refused_without_a_recovery()
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2]);
+
+        Assert.Equal(AnnouncementOutcome.FromNonMember, rig.Hear(From(2, 300, 2)));
+    }
+
+    [Fact]
+    public void A_member_is_told_to_stop_even_without_a_leader()
+    {
+        PartsRig rig = new(nonVoters: [2], terms: [2, 2, Recovered]);
+        PartsRig member = new(nonVoters: []);
+
+        rig.Hear(From(2, 300, 2));
+        Envelope response = Assert.Single(rig.Sent);
+        member.Hear(response);
+
+        Assert.Equal(new DiskId(0, 2), response.ToDisk);
+        Assert.True(member.Self.IsFailed);
+        Assert.Contains("has writes that the others lack", Assert.Single(member.Events).Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(3, true)]
+    [InlineData(Recovered - 1, false)]
+    public void A_leader_from_before_the_recovery_is_reported_as_a_second_cluster(ulong term, bool isReported)
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2, Recovered]);
+
+        rig.Discovery.Recovery.ReportIfLostLeader(
+            PartsRig.From(2, PartsRig.Cluster) with { Message = ServerMessage.Of(Raft.SingleServer.Heartbeat(2, term)) });
+
+        Assert.Equal(
+            isReported, rig.Discovery.Reasons.List(rig.Now).Any(static reason => reason.Kind == MembershipReasonKind.Stranger));
+    }
+
+    private static Envelope From(int server, ulong committedIndex, ulong committedTerm)
+    {
+        Envelope envelope = PartsRig.From(server, PartsRig.Cluster);
+        Announcement announcement = (Announcement)envelope.Message.Body! with
+        {
+            Committed = new(new(committedIndex), new(committedTerm)),
+        };
+        return envelope with { Message = ServerMessage.Of(announcement) };
+    }
+}
