@@ -84,14 +84,14 @@ internal sealed class RaftLog(LogBudget budget)
 
     /// <summary>
     /// Whether a position in a leader's log shows that it lacks the entries through a commit index. Terms never decrease along a
-    /// log, so this also decides for a compacted index. The term of the start counts only if it is the commit index, because a
-    /// migration may have estimated it.
+    /// log, so this also decides for a compacted or later index. The term of the start counts only if it is the commit index,
+    /// because a migration may have estimated it.
     /// </summary>
     public bool ContradictsCommitted(in LogPosition position, LogIndex commit)
     {
         if (position.Index > commit)
         {
-            return false;
+            return position.Term < TermAt(commit);
         }
 
         bool isTermKnown = position.Index > Start.Index || position.Index == commit;

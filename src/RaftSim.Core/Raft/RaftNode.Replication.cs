@@ -330,11 +330,11 @@ public sealed partial class RaftNode
     // Returns whether an Append or a snapshot offer, or an earlier one, has shown that a recovery has replaced committed entries.
     private bool DetectReplacedEntries(in RaftMessage message)
     {
-        if (RecoveryTerms.FollowsRecovery(message.Term) && message.Index <= _commit)
+        if (RecoveryTerms.FollowsRecovery(message.Term))
         {
             // If the logs match at an index, they match at all earlier ones (§3.5), so the last committed one decides.
             ReadOnlySpan<LogEntry> entries = message.Entries.Span;
-            int committed = (int)Math.Min((ulong)entries.Length, _commit - message.Index);
+            int committed = message.Index < _commit ? (int)Math.Min((ulong)entries.Length, _commit - message.Index) : 0;
             Term term = committed > 0 ? entries[committed - 1].Term : message.LogTerm;
             _hasReplacedEntries |= _log.ContradictsCommitted(new(message.Index + (ulong)committed, term), _commit);
         }

@@ -36,7 +36,7 @@ internal static class AnnouncementMap
             SupportsInquiries = announcement.SupportsInquiries,
             CommittedIndex = announcement.Committed.Index.Value,
             CommittedTerm = announcement.Committed.Term.Value,
-            MustStop = announcement.MustStop,
+            ReplacedCommit = announcement.ReplacedCommit.Value,
         };
         WireStrings.AddTags(result.Meta, announcement.Meta);
         foreach (PeerIdentity peer in announcement.Met)
@@ -85,7 +85,7 @@ internal static class AnnouncementMap
             InquiringCluster = new(announcement.InquiringClusterHigh, announcement.InquiringClusterLow),
             SupportsInquiries = announcement.SupportsInquiries,
             Committed = new(new(announcement.CommittedIndex), new(announcement.CommittedTerm)),
-            MustStop = announcement.MustStop,
+            ReplacedCommit = new(announcement.ReplacedCommit),
         };
     }
 

@@ -56,13 +56,19 @@ internal sealed class LoggedMembership(LogPosition snapshot)
     /// Whether an entry differs only by its term from one that a recovery has written here. That happens if equal logs were each
     /// recovered with the same survivors.
     /// </summary>
-    public bool RepeatsRecovery(in LogEntry entry) => At((long)entry.Index.Value) switch
+    public bool RepeatsRecovery(in LogEntry entry)
     {
-        { IsRecovered: true, Members: { } own } =>
-            EntryKinds.IsMemberList(entry) && MemberList.TryDecode(entry.Payload) is { } other && own.HasExactly(other.Names),
-        { IsRecovered: true, Configuration: { } own } => own.Payload.Span.SequenceEqual(entry.Payload.Span),
-        _ => false,
-    };
+        // A recovery's configuration follows its member list, which is not kept here once both are committed.
+        bool isList = EntryKinds.IsMemberList(entry);
+        if (At((long)entry.Index.Value + (isList ? 1 : 0)) is not { IsRecovered: true, Configuration: { } own })
+        {
+            return false;
+        }
+
+        return isList
+            ? MemberList.TryDecode(entry.Payload)?.HasExactly(own.Names) == true
+            : own.Payload.Span.SequenceEqual(entry.Payload.Span);
+    }
 
     /// <summary>
     /// Whether the log has a stored list, and no other server has the name there. A list that arrives before its entry, with an

@@ -20,7 +20,7 @@ public sealed class RecoveryTermsTests
         server.Step(Heartbeat(2, stale));
         server.Step(Append(2, stale, 1, 1));
 
-        Assert.Equal(isAnswered ? 4 : 0, server.TakeSent().Count());
+        Assert.Equal(isAnswered ? 4 : 0, server.TakeSent().Length);
     }
 
     [Theory]
@@ -40,6 +40,7 @@ public sealed class RecoveryTermsTests
     [InlineData(3, 2, new[] { Recovered }, true)]
     [InlineData(4, Recovered, new ulong[0], true)]
     [InlineData(2, 2, new ulong[] { 2, 2, Recovered }, true)]
+    [InlineData(5, 2, new ulong[0], true)]
     [InlineData(2, 2, new ulong[] { 2 }, false)]
     [InlineData(4, 3, new[] { Recovered }, false)]
     [InlineData(5, Recovered, new ulong[0], false)]
@@ -55,7 +56,7 @@ public sealed class RecoveryTermsTests
             server.Flush();
 
             Assert.Equal(isReplaced, ((IConsensus)server.Node).HasReplacedEntries);
-            Assert.Equal(isReplaced ? 0 : 1, server.TakeSent().Count());
+            Assert.Equal(isReplaced ? 0 : 1, server.TakeSent().Length);
         });
     }
 

@@ -25,7 +25,7 @@ public sealed class RecoveryGuardTests
         Assert.Equal(isRefused ? AnnouncementOutcome.None : AnnouncementOutcome.FromNonMember, outcome);
         Assert.Equal(isRefused, rig.Sent.Exists(static sent => sent.Message.Body is Announcement
         {
-            RejectionReason: ReasonCode.StateDiffers, MustStop: false,
+            RejectionReason: ReasonCode.StateDiffers, ReplacedCommit.Value: 0,
         }));
     }
 
@@ -37,19 +37,25 @@ public sealed class RecoveryGuardTests
         Assert.Equal(AnnouncementOutcome.FromNonMember, rig.Hear(From(2, 300, 2)));
     }
 
-    [Fact]
-    public void A_member_is_told_to_stop_even_without_a_leader()
+    // The member has committed five entries. Any other index is from an announcement that it has outdated.
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(4, false)]
+    public void A_member_is_told_to_stop_even_without_a_leader(ulong announced, bool stops)
     {
         PartsRig rig = new(nonVoters: [2], terms: [2, 2, Recovered]);
-        PartsRig member = new(nonVoters: []);
+        PartsRig member = new(nonVoters: [], terms: [2, 2, 2]);
+        member.Elect();
+        member.Events.Clear();
 
-        rig.Hear(From(2, 300, 2));
+        rig.Hear(From(2, announced, 3));
         Envelope response = Assert.Single(rig.Sent);
         member.Hear(response);
 
         Assert.Equal(new DiskId(0, 2), response.ToDisk);
-        Assert.True(member.Self.IsFailed);
-        Assert.Contains("has writes that the others lack", Assert.Single(member.Events).Text, StringComparison.Ordinal);
+        Assert.Equal(stops, member.Self.IsFailed);
+        Assert.Equal(
+            stops, member.Events.Exists(static one => one.Text.Contains("that the others lack", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -53,11 +53,14 @@ public sealed class WireRoundTripTests
     public void The_commit_position_and_the_request_to_stop_round_trip()
     {
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
-        Announcement announcement = (Announcement)sent.Message.Body! with { Committed = new(new(7), new(3)), MustStop = true };
+        Announcement announcement = (Announcement)sent.Message.Body! with
+        {
+            Committed = new(new(7), new(3)), ReplacedCommit = new(9),
+        };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Assert.Equal(new LogPosition(new(7), new(3)), ((Announcement)back.Message.Body!).Committed);
-        Assert.True(((Announcement)back.Message.Body!).MustStop);
+        Assert.Equal(new LogIndex(9), ((Announcement)back.Message.Body!).ReplacedCommit);
     }
 
     [Fact]

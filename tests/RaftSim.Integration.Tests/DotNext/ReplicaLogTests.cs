@@ -57,6 +57,30 @@ public sealed class ReplicaLogTests
         Assert.Equal(isRefused, host.Log.LacksRecovery);
     }
 
+    // Both logs were recovered after their first entry, with different terms. This one has two survivors.
+    [Theory]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public async Task A_second_recovery_of_an_equal_log_is_accepted_with_the_same_survivors(int survivors, bool isRefused)
+    {
+        const long Own = (long)RecoveryTerms.Gap + 2;
+        await using EngineHost host = WithNode();
+        await host.ReceiveAsync(1, [Command(1), .. Recovery(2, Own)]);
+        host.Log.CommitAsFollower(3);
+        host.Log.SetHardState(Own + 9, default);
+
+        BufferedEntry[] received = [.. Recovery(survivors, Own + 8), Command(Own + 9)];
+        Exception? error = await Record.ExceptionAsync(() => host.ReceiveAsync(2, received));
+
+        Assert.Equal((isRefused, isRefused ? 3 : 4), (error is IOException, host.Log.LastEntryIndex));
+
+        static BufferedEntry[] Recovery(int voters, long term) =>
+        [
+            EntryOf(MembersOf([.. Enumerable.Range(1, voters)]), term),
+            EntryOf(NamedConfiguration.Decode(ConfigurationOf(voters).Payload), term),
+        ];
+    }
+
     [Fact]
     public async Task A_message_that_is_cut_off_changes_nothing()
     {

@@ -59,8 +59,8 @@ internal sealed class Announcer(
     }
 
     /// <summary>Tells the sender of a message to stop. It is addressed by its ids, so no successor at its address does.</summary>
-    public void RequireStop(in Envelope envelope) =>
-        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Build(envelope.FromAddress) with { MustStop = true }));
+    public void RequireStop(in Envelope envelope, LogIndex commit) =>
+        outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Build(envelope.FromAddress) with { ReplacedCommit = commit }));
 
     /// <summary>Builds the default announcement for a receiver.</summary>
     public Announcement Build(ServerAddress receiver) => Build(receiver, members.LocalEntry);
@@ -85,6 +85,11 @@ internal sealed class Announcer(
         AwaitedSkip = self.Skips.Awaited,
         Engine = self.Options.EngineName,
         SupportsInquiries = true,
-        Committed = self.Raft.CommitPosition ?? default,
+        Committed = CommitToAnnounce(),
     };
+
+    private LogPosition CommitToAnnounce() =>
+        self.Raft.CommitPosition is { } commit && !RecoveryTerms.SpansRecovery(commit.Term, self.Raft.Status.LastTerm)
+            ? commit
+            : default;
 }

@@ -148,9 +148,8 @@ internal sealed class Discovery
             Misrouted.ReportWrongRoute(envelope, now);
         }
 
-        if (announcement.MustStop)
+        if (Recovery.StopIfRequired(announcement))
         {
-            Recovery.Stop();
             return AnnouncementOutcome.None;
         }
 

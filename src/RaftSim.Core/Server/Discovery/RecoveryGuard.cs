@@ -27,13 +27,25 @@ internal sealed class RecoveryGuard(
         reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, ReasonCode.StateDiffers, text);
         if (self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
         {
-            announcer.RequireStop(envelope);
+            announcer.RequireStop(envelope, announcement.Committed.Index);
         }
         else
         {
             announcer.Respond(envelope, announcement, text, ReasonCode.StateDiffers);
         }
 
+        return true;
+    }
+
+    /// <summary>Stops this server if an announcement requires that, unless a snapshot has replaced its state meanwhile.</summary>
+    public bool StopIfRequired(Announcement announcement)
+    {
+        if (announcement.ReplacedCommit == LogIndex.Zero || announcement.ReplacedCommit != self.Raft.CommitPosition?.Index)
+        {
+            return false;
+        }
+
+        Stop();
         return true;
     }
 

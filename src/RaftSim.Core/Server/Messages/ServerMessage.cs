@@ -207,11 +207,16 @@ public sealed record Announcement
     /// <summary>Whether the sender recognizes an inquiry; false up to release 0.9.0.</summary>
     internal bool SupportsInquiries { get; init; }
 
-    /// <summary>The last entry that the sender knows to be committed; (0, 0) up to release 0.10.0.</summary>
+    /// <summary>
+    /// The last entry that the sender knows to be committed. It is (0, 0) up to release 0.10.0, and if the sender's log continues
+    /// with a recovery, because only an election can decide between two recoveries.
+    /// </summary>
     internal LogPosition Committed { get; init; }
 
-    /// <summary>Whether the receiver is a member that must stop (see <see cref="RecoveryGuard"/>).</summary>
-    internal bool MustStop { get; init; }
+    /// <summary>
+    /// The commit index that the receiver has announced, if it must stop for that (see <see cref="RecoveryGuard"/>). Default: 0.
+    /// </summary>
+    internal LogIndex ReplacedCommit { get; init; }
 }
 
 /// <summary>

@@ -119,8 +119,9 @@ public sealed record MembershipRecovery
 
         // Elections of the old cluster may have used terms above the stored one, and another survivor may have entries of those
         // terms. Another recovery may also have run on another data directory. An index and a term must never identify two
-        // different entries. So the new term exceeds any that elections can have reached, by a random offset.
-        Term term = new(stored.Value + RecoveryTerms.Gap + prng.Below(RecoveryTerms.Gap));
+        // different entries. So the new term exceeds any that elections can have reached, by a random offset. That is too small
+        // for one of two such recoveries to look like a successor of the other.
+        Term term = new(stored.Value + RecoveryTerms.Gap + prng.Below(RecoveryTerms.Gap / 4));
         LogEntry[] entries =
             [new(last.Next, term, EntryKind.Configuration, WireCodec.Configurations.Encode(after))];
         return new MembershipRecovery
