@@ -28,7 +28,8 @@ internal sealed record Advice(
     public static string LastResortFor(WhatIfOutcome failed) => failed switch
     {
         _ when failed.Result.FromBest.Any(static report => report.HasDataLoss) =>
-            "Data that no majority keeps can only be restored from a snapshot: save one regularly, on another machine.",
+            "If a majority has lost its data, recover the intact server with the longest log. Only if none is intact, restore a "
+                + "snapshot: save one regularly, on another machine.",
         { Survives: true } => "The cluster survives, but to meet the expectation the failure itself must be shorter or smaller.",
         { WhatIf.Product: Product.RaftSim } =>
             "Writes resume when a majority of the voters is back with its data. If that cannot happen, use 'raftsim storage "

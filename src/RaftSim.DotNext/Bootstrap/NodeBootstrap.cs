@@ -46,7 +46,7 @@ internal sealed class NodeBootstrap
         {
             throw new ServerFailedException(
                 $"{services.Folder} is missing or corrupt: without its log this server could vote twice or lose acknowledged "
-                + "entries. Empty the whole data directory, so that it joins as a new server");
+                + $"entries. Keep the data directory, and {DataRemedies.ForUnusableData}");
         }
 
         if (stored is { } state)

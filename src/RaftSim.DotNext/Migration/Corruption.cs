@@ -1,4 +1,5 @@
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.DotNext;
 
@@ -6,7 +7,7 @@ namespace RaftSim.DotNext;
 internal static class Corruption
 {
     /// <summary>What the operator can do.</summary>
-    public const string Advice = "Empty the whole data directory, so that this server joins as a new one";
+    public const string Advice = $"Keep the data directory, and {DataRemedies.ForUnusableData}";
 
     /// <summary>Returns the error for a file and the rule that it breaks.</summary>
     public static ServerFailedException Of(string file, string rule) => new($"{file} is corrupt: {rule}. {Advice}");

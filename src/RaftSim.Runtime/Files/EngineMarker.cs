@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
+using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
@@ -83,7 +84,8 @@ internal static class EngineMarker
     }
 
     private static string AdviceFor(string owner) =>
-        $"; to keep its data, use that engine (--engine {owner}); to start without it, use another directory (--data-dir)";
+        $"; to keep its data, use that Engine (--engine {owner}); to start without it, use another {SettingNames.DataFolder}. "
+        + "A server of a running cluster then needs Join or --join in place of its initial peers";
 
     private static void Write(string directory, string engine)
     {

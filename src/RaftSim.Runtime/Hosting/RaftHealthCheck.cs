@@ -22,7 +22,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
         deadline.CancelAfter(timeout ?? DefaultTimeout);
         LogIndex committed = LogIndex.Zero;
         string? error;
-        MembershipReason? copy = null;
+        MembershipReason? conflict = null;
         try
         {
             // The leader responds only while it has a quorum.
@@ -33,7 +33,7 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
             await server.WhenAppliedAsync(committed, deadline.Token).ConfigureAwait(false);
             committed = LogIndex.Zero;
             error ??= await CheckSuffrageAsync((RaftConfigurationReply)reply, deadline.Token).ConfigureAwait(false);
-            copy = error is null ? await FindCopyAsync(deadline.Token).ConfigureAwait(false) : null;
+            conflict = error is null ? await FindConflictAsync(deadline.Token).ConfigureAwait(false) : null;
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -59,10 +59,10 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
             return new(health, divergence.DescribeFor(server.Name), data: data);
         }
 
-        if (copy is not null)
+        if (conflict is not null)
         {
-            // This server may be the original, which must stay in service.
-            return new(HealthStatus.Degraded, $"{copy.Message}. {copy.Remedy}", data: data);
+            // This server may have the data that its operator needs, so it must stay in service.
+            return new(HealthStatus.Degraded, $"{conflict.Message}. {conflict.Remedy}", data: data);
         }
 
         if (error is null && status.SnapshotFailure is { } failure)
@@ -74,11 +74,12 @@ internal sealed class RaftHealthCheck(ServerHost server, TimeSpan? timeout = nul
         return new(error is null ? HealthStatus.Healthy : context.Registration.FailureStatus, error, data: data);
     }
 
-    // Other voters would reject a copy. That of a sole voter accepts writes of its own.
-    private async Task<MembershipReason?> FindCopyAsync(CancellationToken cancellation) =>
+    // A sole voter accepts writes of its own, even if it is a copy or was meant to be in another cluster.
+    private async Task<MembershipReason?> FindConflictAsync(CancellationToken cancellation) =>
         server.Status.Configuration.VoterCount == 1
         && await server.RequestAsync(new GetAgentRequest(), cancellation).ConfigureAwait(false) is AgentReply agent
-            ? agent.Reasons.FirstOrDefault(static reason => reason.Kind == MembershipReasonKind.Copy)
+            ? agent.Reasons.FirstOrDefault(
+                static reason => reason.Kind is MembershipReasonKind.Copy or MembershipReasonKind.Refused)
             : null;
 
     // An orchestrator that knows only readiness should at least wait for a pending promotion. A standby must be able to serve.
@@ -109,9 +110,9 @@ public static class RaftHealthCheckExtensions
     /// a quorum responds to this server, and this server has applied everything that was committed when the check began. The
     /// server must also be a voter, unless autopilot keeps it as a non-voter. So a load balancer excludes a partitioned server.
     /// The check also fails if the server's state has diverged from the majority's. It is degraded, which is still ready, while
-    /// the state machine fails its snapshots, or a sole voter hears from a running copy of itself. It does not say that another
-    /// server may stop: <c>/v1/operator/safe-to-stop</c> does. Do not use it for liveness: a restart does not restore a lost
-    /// quorum.
+    /// the state machine fails its snapshots, or a sole voter has a running copy or is refused by a server in its
+    /// <c>Join</c> or <c>Peers</c>. It does not say that another server may stop: <c>/v1/operator/safe-to-stop</c> does. Do not
+    /// use it for liveness: a restart does not restore a lost quorum.
     /// </summary>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The name of the check.</param>

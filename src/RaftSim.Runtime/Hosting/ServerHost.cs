@@ -331,8 +331,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
     private bool NeedsThreadPool => _engine is not null || _transport is not TcpTransport { UsesWebSockets: false };
 
     private void FailWithoutFiles(string loss) => Fail(new ServerFailedException(
-        $"{Name} has stopped, because its data directory no longer has its files: {loss}. Move them back, or let {Name} join "
-        + "its cluster again with an empty directory. If no other server has the data, restore a snapshot"));
+        $"{Name} has stopped, because its data directory no longer has its files: {loss}. Move them back. If they are lost, "
+        + DataRemedies.ForUnusableData));
 
     private void WarnAboutStarvation(Duration waited) => ServerLog.ThreadPoolStarved(_logger, Name, waited.Rounded());
 

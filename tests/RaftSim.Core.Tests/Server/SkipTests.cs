@@ -97,7 +97,7 @@ public sealed class SkipTests
         gate.Restore(isObeyed ? [skip] : [], skip.Index);
         gate.Agree(skip);
         string line = "s1 has not skipped the command at index 57, but the cluster has: start it with the setting "
-            + $"SkipCommands={skip}, and empty its data directory if it stops again";
+            + $"SkipCommands={skip}, and if it stops again, {DataRemedies.ForUnusableData}";
         Assert.Equal(isObeyed ? null : line, gate.Failure);
     }
 

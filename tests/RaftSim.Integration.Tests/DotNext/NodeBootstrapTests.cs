@@ -43,7 +43,7 @@ public sealed class NodeBootstrapTests : IAsyncLifetime, IAsyncDisposable
     {
         Exception refusal = await Assert.ThrowsAsync<ServerFailedException>(() => RestartAsync(_host.StartAt(2)));
 
-        Assert.Contains("Empty the whole data directory", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("Keep the data directory, and start the stopped voters", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
@@ -57,8 +58,7 @@ public sealed class StoredEntriesTests : IDisposable
         Files.WritePayload(address, [99]);
 
         Assert.Equal(
-            $"entry {index} of the log in {Files.Log} is corrupt. Empty the whole data directory, so that this server joins "
-            + "as a new one",
+            $"entry {index} of the log in {Files.Log} is corrupt. Keep the data directory, and {DataRemedies.ForUnusableData}",
             Assert.Throws<ServerFailedException>(() => Terms(replacing: 0)).Message);
     }
 

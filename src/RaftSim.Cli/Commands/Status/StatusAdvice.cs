@@ -1,4 +1,6 @@
 using RaftSim.Cli.Processes;
+using RaftSim.Raft;
+using RaftSim.Server;
 using static RaftSim.Cli.Commands.Status.StatusServer;
 
 namespace RaftSim.Cli.Commands.Status;
@@ -35,19 +37,19 @@ internal static class StatusAdvice
             ];
         }
 
-        if (down.Length == 0 || status.WorkingVoters >= status.Quorum)
-        {
-            return
+        string[] firstSteps = down.Length == 0 || status.WorkingVoters >= status.Quorum
+            ?
             [
                 "An election may be in progress: retry in a few seconds.",
-                $"If this lasts, too few voters run, or {status.QueriedServer} is isolated: query another server with -address.",
-            ];
-        }
-
+                $"If this lasts, start {DataRemedies.StoppedVoters}.",
+            ]
+            : [$"Start whichever is stopped and has its data, unless a recovery has removed it: {NamesOf(down)}."];
         return
         [
-            $"Start whichever is stopped: {NamesOf(down)}.",
-            $"If none is, {status.QueriedServer} may be isolated: check the network, and query another server with -address.",
+            .. firstSteps,
+            "If a server stops again, its log says why.",
+            $"{status.QueriedServer} may be isolated or removed: check the network, and query the others with -address.",
+            $"If addresses have changed, restart all servers with their data and all new addresses in {SettingNames.Peers}.",
             "Only if a majority is permanently lost: raftsim help storage recover",
         ];
     }
@@ -75,9 +77,13 @@ internal static class StatusAdvice
         if (status is { Verdict: Verdict.Healthy, Voters: < 3, Responses.Reasons: [] }
             && Matching(static server => server.Role is "non-voter") is [])
         {
-            yield return Matching(static server => server.Health is "removed") is [_, ..] removed
-                ? $"To survive a failure, start {NamesOf(removed)} again, or add a server with --join."
-                : "To survive a failure, add servers with --join until three vote.";
+            // The responses do not say which servers a recovery has removed.
+            bool wasRecovered =
+                status.Responses.Health!.Servers.Any(static one => RecoveryTerms.FollowsRecovery(new(one.LastTerm)));
+            yield return Matching(static server => server.Health is "removed") is [_, ..] removed && !wasRecovered
+                ? $"To survive a failure, start {NamesOf(removed)} again, or add a server with {SettingNames.Join}."
+                : "To survive a failure, add servers until three vote: start each with an empty data directory, and with "
+                    + $"{SettingNames.JoinInPlaceOfPeers}.";
         }
 
         StatusServer[] Matching(Func<StatusServer, bool> predicate) => [.. status.Servers.Where(predicate)];

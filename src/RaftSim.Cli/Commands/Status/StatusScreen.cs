@@ -29,7 +29,10 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
             .. Section("Upgrade", [AutopilotPlans.UpgradeOf(status)], 2),
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];
-        string[] next = [.. Section("Next", StatusAdvice.For(status), 5)];
+
+        // The steps of a repair must be complete.
+        bool needsRepair = status.Verdict == Verdict.NoLeader || status.Reasons.Any();
+        string[] next = [.. Section("Next", StatusAdvice.For(status), needsRepair ? 12 : 5)];
         int Spare() => Height - verdict.Length - details.Length - next.Length - TableHeightMin;
         details = [.. details, .. Section("Note", AutopilotPlans.NotesOf(status), Math.Max(2, Spare() - 2))];
         details = [.. details, .. Section("No vote", AutopilotPlans.NonVotersOf(status), Math.Max(2, Spare()))];

@@ -23,7 +23,7 @@ internal static class StorageRecovery
              an error.
           3. A server that is removed must never be started with its old data directory again: such servers may elect
              a second leader (split brain), or overwrite what the others have written.
-             Empty its directory first: then it joins as a new server.
+             Move its directory away, and start it with --join in place of --peers.
           4. Recover only one server, the one with the longest log: the highest term of the last entry,
              and among servers with that term, the highest index. Compare the "Last entry" lines of
              `raftsim storage inspect --data-dir DIR` on all remaining servers.
@@ -86,8 +86,9 @@ internal static class StorageRecovery
             dotNext.Write(log.FullPath, directory);
         }
 
-        terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start the remaining servers. To add "
-            + "others, start them with empty data directories and --join.");
+        terminal.Out.WriteLine($"Done: entry {plan.Index} of term {plan.Term} is durable. Start only the servers that you "
+            + "have listed. When they have accepted a write, start others with empty data directories, and with --join in place "
+            + "of --peers.");
         return 0;
     }
 

@@ -340,8 +340,8 @@ internal sealed class Applier
         string problem = $"the log has commands that are not for {_self.Machine!.SnapshotName}";
         if (_self.Options.RefusesForeignCommands)
         {
-            _foreignCommandError =
-                $"{problem}, at index {entry.Index}: start the program that has written them, or use another data directory";
+            _foreignCommandError = $"{problem}, at index {entry.Index}: start the program that has written them, "
+                + "or use another data directory for a new, empty cluster";
             return;
         }
 

@@ -46,5 +46,5 @@ internal sealed class DuplicateIdentityDetector(
     public void ReportDuplicate(ServerId id, ServerAddress original, ServerAddress duplicate) =>
         events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,
             $"server {id} runs at two addresses, {original} and {duplicate}, with copies of one data directory: "
-            + $"the one at {duplicate} is rejected. Stop it, or start it with an empty directory", id);
+            + $"the one at {duplicate} is rejected. {DataRemedies.ForCopies(original, duplicate)}", id);
 }

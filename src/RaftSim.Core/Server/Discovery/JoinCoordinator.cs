@@ -343,7 +343,7 @@ internal sealed class JoinCoordinator(
         _startupJoin?.RecordResponse(new PeerIdentity(target, envelope.From, default));
         Announcement response = (Announcement)envelope.Message.Body!;
         string remedy = response.RejectionReason == ReasonCode.StateDiffers
-            ? $". {MembershipRemedies.ForReplacedEntries(self.Options.Address)}"
+            ? $". {DataRemedies.ForReplacedEntries(self.Options.Address)}"
             : "";
         events.ReportRefusal(EventAction.JoinCluster, failure.Reason, $"cannot join: {failure.Text}{remedy}", envelope.From);
         if (failure.Reason != ReasonCode.Rejected)

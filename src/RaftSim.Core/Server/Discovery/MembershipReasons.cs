@@ -27,14 +27,10 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     /// <summary>Records new evidence for a reason that involves the server at an address.</summary>
     public void Record(MembershipReasonKind kind, ServerAddress address, ReasonCode code, string message)
     {
-        // Strangers must not crowd out this server's own reasons.
-        if (_evidence.Count < (kind == Stranger ? ReasonsMax / 2 : ReasonsMax) || _evidence.ContainsKey((kind, address, code)))
-        {
-            string remedy = kind == Stranger
-                ? MembershipRemedies.For(code, outsider: address, member: self.Options.Address)
-                : MembershipRemedies.For(code, outsider: self.Options.Address, member: address);
-            _evidence[(kind, address, code)] = new(new(kind, address, message, remedy), self.HandledAt);
-        }
+        string remedy = kind == Stranger
+            ? MembershipRemedies.For(code, outsider: address, member: self.Options.Address)
+            : MembershipRemedies.For(code, outsider: self.Options.Address, member: address);
+        Store(new(kind, address, message, remedy), code);
     }
 
     /// <summary>Records that the sender and this server cannot be in one cluster, and decides which of them is outside.</summary>
@@ -44,7 +40,17 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
         bool isContact = contacts.Contains(envelope.FromAddress) || contacts.Contains(other.AskedAt)
             || (isAboutJoin && self.Raft.Leader.IsNone);
         bool isOutside = isContact && !IsInCluster && (self.HasEmptyLog || !other.IsEmpty);
-        Record(isOutside ? Refused : Stranger, envelope.FromAddress, code, message);
+        MembershipReasonKind kind = isOutside ? Refused : Stranger;
+        if (code == ReasonCode.OtherProtocol)
+        {
+            string remedy =
+                MembershipRemedies.ForOtherProtocol(self.Options.Address, self.HasEmptyLog, envelope.FromAddress, other.IsEmpty);
+            Store(new(kind, envelope.FromAddress, message, remedy), code);
+        }
+        else
+        {
+            Record(kind, envelope.FromAddress, code, message);
+        }
     }
 
     /// <summary>Drops the reasons that have expired or ended, which includes those about a member of this leader.</summary>
@@ -56,6 +62,16 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
             {
                 _evidence.Remove(key);
             }
+        }
+    }
+
+    private void Store(MembershipReason reason, ReasonCode code)
+    {
+        // Strangers must not crowd out this server's own reasons.
+        (MembershipReasonKind, ServerAddress, ReasonCode) key = (reason.Kind, reason.Address, code);
+        if (_evidence.Count < (reason.Kind == Stranger ? ReasonsMax / 2 : ReasonsMax) || _evidence.ContainsKey(key))
+        {
+            _evidence[key] = new(reason, self.HandledAt);
         }
     }
 

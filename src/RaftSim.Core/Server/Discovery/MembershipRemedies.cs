@@ -1,3 +1,5 @@
+using static RaftSim.Server.SettingNames;
+
 namespace RaftSim.Server;
 
 /// <summary>The remedies for the causes of a <see cref="MembershipReason"/>.</summary>
@@ -6,31 +8,39 @@ internal static class MembershipRemedies
     /// <summary>Returns what lets the server at <paramref name="outsider"/> into the cluster of the other one.</summary>
     public static string For(ReasonCode cause, ServerAddress outsider, ServerAddress member) => cause switch
     {
-        ReasonCode.CopiedFolder => "Keep one copy: the member of a larger cluster, or the one whose writes you need. Stop the "
-            + "others, and move their data directories away. Start each with its own --name, and --join the one that you kept.",
-        ReasonCode.OtherCluster => $"The writes of two clusters cannot be merged. To keep those of {member}, stop the server at "
-            + $"{outsider}, move its data directory away, and start it with --join {member}. To keep both clusters, take each "
-            + "out of the other's --join and --peers.",
-        ReasonCode.OtherRegion => "Restart the server whose --region is wrong.",
-        ReasonCode.OtherPeers => "Restart the servers whose --peers is wrong: all initial peers need the same list.",
-        ReasonCode.OtherProtocol => "Stop the server that differs, move its data directory away, and start it with the "
-            + "--engine and release of the others.",
+        ReasonCode.CopiedFolder => DataRemedies.ForCopies(outsider, member),
+        ReasonCode.OtherCluster or ReasonCode.OtherProtocol => DataRemedies.ForTwoClusters(outsider, member),
+        ReasonCode.OtherRegion => $"Restart the server whose {Region} is wrong.",
+        ReasonCode.OtherPeers => $"Restart the servers whose {Peers} is wrong: all initial peers need the same list.",
         ReasonCode.OlderRelease => "Upgrade the server that runs the older version.",
-        ReasonCode.SameName => "Restart one of the two servers with a --name of its own, also in --peers.",
-        ReasonCode.ReadReplica => "Restart a server without --non-voting-server.",
-        ReasonCode.NotListed => $"To add the server at {outsider}, restart it with --join {member}. Otherwise stop it.",
-        ReasonCode.Silent => "Start each server that does not respond. If it runs, check the network, TLS, and the Raft "
-            + "addresses in --join, --peers and --advertise.",
-        ReasonCode.Unavailable => "Run raftsim status on that server, or restart this one with --join and a member's address.",
-        ReasonCode.StateDiffers => ForReplacedEntries(outsider),
-        _ => $"If this lasts, do what the reason says, or restart the server at {outsider} with a --name, --id and address "
+        ReasonCode.SameName => $"Restart one of the two servers with a {Name} of its own, also in {Peers}.",
+        ReasonCode.ReadReplica => $"Restart each read replica with {JoinInPlaceOfPeers}. Only to form a new, empty cluster, "
+            + $"restart a server without {NonVotingServer}.",
+        ReasonCode.NotListed => $"If a recovery has removed the server at {outsider}, first stop it, move its data "
+            + "directory away, and keep that: it may have writes that the cluster lacks. To add the server, restart it with "
+            + $"{Join} set to {member}, in place of {Peers}. Otherwise stop it.",
+        ReasonCode.Silent => $"Start each server that does not respond; one that has lost its data needs {JoinInPlaceOfPeers}. "
+            + $"If it runs, check the network, TLS, and the Raft addresses in Join, Peers and {Address}.",
+        ReasonCode.Unavailable => $"Run raftsim status on that server, or restart this one with a member's address in {Join}.",
+        ReasonCode.StateDiffers => DataRemedies.ForReplacedEntries(outsider),
+        _ => $"If this lasts, do what the reason says, or restart the server at {outsider} with a {Name}, {Id} and address "
             + "that no member has.",
     };
 
-    /// <summary>Returns the remedy for a server whose committed entries a recovery has replaced.</summary>
-    public static string ForReplacedEntries(ServerAddress server) =>
-        $"Keep the server at {server} stopped, and keep its data directory. To save its writes, run raftsim storage recover on a "
-        + "copy with only an unused address in --peers, start the copy alone there, and run raftsim operator snapshot save. "
-        + "To rejoin without them, move the directory aside, and start the server with Join (--join). If the others have no "
-        + "leader without it, first stop them, and repeat their recovery without it.";
+    /// <summary>Returns the remedy for two servers whose engines or Raft protocols differ.</summary>
+    public static string ForOtherProtocol(ServerAddress one, bool isOneEmpty, ServerAddress other, bool isOtherEmpty)
+    {
+        return (isOneEmpty, isOtherEmpty) switch
+        {
+            (true, true) => $"Neither {one} nor {other} has a log. Stop the one whose {Engine} or release is wrong, move its "
+                + "data directory away, and start it with the right one.",
+            (true, false) => ForEmpty(one, other),
+            (false, true) => ForEmpty(other, one),
+            (false, false) => DataRemedies.ForTwoClusters(one, other),
+        };
+
+        static string ForEmpty(ServerAddress empty, ServerAddress member) =>
+            $"The server at {empty} has no log. Stop it, move its data directory away, and start it with the {Engine} and "
+            + $"release of the server at {member}.";
+    }
 }

@@ -10,8 +10,6 @@ internal sealed class MisroutedMessageHandler(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, JoinState joinState, Announcer announcer,
     JoinCoordinator joining, MembershipReasons reasons)
 {
-    private const string JoinAdvice = "start it with an empty directory and --join";
-
     private MonoTime? _respondedAt;
 
     // The operator warning about the latest message from a foreign cluster to this server's predecessor, and when it arrived.
@@ -52,7 +50,7 @@ internal sealed class MisroutedMessageHandler(
         else if (isForPredecessor && envelope.Cluster != self.Cluster)
         {
             _clusterConflict = ($"{self.Options.Name} runs a second cluster, {self.Cluster}: {DescribeSender(envelope)}. "
-                + $"If {self.Options.Name} has lost its data, {JoinAdvice} {envelope.FromAddress}", now);
+                + RemedyFor(envelope), now);
             events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, _clusterConflict.Value.Text, envelope.From);
             Respond(envelope, default, now);
         }
@@ -61,7 +59,7 @@ internal sealed class MisroutedMessageHandler(
     /// <summary>
     /// Whether an announcement comes from a foreign cluster, which is then reported. A server with another cluster's log cannot
     /// accept any entry of this one. Its announcement does not count as contact with the previous server at its address, and
-    /// causes no removal (decision 2). Its data directory must be wiped, or returned to the cluster it belongs to.
+    /// causes no removal (decision 2). Only an operator can decide which cluster to keep.
     /// </summary>
     public bool RefuseIfForeignCluster(in Envelope envelope, Announcement announcement)
     {
@@ -76,7 +74,7 @@ internal sealed class MisroutedMessageHandler(
                 .Any(envelope.FromAddress.IsSameAs);
             string text = $"{announcement.Name} at {envelope.FromAddress} has a log of another cluster, {envelope.Cluster}";
             events.ReportRefusal(EventAction.AddServer, ReasonCode.OtherCluster, $"{text}: it is not admitted"
-                + (isAtMembersAddress ? $". It runs a second cluster at the address of a member: {JoinAdvice}" : ""),
+                + (isAtMembersAddress ? $". It runs a second cluster at the address of a member. {RemedyFor(envelope)}" : ""),
                 envelope.From);
             reasons.RecordMismatch(envelope, announcement, ReasonCode.OtherCluster, text);
         }
@@ -131,6 +129,8 @@ internal sealed class MisroutedMessageHandler(
                 announcer.Build(envelope.FromAddress) with { MisroutedAddress = misrouted, MayBeAlias = mayBeAlias });
         }
     }
+
+    private string RemedyFor(in Envelope envelope) => DataRemedies.ForTwoClusters(self.Options.Address, envelope.FromAddress);
 
     private static string DescribeSender(in Envelope envelope) =>
         $"{envelope.FromAddress} of the cluster {envelope.Cluster} still sends messages to its member at {envelope.ToAddress}";

@@ -65,7 +65,7 @@ internal sealed class RecoveryGuard(
     /// <summary>Stops this server, because a recovery has replaced its own committed entries.</summary>
     public void Stop()
     {
-        string remedy = MembershipRemedies.ForReplacedEntries(self.Options.Address);
+        string remedy = DataRemedies.ForReplacedEntries(self.Options.Address);
         shutdown.Fail($"{DescribeCause(self.Options.Name)}. {remedy}");
     }
 

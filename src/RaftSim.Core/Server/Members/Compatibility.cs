@@ -56,7 +56,6 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// <summary>Returns the error for a server of another engine; null if the engines are equal, or one is unknown.</summary>
     public string? FindEngineMismatch(in Envelope envelope, Announcement other)
     {
-        const string Setting = "Engine (--engine)";
         string name = self.Options.Name;
         string engine = self.Options.EngineName;
         if (engine.Length == 0 || other.Engine.Length == 0 || string.Equals(other.Engine, engine, StringComparison.Ordinal))
@@ -66,9 +65,9 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
         string advice = (self.HasEmptyLog, other.IsEmpty) switch
         {
-            (true, false) => $"start {name} with {Setting} set to {other.Engine}",
-            (false, true) => $"start {other.Name} with {Setting} set to {engine}",
-            _ => $"all servers of a cluster need the same {Setting}",
+            (true, false) => $"start {name} with {SettingNames.Engine} set to {other.Engine}",
+            (false, true) => $"start {other.Name} with {SettingNames.Engine} set to {engine}",
+            _ => $"all servers of a cluster need the same {SettingNames.Engine}",
         };
         return $"{other.Name} at {envelope.FromAddress} runs the engine {other.Engine}, and {name} runs the engine {engine}: "
             + advice;

@@ -220,7 +220,7 @@ internal sealed class SkipGate(ThisServer self, Reporter events, IApplyStage sta
     private void FailAsApplied(Skip skip) =>
         Failure ??= $"{self.Options.Name} has not skipped {skip.Description}, but the cluster has: "
         + $"start it with the setting {self.Options.SkipSetting}={Skip.Join(State.Agreed.Union([skip]))}, "
-        + "and empty its data directory if it stops again";
+        + $"and if it stops again, {DataRemedies.ForUnusableData}";
 
     // Entries to apply, or another call to the apply stage that must stay ordered with them.
     private readonly record struct Job(ReadOnlyMemory<AppliedEntry> Entries, LogIndex Through, Action? Callback);

@@ -11,7 +11,7 @@ internal sealed class SnapshotInstaller(
     ThisServer self, Reporter events, IdGenerator identities, Shutdown shutdown, Applier applier, IApplyStage apply,
     SnapshotStore store, Checkpoints checkpoints)
 {
-    private const string Remedy = "put the state back, or empty the data directory so that this server joins as a new one";
+    private const string Remedy = $"put the state back. If it is lost, {DataRemedies.ForUnusableData}";
 
     // The next chunks are read while the state machine loads one.
     private const int PendingStepsMax = 3;
@@ -122,7 +122,8 @@ internal sealed class SnapshotInstaller(
         else if (checkpoint is not null && checkpoint.Disk != self.Disk)
         {
             shutdown.Fail($"the state on disk belongs to another data directory, disk {checkpoint.Disk}, but the log to disk "
-                + $"{self.Disk}: delete both, so that this server joins as a new one");
+                + $"{self.Disk}: put back the two that belong together. If one is lost, move this state away, and "
+                + DataRemedies.ForUnusableData);
         }
         else if (checkpoint is null || _onDiskIndex < store.Current?.Last.Index || _onDiskIndex < _logStart)
         {
@@ -170,7 +171,7 @@ internal sealed class SnapshotInstaller(
         shutdown.Fail(self.HasStateOnDisk
             ? $"the state on disk must reach index {needed}, but {found}: {Remedy}"
             : $"the state up to index {needed} is on disk, but this server has no {nameof(IDiskStateMachine)}: start it with its "
-                + "state machine, or empty the data directory so that it joins as a new server");
+                + $"state machine. To do without that state, {DataRemedies.ForUnusableData}");
     }
 
     private void HandleStep(SnapshotOpResult result, MonoTime now)

@@ -332,7 +332,7 @@ public sealed class MembershipReasonScriptTests
             Name = taken, Peers = [new(taken, options.Address)], Join = [World.AddressOf(0)],
         });
         World.RunFor(Expiry);
-        Assert.Contains("Restart one of the two servers with a --name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
+        Assert.Contains("Restart one of the two servers with a Name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
     }
 
     private static ServerOptions AsReplica(ServerOptions options) => options with

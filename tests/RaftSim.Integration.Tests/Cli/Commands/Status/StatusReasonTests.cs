@@ -6,9 +6,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests what <c>raftsim status</c> says about a server that is outside its cluster, and follows its remedy.</summary>
+/// <summary>Tests what <c>raftsim status</c> says about a server that is outside its cluster, and follows each remedy.</summary>
 public sealed class StatusReasonTests : IDisposable
 {
+    private const int Writes = 5;
+    private const string JoinInPlaceOfPeers = "Join (--join) in place of Peers (--peers)";
+
+    private static readonly string[] _three = ["s1", "s2", "s3"];
+
     private readonly TempDirectory _directory = new();
     private readonly LoopbackHub _hub = new() { EncodesMessages = true };
 
@@ -28,28 +33,35 @@ public sealed class StatusReasonTests : IDisposable
         }
 
         await using ServerHost original = await StartAsync(engine, "s1");
-        await using (await StartAsync(engine, "s2", join: "s1:1"))
+        await TestBed.AddAsync(original, Writes);
+        await using (ServerHost copy = await StartAsync(engine, "s2", join: "s1:1"))
         {
-            await WaitForStatusAsync(original, 2, "s1 has a running copy", "run at s1:1 and s2:1", "Keep one copy");
+            await WaitForStatusAsync(original, 2, "s1 has a running copy", "run at s1:1 and s2:1", JoinInPlaceOfPeers);
             await WaitForHealthAsync(original, HealthStatus.Degraded);
+            await RequireSameRemedyAsync(original, copy, "Look at the data at s1:1 and s2:1, and save each");
+            Assert.Equal(1 + Writes, await SavedSumAsync(original));
         }
 
         await WaitForHealthAsync(original, HealthStatus.Healthy);
-        await using ServerHost repaired = await StartAsync(engine, "s2", join: "s1:1", directory: "empty");
+        MoveAway("s2");
+        await using ServerHost repaired = await StartAsync(engine, "s2", join: "s1:1");
         await WaitForStatusAsync(repaired, 0, "Healthy: 2 servers");
+        Assert.Equal((1 + Writes, 1), (await TestBed.SumAsync(repaired), await MovedSumAsync(engine, "s2")));
     }
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task Only_the_refused_server_changes_its_exit_code(string engine)
+    public async Task Only_the_refused_server_changes_its_exit_code_and_health(string engine)
     {
         await RunAloneAsync(engine, "s2");
         await using ServerHost refused = await StartAsync(engine, "s2", join: "s1:1");
         await WaitForStatusAsync(refused, 0, "s1:1 did not respond");
 
         await using ServerHost contact = await StartAsync(engine, "s1");
-        await WaitForStatusAsync(refused, 2, "s1 at s1:1 has a log of cluster", "start it with --join s1:1");
-        await WaitForStatusAsync(contact, 0, "s2 at s2:1 has a log of another cluster", "start it with --join s1:1");
+        await WaitForStatusAsync(refused, 2, "s1 at s1:1 has a log of cluster", JoinInPlaceOfPeers);
+        await WaitForStatusAsync(contact, 0, "s2 at s2:1 has a log of another cluster", JoinInPlaceOfPeers);
+        await WaitForHealthAsync(refused, HealthStatus.Degraded);
+        await WaitForHealthAsync(contact, HealthStatus.Healthy);
     }
 
     [Theory]
@@ -61,8 +73,132 @@ public sealed class StatusReasonTests : IDisposable
         await WaitForStatusAsync(removed, 0, "Healthy: 2 servers, 2 voters");
         await TestBed.RemoveAsync(leader, new RemoveServerRequest(removed.Status.Id.Value, null));
 
-        await WaitForStatusAsync(removed, 3, "s2 was removed from its cluster", "s2 none", "restart it with --join s1:1");
+        await WaitForStatusAsync(
+            removed, 3, "s2 was removed from its cluster", "s2 none", "If a recovery has removed", "Join (--join) set to s1:1");
         await WaitForStatusAsync(leader, 0, "s2 none", " refused ");
+    }
+
+    // The side that has a leader, and that the other asks to join, is the empty one.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_remedy_for_two_clusters_keeps_the_one_without_a_leader(string engine)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        Directory.Delete(PathOf("s1"), recursive: true);
+        ServerHost empty = await StartAsync(engine, "s1");
+        await TestBed.AddAsync(empty, 1);
+        await using ServerHost second = await StartAsync(engine, "s2", join: "s1:1");
+        await WaitForStatusAsync(second, 3, "cannot be merged. Start the stopped voters", "take each out of the other's Join");
+        await RequireSameRemedyAsync(empty, second, "Look at the data at s1:1 and s2:1, and save each");
+
+        await using ServerHost third = await StartAsync(engine, "s3", join: "s1:1");
+        Assert.Equal((1, Writes), (await TestBed.SumAsync(empty), await TestBed.SumAsync(second)));
+        Assert.Equal((1, Writes), (await SavedSumAsync(empty), await SavedSumAsync(second)));
+        await empty.DisposeAsync();
+        MoveAway("s1");
+        await using ServerHost first = await StartAsync(engine, "s1", join: "s2:1");
+
+        await new[] { first, second, third }.StabilizeAsync(voters: 3);
+        Assert.Equal((Writes, 1), (await TestBed.SumAsync(first), await MovedSumAsync(engine, "s1")));
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin, Engines.DotNext)]
+    [InlineData(Engines.DotNext, Engines.Builtin)]
+    public async Task The_remedy_for_another_engine_names_the_server_without_a_log(string engine, string wrongEngine)
+    {
+        await using ServerHost member = await StartAsync(engine, "s1");
+        await TestBed.AddAsync(member, Writes);
+        await using (ServerHost wrong = await StartAsync(wrongEngine, "s2", join: "s1:1"))
+        {
+            await RequireSameRemedyAsync(member, wrong, "The server at s2:1 has no log. Stop it, move its data directory away");
+        }
+
+        MoveAway("s2");
+        await using ServerHost repaired = await StartAsync(engine, "s2", join: "s1:1");
+        await new[] { member, repaired }.StabilizeAsync(voters: 2);
+        Assert.Equal(Writes, await TestBed.SumAsync(repaired));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_read_replica_is_told_to_join(string engine)
+    {
+        await using ServerHost member = await StartAsync(engine, "s1");
+        await TestBed.AddAsync(member, Writes);
+        await using (ServerHost alone = await StartAsync(engine, "s2", configure: AsReplica))
+        {
+            await WaitForStatusAsync(alone, 3, $"Next Restart each read replica with {JoinInPlaceOfPeers}. Only to form a new");
+        }
+
+        await using ServerHost replica = await StartAsync(engine, "s2", join: "s1:1", configure: AsReplica);
+        Assert.Equal(Writes, await TestBed.SumAsync(replica));
+
+        static void AsReplica(RaftServerOptions options) => options.NonVotingServer = true;
+    }
+
+    // s1 is corrupt, s2 is lost, and s3 is intact.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_remedy_for_corruption_recovers_the_intact_server(string engine)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        string log = engine is Engines.DotNext ? Path.Combine(PathOf("s1"), EngineMarker.ServerDirectory) : PathOf("s1");
+        StoredDirectory.Flip(log, StoredDirectory.First, offset: 40);
+        string corrupt = StoredDirectory.Fingerprint(log);
+        ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(() => StartAsync(engine, "s1"));
+        Assert.Matches("Keep it, and start the stopped voters.*recover the intact server.*restore a backup", failure.Message);
+        Assert.Equal(corrupt, StoredDirectory.Fingerprint(log));
+        await using (ServerHost stuck = await StartAsync(engine, "s3", join: "s1:1"))
+        {
+            await WaitForStatusAsync(stuck, 3, "its log says why", "permanently lost: raftsim help storage recover");
+        }
+
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "recover", "--data-dir", "s3", "--peers", "s3", "--yes");
+        await using ServerHost recovered = await StartAsync(engine, "s3", join: "s1:1");
+        await WaitForStatusAsync(recovered, 0, "add servers until three vote: start each with an empty data directory");
+        MoveAway("s1");
+        await using ServerHost repaired = await StartAsync(engine, "s1", join: "s3:1");
+
+        await new[] { recovered, repaired }.StabilizeAsync(voters: 2);
+        Assert.Equal(Writes, await TestBed.SumAsync(repaired));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_cluster_on_new_addresses_is_told_to_list_them(string engine)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        ServerHost[] moved = await Task.WhenAll(_three.Select(name => StartAsync(engine, name, configure: Move)));
+        await WaitForStatusAsync(moved[0], 3, "restart all servers with their data and all new addresses in Peers");
+        await Task.WhenAll(moved.Select(static server => server.DisposeAsync().AsTask()));
+
+        moved = await Task.WhenAll(_three.Select(name => StartAsync(engine, name, configure: MoveAndList)));
+        Assert.Equal(Writes, await TestBed.SumAsync(moved[0]));
+        await Task.WhenAll(moved.Select(static server => server.DisposeAsync().AsTask()));
+
+        void Move(RaftServerOptions options)
+        {
+            options.Address = new($"{options.Name}:2");
+            options.Transport = received => _hub.Connect(options.Address, received);
+        }
+
+        void MoveAndList(RaftServerOptions options)
+        {
+            Move(options);
+            Array.ForEach(_three, name => options.Peers.Add(new(name, new($"{name}:2"))));
+        }
+    }
+
+    private static async Task RequireSameRemedyAsync(ServerHost one, ServerHost other, string part)
+    {
+        string remedy = await RemedyAsync(one);
+        Assert.Contains(part, remedy, StringComparison.Ordinal);
+        Assert.Equal(remedy, await RemedyAsync(other));
+
+        static Task<string> RemedyAsync(ServerHost server) => Wait.ForAsync(async () =>
+            (await TestBed.ReplyAsync<AgentReply>(server, new GetAgentRequest())).Reasons
+                .FirstOrDefault(static reason => reason.Kind != MembershipReasonKind.Waiting)?.Remedy);
     }
 
     private static async Task WaitForStatusAsync(ServerHost server, int exit, params string[] parts)
@@ -83,18 +219,61 @@ public sealed class StatusReasonTests : IDisposable
     {
         await using ServerHost server = await StartAsync(engine, name);
         await WaitForStatusAsync(server, 0, "Healthy: 1 server");
+        await TestBed.AddAsync(server, 1);
     }
 
-    private Task<ServerHost> StartAsync(string engine, string name, string? join = null, string? directory = null) =>
-        TestBed.StartSingleAsync(configure: options =>
+    private async Task GrowToThreeAndStopAsync(string engine)
+    {
+        await using ServerHost first = await StartAsync(engine, "s1", configure: TestBed.KeepDeadServers);
+        await using ServerHost second = await StartAsync(engine, "s2", join: "s1:1", configure: TestBed.KeepDeadServers);
+        await using ServerHost third = await StartAsync(engine, "s3", join: "s1:1", configure: TestBed.KeepDeadServers);
+        await TestBed.AddAsync(first, Writes);
+        await new[] { first, second, third }.StabilizeAsync(voters: 3);
+    }
+
+    // Saves a server's state with the remedy's command, and returns the sum in that archive.
+    private async Task<long> SavedSumAsync(ServerHost server)
+    {
+        await using ServerHost reader = await TestBed.StartSingleAsync(new SumMachine());
+        Assert.Equal(0, await TestBed.SumAsync(reader));
+        await using WebApplication source = await TestWeb.ServeAsync(server);
+        await using WebApplication target = await TestWeb.ServeAsync(reader);
+        string file = $"{server.Name}.snap";
+        await InProcess.EndAsync(
+            0, _directory.Path, null, "operator", "snapshot", "save", "-address", source.Urls.Single(), "-stale", file);
+        await InProcess.EndAsync(
+            0, _directory.Path, null, "operator", "snapshot", "restore", "-address", target.Urls.Single(), file);
+        return await TestBed.SumAsync(reader);
+    }
+
+    // Runs a sole voter's directory that was moved away on a network of its own, and returns its sum.
+    private async Task<long> MovedSumAsync(string engine, string name)
+    {
+        await using ServerHost server = await StartAsync(engine, name, configure: options =>
+        {
+            options.DataFolder = PathOf($"{name}-moved");
+            TestBed.Connect(options, new LoopbackHub());
+        });
+        return await TestBed.SumAsync(server);
+    }
+
+    private void MoveAway(string name) => Directory.Move(PathOf(name), PathOf($"{name}-moved"));
+
+    private string PathOf(string directory) => Path.Combine(_directory.Path, directory);
+
+    private Task<ServerHost> StartAsync(
+        string engine, string name, string? join = null, Action<RaftServerOptions>? configure = null) =>
+        TestBed.StartSingleAsync(new SumMachine(), options =>
         {
             options.Name = name;
             options.Engine = Engines.Of(engine);
-            options.DataFolder = Path.Combine(_directory.Path, directory ?? name);
+            options.DataFolder = PathOf(name);
             TestBed.Connect(options, _hub);
             if (join is not null)
             {
                 options.Join.Add(new(join));
             }
+
+            configure?.Invoke(options);
         });
 }

@@ -113,6 +113,28 @@ public sealed class StatusScreenTests
     }
 
     [Fact]
+    public void A_server_that_a_recovery_may_have_removed_is_not_started_again()
+    {
+        FakeServer leader = new("n1") { LastTerm = (int)Raft.RecoveryTerms.Gap + 2 };
+        string screen = Screen(ResponsesOf(leader, new("n3") { IsInRaft = false, Status = "left" }));
+        Assert.DoesNotContain("start n3", screen, StringComparison.Ordinal);
+        Assert.Contains("an empty data directory", screen, StringComparison.Ordinal);
+    }
+
+    // A pruned server reaches a majority of its outdated configuration, so an election seems possible.
+    [Theory]
+    [InlineData("alive", "If this lasts, start the stopped voters")]
+    [InlineData("failed", "Start whichever is stopped")]
+    public void Without_a_leader_recovery_is_the_last_step(string statusOfSecond, string start)
+    {
+        ClusterResponses responses =
+            ResponsesOf(new("n1"), new("n2") { Status = statusOfSecond }, new("n3") { Status = "failed" });
+        Assert.Matches(
+            $"(?s){start}.*its log says why.*isolated or removed.*raftsim help storage recover\n$",
+            Screen(responses with { Leader = "", Health = null }));
+    }
+
+    [Fact]
     public void Equal_plans_share_a_line()
     {
         ClusterResponses responses = ResponsesOf(new("n1"), new("n2"), new("n3")) with
