@@ -143,7 +143,9 @@ internal sealed class Observer(SimWorld world)
         RaftChanges changes = Compare(before, now);
         bool isLogUnchanged = (changes & (RaftChanges.Appended | RaftChanges.Truncated)) == RaftChanges.None
             && before.LogStart == now.LogStart;
-        LogIndex changedFrom = isLogUnchanged ? now.LastIndex.Next : server.Log.SyncFrom(raft, now, world.Checkers.History);
+        LogIndex changedFrom = isLogUnchanged
+            ? now.LastIndex.Next
+            : server.Log.SyncFrom(raft, now, world.Checkers.History.HistoryBefore(server.Number, now.LogStart));
         if (!server.IsObserved && server.PendingLoss == PendingDiskLoss.BitRot && server.BitRotIncarnation < server.Incarnation)
         {
             // The server has read the whole disk and found nothing wrong.

@@ -33,6 +33,38 @@ public sealed class RecoveryRunTests
         Assert.Contains(false, done);
     }
 
+    // Entries that are only in the log can be replaced. A snapshot or a state on disk cannot be rolled back.
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_server_with_dropped_entries_stays_out_only_if_it_has_stored_their_state(bool compacts, bool isOnDisk)
+    {
+        SimWorld world = new(seed: 1, servers: 3, new SimOptions
+        {
+            StateMachine = () => isOnDisk ? new DiskTallyMachine(Duration.Zero) : new TallyMachine(),
+            Configure = (_, options) => compacts ? options with { SnapshotEntries = 10, TrailingEntries = 2 } : options,
+        });
+        world.AwaitLeader();
+        world.RunFor(Duration.Seconds(1));
+        world.Crash(0);
+        world.StartWorkload();
+        world.RunFor(Duration.Seconds(8));
+        using StringWriter trace = new();
+        world.Trace = trace;
+
+        for (ulong key = 1; key <= 6; key++)
+        {
+            Assert.True(new RecoveryRun(world, new Draw(key)).TryRun([0]));
+        }
+
+        string[] lines = trace.ToString().Split('\n');
+        int returns = lines.Count(static line => line.EndsWith("returns with its old disk", StringComparison.Ordinal));
+        int refusals = lines.Count(static line => line.EndsWith("it has committed dropped entries", StringComparison.Ordinal));
+        Assert.InRange(returns, 1, 6);
+        Assert.Equal(compacts ? returns : 0, refusals);
+    }
+
     [Theory]
     [InlineData("accepts", "is accepted although an address is unknown")]
     [InlineData("refuses", "is refused: no")]

@@ -1,3 +1,5 @@
+using RaftSim.Simulation.Recovery;
+
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
@@ -21,6 +23,9 @@ public sealed class CommitHistory : IChecker
     /// <summary>The restores in the committed log.</summary>
     internal RestoreHistory Restores { get; } = new();
 
+    /// <summary>The only server whose commits may differ from this record, until its log has the entry of the recovery.</summary>
+    internal ReturnedServer? Returned { get; set; }
+
     /// <summary>Returns the hash of everything up to and including a committed index; 0 for index 0.</summary>
     public ulong HashAt(LogIndex index) => index == LogIndex.Zero ? 0 : At(index).PrefixHash;
 
@@ -33,6 +38,11 @@ public sealed class CommitHistory : IChecker
     /// <inheritdoc/>
     public void Observe(in ServerObservation observation)
     {
+        if (Returned?.Number == observation.Server && observation.Before.LastTerm < Returned.RecoveryTerm)
+        {
+            return;
+        }
+
         LogIndex before = observation.Before.Commit;
         LogIndex commit = observation.Now.Commit;
         if (observation.ChangedFrom <= before)
@@ -72,10 +82,14 @@ public sealed class CommitHistory : IChecker
         }
     }
 
+    /// <summary>Returns the record of the entries before the start of a server's log.</summary>
+    internal CommitHistory HistoryBefore(int server, in LogPosition start) =>
+        Returned?.Number == server && start.Index > LogIndex.Zero && !Contains(start) ? Returned.OldHistory : this;
+
     /// <summary>Requires that the last entry covered by a server's snapshot was committed.</summary>
     internal void RequireCommitted(ServerId server, in LogPosition last)
     {
-        if (last.Index > Last || EntryAt(last.Index).Term != last.Term)
+        if (!Contains(last))
         {
             throw new ViolationException(Name,
                 $"server {server} has a snapshot up to index {last.Index} of term {last.Term}, but no such entry was committed");
@@ -101,6 +115,8 @@ public sealed class CommitHistory : IChecker
 
         return "nowhere";
     }
+
+    private bool Contains(in LogPosition position) => position.Index <= Last && EntryAt(position.Index).Term == position.Term;
 
     private ref readonly Commit At(LogIndex index) => ref _commits[checked((int)index.Value - 1)];
 

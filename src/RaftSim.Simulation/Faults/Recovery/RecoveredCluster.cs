@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
 /// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again,
-/// admit a lost server with an empty data directory, and converge on the same state.
+/// admit a lost server with an empty or its old data directory, and converge on the same state.
 /// </summary>
 /// <param name="origin">The world that the data directories come from.</param>
 /// <param name="survivors">The surviving data directories, the recovered one first.</param>
@@ -26,7 +26,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     private readonly List<int> _running = [.. survivors.Select(static survivor => survivor.Server.Number)];
 
     /// <summary>Runs the forked world. Throws <see cref="ViolationException"/> if an invariant is violated.</summary>
-    public void Run()
+    /// <param name="oldDisk">The data directory with which a lost server returns; <see langword="null"/> for none.</param>
+    public void Run(OfflineDataDirectory? oldDisk)
     {
         string copies = string.Join(", ", _running.Select(static server => $"s{server}"));
         origin.Log($"copies of {copies} start in another world");
@@ -37,7 +38,11 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
             Start(allArePeers);
             _running.ForEach(RequireCommand);
             int[] lost = [.. Enumerable.Range(0, origin.ServerCount).Except(_running)];
-            if (lost.Length > 0 && random.Chance(1, 2))
+            if (oldDisk is not null)
+            {
+                ReturnWithOldDisk(oldDisk, allArePeers);
+            }
+            else if (lost.Length > 0 && random.Chance(1, 2))
             {
                 RejoinLostServer(lost[random.Below((ulong)lost.Length)], allArePeers);
             }
@@ -61,15 +66,8 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         _world.Addresses.Move(all, [.. all.Select(server => server == _running[0] ? address : origin.AddressOf(server))]);
         foreach (OfflineDataDirectory survivor in survivors)
         {
-            SimServer server = _world.At(survivor.Server.Number);
-            Configure(server, allArePeers ? all : _running, join: []);
-            server.Disk.CloneFrom(survivor.Disk, random);
-            if (survivor.State is { } state)
-            {
-                TallyStateDirectory files = new(() => _world.Now);
-                files.Write(state.Index, state.State, state.Checkpoint, Duration.Zero);
-                server.StateDirectory = files;
-            }
+            Configure(_world.At(survivor.Server.Number), allArePeers ? all : _running, join: []);
+            Install(survivor);
         }
 
         _running.ForEach(_world.Restart);
@@ -87,13 +85,88 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         }
     }
 
-    private void RejoinLostServer(int server, bool allArePeers)
+    private void Install(OfflineDataDirectory copy)
+    {
+        SimServer server = _world.At(copy.Server.Number);
+        server.Disk.CloneFrom(copy.Disk, random);
+        if (copy.State is { } state)
+        {
+            TallyStateDirectory files = new(() => _world.Now);
+            files.Write(state.Index, state.State, state.Checkpoint, Duration.Zero);
+            server.StateDirectory = files;
+        }
+    }
+
+    private void StartLostServer(int server, bool allArePeers)
     {
         Configure(
             _world.At(server), allArePeers ? Enumerable.Range(0, origin.ServerCount) : [server], allArePeers ? [] : [address]);
         _world.Restart(server);
         _running.Add(server);
+    }
+
+    private void RejoinLostServer(int server, bool allArePeers)
+    {
+        StartLostServer(server, allArePeers);
         RequireCommand(server);
+    }
+
+    // The server must get the recovered log. If it has committed dropped entries, it may instead stop or be refused, with
+    // its log intact.
+    private void ReturnWithOldDisk(OfflineDataDirectory copy, bool allArePeers)
+    {
+        int server = copy.Server.Number;
+        Term recoveryTerm = survivors[0].Last.Term;
+        origin.Log($"s{server} returns with its old disk");
+        RequireSameState();
+        bool mayStayOut = !survivors[0].Covers(copy);
+        _world.Checkers.History.Returned = new(server, origin.Checkers.History, recoveryTerm, mayStayOut);
+        MakeKnown(_world, copy.Entries);
+        Install(copy);
+        StartLostServer(server, allArePeers);
+        SimRequest? read = null;
+        Await(IsDecided, $"server {server} has returned with its old disk, and does not catch up");
+        if (HasRecovery())
+        {
+            RequireCommand(server);
+            return;
+        }
+
+        origin.Log($"s{server} stays out, because it has committed dropped entries");
+        _world.Kill(server);
+        _running.Remove(server);
+        bool isIntact = new OfflineDataDirectory(_world.At(server), origin.Checkers.History, random).Last == copy.Last;
+        if (!isIntact || _running.Exists(survivor => _world.Status(survivor).Configuration.IsVoter(copy.Reading.Id)))
+        {
+            _world.Fail(RecoveryRun.Name, $"server {server} stays out {(isIntact ? "as a voter" : "with a changed log")}");
+        }
+
+        RequireCommand(_running[0]);
+
+        bool HasRecovery() => _world.IsUp(server) && _world.Status(server).LastTerm >= recoveryTerm;
+
+        bool IsRefused() =>
+            _world.ServerEvents.Any(static one => one.Code is { Action: EventAction.AddServer, Reason: ReasonCode.StateDiffers });
+
+        bool IsDecided()
+        {
+            if (HasRecovery() || !_world.IsUp(server) || (mayStayOut && IsRefused()))
+            {
+                return true;
+            }
+
+            if (read?.Reply is QueryReply reply && !reply.Result.Span.SequenceEqual(StateOf(_running[0])))
+            {
+                _world.Fail(RecoveryRun.Name, $"server {server} answers a consistent read from its old state");
+            }
+
+            if (read is null or { IsOver: true } && !_world.Status(server).Leader.IsNone)
+            {
+                read = _world.Call(server, new QueryRequest(new byte[1], Stale: false));
+            }
+
+            return false;
+        }
     }
 
     private void Configure(SimServer server, IEnumerable<int> peers, ServerAddress[] join) =>
@@ -126,9 +199,9 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
     {
         Await(() => _running.TrueForAll(server => _world.Status(server).Commit == _world.Committed), "a server lacks entries");
         Await(() => _running.TrueForAll(server => StateOf(server).SequenceEqual(StateOf(_running[0]))), "the states diverge");
-
-        ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.QueryNow(default).Result.GetValueOrDefault().Span;
     }
+
+    private ReadOnlySpan<byte> StateOf(int server) => _world.At(server).Apply!.QueryNow(default).Result.GetValueOrDefault().Span;
 
     // Replicating a long log over a slow link takes time, so the timeout restarts while logs or snapshots grow.
     private void Await(Func<bool> condition, string message)
@@ -164,18 +237,18 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         Array.ForEach(fork.Servers, server => fork.Wipe(server.Number));
         fork.Trace = origin.Trace;
         fork.IsCancelled = origin.IsCancelled;
-        ReplicaLog[] replicas = [.. logs.Select(_ => new ReplicaLog(fork.Observer.PrefixHashes))];
-        for (int i = 0; i < logs.Count; i++)
-        {
-            foreach (LogEntry entry in logs[i])
-            {
-                replicas[i].Append(entry);
-            }
-        }
-
+        ReplicaLog[] replicas = [.. logs.Select(log => MakeKnown(fork, log))];
         RaftStatus committed = SimWorld.UnknownStatus with { Commit = replicas[0].LastIndex };
         fork.Checkers.History.Observe(
             new(0, 0, default, SimWorld.UnknownStatus, committed, RaftChanges.Commit, replicas[0], committed.Commit.Next));
         return fork;
+    }
+
+    // A server may leave its entries on disk, so the checkers must know them before it starts.
+    private static ReplicaLog MakeKnown(SimWorld fork, List<LogEntry> entries)
+    {
+        ReplicaLog replica = new(fork.Observer.PrefixHashes);
+        entries.ForEach(entry => replica.Append(entry));
+        return replica;
     }
 }

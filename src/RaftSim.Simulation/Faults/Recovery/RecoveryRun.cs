@@ -41,7 +41,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
                 return false;
             }
 
-            new RecoveredCluster(world, survivors, address, _random).Run();
+            new RecoveredCluster(world, survivors, address, _random).Run(ChooseOldDisk(survivors));
             return true;
         }
         catch (Exception exception) when (exception is not (ViolationException or OperationCanceledException))
@@ -94,6 +94,27 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         bool HasKnownAddress(OfflineDataDirectory copy) =>
             freshest.Configuration.TryFind(copy.Reading.Id, out ConfiguredServer member)
             && copy.Matches(member) && member.Address == copy.Server.Options.Address;
+    }
+
+    // Returns the data directory with which a lost server returns, if any. One that has committed dropped entries is preferred.
+    // A sole voter is excluded, because it would continue as a cluster of its own.
+    private OfflineDataDirectory? ChooseOldDisk(List<OfflineDataDirectory> survivors)
+    {
+        if (!draw.PerMille(ReturnKey.HasOldDisk, 600))
+        {
+            return null;
+        }
+
+        Prng random = draw.At(ReturnKey.Copies).Stream();
+        List<OfflineDataDirectory> lost =
+        [
+            .. world.Servers.Except(survivors.Select(static survivor => survivor.Server))
+                .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
+                .Select(server => new OfflineDataDirectory(server, world.Checkers.History, random)).Where(CheckUsable)
+                .Where(copy => copy.Reading.State.Cluster == survivors[0].Reading.State.Cluster)
+                .Where(static copy => !IsMajority(copy.Configuration, [copy])),
+        ];
+        return lost.Find(copy => !survivors[0].Covers(copy)) ?? lost.ElementAtOrDefault(draw.Below(ReturnKey.Server, lost.Count));
     }
 
     // Also checks the output of `raftsim storage inspect`, on which the operator bases the choice.
@@ -189,4 +210,12 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         Plan(copy.Reading, addresses, _random, out string problem) is null && problem.Length > 0,
         copy,
         $"a recovery with {string.Join(", ", addresses)} is accepted although {reason}");
+
+    // Draw keys for the return of a lost server.
+    private static class ReturnKey
+    {
+        public const ushort HasOldDisk = 1;
+        public const ushort Copies = 2;
+        public const ushort Server = 3;
+    }
 }
