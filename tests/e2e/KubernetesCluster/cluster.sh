@@ -77,8 +77,8 @@ copy_manifests() {
 # block TEXT: prints the manual's block of shell commands that contains the text.
 block() {
   awk -v text="$1" '
-    /^```sh$/ { is_inside = 1; commands = ""; next }
-    is_inside && /^```$/ { is_inside = 0; if (index(commands, text)) { printf "%s", commands; found++ } }
+    /^ *```sh$/ { is_inside = 1; commands = ""; next }
+    is_inside && /^ *```$/ { is_inside = 0; if (index(commands, text)) { printf "%s", commands; found++ } }
     is_inside { commands = commands $0 "\n" }
     END { exit found != 1 }' "$manual" || fail "OPERATIONS.md must have exactly one block with: $1"
 }
@@ -92,13 +92,22 @@ follow() {
 
 # documented COMMAND...: runs a command that the manual's text must have.
 documented() {
-  grep -qF -- "\`$*\`" "$manual" || fail "OPERATIONS.md lacks: $*"
+  require_in_text "$@"
   "$@"
 }
 
+# documented_for ORDINAL COMMAND...: likewise, with that ordinal in place of 4.
+documented_for() {
+  local command=("${@:2}")
+  require_in_text "${command[@]}"
+  "${command[@]/%-4/-$1}"
+}
+
+require_in_text() { grep -qF -- "\`$*\`" "$manual" || fail "OPERATIONS.md lacks: $*"; }
+
 start_client() {
   connection=(NOMAD_ADDR=http://raftsim:4646)
-  : > replaced-by-restore
+  : > may-be-lost
   kubectl apply -f client.yaml
   kubectl wait --for=condition=Ready pod/client --timeout "${wait_limit}s"
 }
@@ -137,7 +146,7 @@ list_stored() { in_client raftsim var list -out terse writes/ > stored; }
 find_lost_writes() {
   download acknowledged
   await "the variables are listed" list_stored
-  sort stored | comm -23 acknowledged - | comm -23 - replaced-by-restore > lost
+  sort stored | comm -23 acknowledged - | comm -23 - may-be-lost > lost
 }
 
 # has_voters COUNT: exactly the pods 0 to COUNT - 1 exist, are ready, and vote. The file peers then has the configuration.

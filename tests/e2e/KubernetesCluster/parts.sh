@@ -50,15 +50,22 @@ play_deletion() {
   require_passed_hooks
 }
 
-play_scaling() {
-  local size
+grow_to_five() {
   documented kubectl scale statefulset raftsim --replicas 5
   check 5 "growing to five"
-  for size in 4 3 2; do
+}
+
+shrink_to() {
+  local size
+  for size in "$@"; do
     follow force-leave "s/raftsim-2/raftsim-$size/; s/replicas 2/replicas $size/; s/min-quorum=2/min-quorum=$size/"
     check "$size" "shrinking to $size"
   done
+}
 
+play_scaling() {
+  grow_to_five
+  shrink_to 4 3 2
   shrink_to_one
   kubectl scale statefulset raftsim --replicas 3
   check 3 "growing from one to three"
@@ -95,6 +102,69 @@ play_stopping() {
   await "all pods have stopped" has_no_pods
   kubectl scale statefulset raftsim --replicas 3
   check 3 "stopping all pods"
+}
+
+# has_write POD PATH: asks for that server's own copy, which raftsim var get cannot do.
+has_write() {
+  printf 'GET /v1/var/%s?stale HTTP/1.0\r\nHost: raftsim:4646\r\n\r\n' "$2" |
+    kubectl exec --stdin "$1" -- bash -c 'exec 3<> /dev/tcp/127.0.0.1/4646 && cat >&3 && cat <&3' | grep '^HTTP/1.1 200 '
+}
+
+# The three initial peers of five servers lose their volumes, and restart empty.
+# The file before-loss then has writes that both survivors have.
+lose_initial_peers() {
+  local pod
+  download acknowledged before-loss
+  for pod in raftsim-3 raftsim-4; do await "$pod has the writes" has_write "$pod" "$(tail -n 1 before-loss)"; done
+  kubectl delete pvc data-raftsim-{0,1,2} --wait=false
+  kubectl delete pods raftsim-{0,1,2} --grace-period 1
+  for pod in raftsim-{0,1,2}; do
+    await "$pod has restarted" kubectl exec "$pod" -- test -d /data/raft
+  done
+}
+
+# field NAME ORDINAL: prints a line of that volume's inspection.
+field() { sed -n "s/^$1  *//p" "inspection-$2"; }
+
+# Prints the ordinal with the longest log of the survivors' cluster. The empty pods may have formed another one.
+longest_log() {
+  local ordinal
+  for ordinal in 1 2 3 4; do
+    [ "$(field Cluster "$ordinal")" != "$(field Cluster 3)" ] || echo "$(field 'Last entry' "$ordinal") $ordinal"
+  done | grep 'of term' | sort -k 4,4n -k 1,1n | awk 'END { print $NF }'
+}
+
+play_recovery() {
+  local ordinal longest options
+  grow_to_five
+  lose_initial_peers
+  follow '--replicas 0'
+  await "all pods have stopped" has_no_pods
+  download acknowledged
+  comm -13 before-loss acknowledged | sort -o may-be-lost - may-be-lost
+
+  # The new volume of raftsim-0 stands for one that cannot be mounted.
+  for ordinal in 1 2 3 4; do
+    follow 'storage inspect' "s|/3/|/$ordinal/|; s/volume-3/volume-$ordinal/" > "inspection-$ordinal"
+  done
+  longest=$(longest_log)
+  field Server "$longest" | follow 'recover --data-dir /data/raft' "s/-3\\b/-$longest/g"
+  for ordinal in 1 2 3 4; do
+    [ "$ordinal" = "$longest" ] || documented_for "$ordinal" kubectl exec raftsim-volume-4 -- mv -T /data/raft /data/raft.old
+  done
+  documented kubectl delete pvc data-raftsim-0
+  follow 'kubectl replace'
+  check 5 "recovering raftsim-$longest"
+
+  # With --peers, the empty pods would form a second cluster only in some runs.
+  options=$(kubectl get pod raftsim-0 --output 'jsonpath={.spec.containers[0].args}')
+  [[ $options == *--join=* && $options != *--peers=* ]] || fail "the pods must have --join and no --peers: $options"
+
+  # The manifest brings --peers back, for the parts that follow.
+  shrink_to 4 3
+  kubectl apply -f raftsim.yaml
+  kubectl rollout status statefulset raftsim --timeout "${wait_limit}s"
+  check 3 "applying the manifest again"
 }
 
 # with_archives SCRIPT: runs it in the directory of the archives. The pod ends, because a job may need the volume on another node.
@@ -155,7 +225,7 @@ restore() {
   grep -qxF "$after_backup" lost || fail "$after_backup was written after the backup, but is not lost after its restore"
 
   # The last acknowledged write began after the restore.
-  head -n -1 acknowledged | comm -13 before-backup - > replaced-by-restore
+  head -n -1 acknowledged | comm -13 before-backup - | sort -o may-be-lost - may-be-lost
   check 3 "restoring the CronJob's archive"
 }
 
