@@ -17,6 +17,7 @@ MANUAL = " ".join(word for page in ("OPERATIONS.md", "UPGRADING.md") for word in
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 running = {}
 hosts = {}
+usual_options = {}
 written = []
 
 
@@ -41,8 +42,12 @@ def create_certificates():
     ENVIRONMENT.update(NOMAD_CACERT="nomad-agent-ca.pem", CURL_CA_BUNDLE="nomad-agent-ca.pem", CURL_HOME=".")
 
 
+def create_first_token():
+    return re.search(r"Secret ID *= (\S+)", shell("raftsim acl bootstrap"))[1]
+
+
 def bootstrap_access_control():
-    token = re.search(r"Secret ID *= (\S+)", shell("raftsim acl bootstrap"))[1]
+    token = create_first_token()
     ENVIRONMENT["NOMAD_TOKEN"] = token
     Path(".curlrc").write_text(f'header = "X-Nomad-Token: {token}"\n')
 
@@ -52,6 +57,7 @@ def with_scheme(text):
 
 
 def start(server, options):
+    usual_options[server] = options
     if IS_PRODUCTION:
         options += f" {recommended_options(server)}"
     host = hosts.setdefault(server, f"{NETWORK}{server}")
@@ -69,12 +75,16 @@ def stop(*servers, wipes=False, how=signal.SIGTERM):
             shutil.rmtree(f"s{server}")
 
 
-def shell(line):
+def attempt(line):
     words = shlex.split(with_scheme(line))
     asked = {"NOMAD_ADDR": with_scheme(f"http://{hosts[min(running)]}:4646")} if running else {}
-    done = subprocess.run(
+    return subprocess.run(
         ["dotnet", PROGRAM, *words[1:]] if words[0] == "raftsim" else words, env=ENVIRONMENT | asked, timeout=300,
         capture_output=True, text=True, check=False)
+
+
+def shell(line):
+    done = attempt(line)
     assert done.returncode == 0, f"{ENGINE}: {line}: {done.stdout}{done.stderr}"
     return done.stdout
 
@@ -89,6 +99,10 @@ def do(line, server=None):
 
 def ready(server):
     do("curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://10.0.0.4:4646/ready", server)
+
+
+def await_response(server, path="regions"):
+    shell(f"curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://{hosts[server]}:4646/v1/{path}")
 
 
 def stop_safely(server, **how):
@@ -115,7 +129,7 @@ def grow_and_shrink():
     start(4, join())
     ready(4)
     start(5, "--join none")
-    shell(f"curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://{hosts[5]}:4646/v1/regions")
+    await_response(5)
     do("raftsim server join 10.0.0.4:4647", 5)
     ready(5)
     check("two servers are added")
@@ -154,18 +168,58 @@ def replace_and_move():
     check("all servers move at once")
 
 
-def recover():
-    stop(1, 2, 3, how=signal.SIGKILL)
-    shutil.rmtree("s2")
-    shutil.rmtree("s3")
-    line = "raftsim storage recover --data-dir /var/lib/raftsim --peers s1=10.0.0.1:4647"
-    assert line in MANUAL
-    shell(f"raftsim storage recover --data-dir s1 {peers(1)} --yes")
-    start(1, peers(1))
-    ready(1)
-    for server in (2, 3):
-        start(server, join())
+def restart(*servers):
+    for server in servers:
+        start(server, usual_options[server])
+
+
+def await_last_write(server):
+    await_response(server, f"var/{written[-1]}?stale")
+
+
+def move_aside(server):
+    if Path(f"s{server}").exists():
+        Path(f"s{server}").rename(f"s{server}.{len(written)}.old")
+
+
+def inspect_logs(servers):
+    """Returns the cluster, and the term and index of the last entry, of each server that has an intact log."""
+    assert "raftsim storage inspect --data-dir /var/lib/raftsim" in MANUAL
+    logs = {}
+    for server in servers:
+        report = attempt(f"raftsim storage inspect --data-dir s{server}").stdout
+        if last := re.search(r"^Last entry +(\d+), of term (\d+)$", report, re.MULTILINE):
+            logs[server] = (re.search(r"^Cluster +(.+)$", report, re.MULTILINE)[1], int(last[2]), int(last[1]))
+    return logs
+
+
+def recover_longest(remaining, empty=()):
+    """The steps for a permanent loss of quorum. It continues the cluster of the servers that have kept their disks."""
+    stop(*(server for server in empty if server in running))
+    stop(*running)
+    logs = inspect_logs(remaining)
+    clusters = {cluster for server, (cluster, *_) in logs.items() if server not in empty}
+    longest = max((server for server in logs if logs[server][0] in clusters), key=logs.get)
+    assert "raftsim storage recover --data-dir /var/lib/raftsim --peers s1=10.0.0.1:4647" in MANUAL
+    shell(f"raftsim storage recover --data-dir s{longest} {peers(longest)} --yes")
+    restart(longest)
+    ready(longest)
+    rejoin(longest, *(server for server in remaining if server != longest))
+    return longest
+
+
+def rejoin(member, *servers):
+    for server in servers:
+        move_aside(server)
+        start(server, f"--join {hosts[member]}:4647")
+    for server in servers:
         ready(server)
+
+
+def recover():
+    await_last_write(1)
+    stop(2, 3, how=signal.SIGKILL, wipes=True)
+    rejoin(recover_longest([1]), 2, 3)
     check("a lost majority is recovered")
 
 
@@ -241,6 +295,83 @@ def play_replacement():
         check(f"all machines are replaced, in batches of {size}")
 
 
+def play_lost_disks(forms_cluster):
+    """The three initial peers of five servers lose their disks, and restart. Only server 5 has the last write."""
+    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 5")
+    rejoin(1, 4, 5)
+    check("the cluster grows to five")
+    stop_safely(4)
+    check_writes("s4 misses a write")
+    await_last_write(5)
+    stop(1, 2, 3, how=signal.SIGKILL, wipes=True)
+    if forms_cluster:
+        stop(5)
+    else:
+        restart(4)
+    restart(1, 2, 3)
+    for server in running:
+        await_response(server)
+    if forms_cluster:
+        ready(1)
+    recover_longest([1, 2, 3, 4, 5], empty=[1, 2, 3])
+    check("the cluster is recovered beside " + ("a new one" if forms_cluster else "empty initial peers"))
+
+
+def play_pruned():
+    """Server 3 is removed while it is down, and returns after server 1 is lost. That one returns after the recovery."""
+    form(lambda _: "")
+    stop(3, how=signal.SIGKILL)
+    if IS_PRODUCTION:
+        do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=2")
+        do("raftsim server force-leave s4", 3)
+    await_tolerance()
+    check("s3 is pruned")
+    stop(1, how=signal.SIGKILL)
+    restart(3)
+    await_response(3)
+    recovered = recover_longest([2, 3])
+    check("the cluster is recovered beside a pruned server")
+    rejoin(recovered, 1)
+    check("a lost machine returns")
+
+
+def corrupt(*servers):
+    for server in servers:
+        for file in Path(f"s{server}").rglob("*"):
+            if file.is_file() and file.stat().st_size > 0:
+                file.write_bytes(b"\xaa" * 64 + file.read_bytes()[64:])
+
+
+def play_corruption():
+    """One server is corrupt, then all but one are corrupt or lost, and then all are corrupt."""
+    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 3")
+    stop_safely(2)
+    corrupt(2)
+    rejoin(1, 2)
+    check("a corrupt server rejoins")
+    await_last_write(3)
+    stop(1, 2, how=signal.SIGKILL)
+    corrupt(1)
+    rejoin(recover_longest([1, 3]), 2)
+    check("the only intact log is recovered")
+    do("raftsim operator snapshot save backup.snap")
+    stop(1, 2, 3)
+    corrupt(1, 2, 3)
+    assert not inspect_logs([1, 2, 3]), f"{ENGINE}: a corrupt log looks intact"
+    for server in (1, 2, 3):
+        move_aside(server)
+        start(server, peers(1, 2, 3))
+    for server in (1, 2, 3):
+        ready(server)
+    if IS_PRODUCTION:
+        old_token = ENVIRONMENT.pop("NOMAD_TOKEN")
+        ENVIRONMENT["NOMAD_TOKEN"] = create_first_token()
+    do("raftsim operator snapshot restore backup.snap")
+    if IS_PRODUCTION:
+        ENVIRONMENT["NOMAD_TOKEN"] = old_token
+    check("a backup is restored")
+
+
 def play_upgrade(has_zones):
     """Three upgrades by replacing machines. Server N + 10 replaces server N, and server 4 is a read replica."""
     def options(server):
@@ -279,6 +410,12 @@ try:
         play_membership()
     elif PART == "replacement":
         play_replacement()
+    elif PART in ("lost-disks", "second-cluster"):
+        play_lost_disks(forms_cluster=PART == "second-cluster")
+    elif PART == "pruned":
+        play_pruned()
+    elif PART == "corruption":
+        play_corruption()
     else:
         play_upgrade(has_zones=PART == "zones")
 finally:
