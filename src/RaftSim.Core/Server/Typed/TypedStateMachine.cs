@@ -32,9 +32,6 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private ulong? _schemaHash;
     private bool? _readsCommandsAsSent;
 
-    // The snapshot between its loading and the call of an overridden Restored.
-    private (ReadOnlyMemory<byte> Stored, ReadOnlyMemory<byte> Reconciled) _restoring;
-
     /// <summary>Throws <see cref="ArgumentException"/> if a JSON context lacks one of the five types.</summary>
     /// <param name="serializer">A System.Text.Json source-generated context, or a custom serializer.</param>
     /// <param name="state">The initial state. It must not share mutable objects with another instance.</param>
@@ -93,6 +90,18 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     private bool HasCustomLoad => IsOverride(Load);
 
     private bool HasCustomFormat => HasCustomLoad && IsOverride(Save);
+
+    private TypedSnapshotLoader<TState> Loader =>
+        field ??= new(_serializer, _initializedMembers, problem => WarnOnce(problem, problem))
+        {
+            GetState = () => State,
+            CallLoad = LoadWith,
+            CallSave = SaveToBytes,
+            ReadCopy = ReadCopy,
+            HasCustomLoad = HasCustomLoad,
+            HasCustomSave = IsOverride(Save),
+            HasCustomRestored = IsOverride(Restored),
+        };
 
     /// <inheritdoc/>
     public sealed override void ValidateCommand(ReadOnlyMemory<byte> command)
@@ -214,7 +223,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
             throw new LossySnapshotException($"{serializer.FindUnwritable(State)} cannot be saved: {e.Message}", e);
         }
 
-        CheckedSnapshot<TState> snapshot = new(json, _serializer, saved => ReadState(_serializer, saved), WarnOfState)
+        CheckedSnapshot<TState> snapshot = new(json, _serializer, ReadCopy, WarnOfState)
         {
             LacksCaches = IsOverride(Restored), HasCustomLoad = HasCustomLoad, HasCustomSave = !_hasSavedPlainJson,
         };
@@ -231,77 +240,13 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         else
         {
             // A rollback would pass the live state through a snapshot that nothing has checked.
-            TState copy = ReadState(_serializer, Reconcile(snapshot));
-            if (!IsOverride(Restored))
-            {
-                CheckSkippedMembers(snapshot, copy);
-            }
+            Loader.Verify(snapshot);
         }
     }
 
-    private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot)
-    {
-        ReadOnlyMemory<byte> reconciled = snapshot;
-        if (HasCustomLoad)
-        {
-            LoadByOverride(snapshot);
-        }
-        else
-        {
-            reconciled = Reconcile(snapshot);
-            Load(reconciled);
-        }
+    private protected sealed override void LoadSnapshot(ReadOnlyMemory<byte> snapshot) => Loader.Load(snapshot);
 
-        if (IsOverride(Restored))
-        {
-            _restoring = (snapshot, reconciled);
-        }
-        else
-        {
-            CheckSkippedMembers(snapshot, State);
-        }
-    }
-
-    private protected sealed override void CompleteRestore(Action restored)
-    {
-        (ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> reconciled) = _restoring;
-        _restoring = default;
-        if (stored.IsEmpty || HasCustomFormat || !_serializer.HasRepairs<TState>())
-        {
-            restored();
-        }
-        else
-        {
-            CallRestoredByTrial(reconciled, restored);
-        }
-
-        CheckSkippedMembers(stored, State);
-    }
-
-    // Restored may fill a get-only index that it expects to be empty. It runs again only if it changes the state or throws.
-    private void CallRestoredByTrial(ReadOnlyMemory<byte> snapshot, Action restored)
-    {
-        try
-        {
-            ReadOnlyMemory<byte> before = SaveForTrial();
-            restored();
-            if (!before.Span.SequenceEqual(SaveForTrial().Span))
-            {
-                LoadByTrial(snapshot, restored);
-            }
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // The plain reading must rebuild everything, or an unrelated failure would drop data.
-            Load(snapshot);
-            ulong complete = Digest.OfState(SaveForTrial().Span);
-            LoadWith(_serializer.WithoutRepairs, snapshot, restored);
-            if (Digest.OfState(SaveForTrial().Span) != complete)
-            {
-                throw;
-            }
-        }
-    }
+    private protected sealed override void CompleteRestore(Action restored) => Loader.CompleteRestore(restored);
 
     private static bool IsOverride(Delegate method) =>
         method.Method.DeclaringType!.Assembly != typeof(SimpleStateMachine).Assembly;
@@ -317,98 +262,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         }
     }
 
-    // Returns the snapshot to load. Throws if it has a renamed member.
-    private ReadOnlyMemory<byte> Reconcile(ReadOnlyMemory<byte> snapshot)
-    {
-        SchemaDrift? drift = FindDrift(snapshot);
-        Report(drift);
-        return drift?.WithInitialValues() ?? snapshot;
-    }
-
-    private SchemaDrift? FindDrift(ReadOnlyMemory<byte> snapshot)
-    {
-        bool mayMigrate = HasCustomLoad || IsOverride(Restored);
-        try
-        {
-            return _serializer.ShapeOf(typeof(TState)) is { } shape && !HasCustomFormat
-                ? new(snapshot, shape, _initializedMembers, mayEdit: !mayMigrate)
-                : null;
-        }
-        catch (JsonException)
-        {
-            // Loading reports that, unless an overridden Load knows the format.
-            return null;
-        }
-    }
-
-    private void Report(SchemaDrift? drift)
-    {
-        // An overridden Save may write other members than the state has.
-        if (drift?.Rename is { } rename && !IsOverride(Save))
-        {
-            throw new JsonException(rename);
-        }
-
-        drift?.Warnings.ForEach(warning => WarnOnce(warning, warning));
-    }
-
-    private void CheckSkippedMembers(ReadOnlyMemory<byte> snapshot, TState loaded)
-    {
-        if (snapshot.IsEmpty || HasCustomFormat || _serializer.ShapeOf(typeof(TState)) is not { } shape
-            || SkippedMemberCheck.FindLoss(snapshot, loaded, shape) is not { } loss)
-        {
-            return;
-        }
-
-        // An overridden Save may write other values than the state has.
-        if (!IsOverride(Save))
-        {
-            throw new JsonException(loss);
-        }
-
-        WarnOnce(loss, loss);
-    }
-
-    private void LoadByOverride(ReadOnlyMemory<byte> snapshot)
-    {
-        if (_serializer.HasRepairs<TState>())
-        {
-            LoadByTrial(snapshot, restored: null);
-        }
-        else
-        {
-            Load(snapshot);
-        }
-
-        if (FindDrift(snapshot) is { HasFindings: true } drift && !HasMigrated(snapshot))
-        {
-            Report(drift);
-        }
-    }
-
-    // Whether an overridden Load has made anything else of a snapshot than the base class would.
-    private bool HasMigrated(ReadOnlyMemory<byte> snapshot)
-    {
-        try
-        {
-            byte[] plain = _serializer.LoadedMembersToBytes(ReadState(_serializer, snapshot));
-            return Digest.OfState(plain) != Digest.OfState(SaveForTrial().Span);
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return true;
-        }
-    }
-
-    private ReadOnlyMemory<byte> SaveForTrial() => HasCustomFormat ? SaveToBytes() : _serializer.LoadedMembersToBytes(State);
-
-    private void LoadByTrial(ReadOnlyMemory<byte> snapshot, Action? restored) => RepairTrial.Read(
-        snapshot,
-        () => LoadWith(_serializer.WithoutRepairs, snapshot, restored),
-        () => LoadWith(_serializer, snapshot, restored),
-        _ => SaveForTrial());
-
-    private TState LoadWith(RaftSerializer serializer, ReadOnlyMemory<byte> snapshot, Action? restored)
+    private void LoadWith(RaftSerializer serializer, ReadOnlyMemory<byte> snapshot)
     {
         Serializer = serializer;
         try
@@ -419,10 +273,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         {
             Serializer = _serializer;
         }
-
-        restored?.Invoke();
-        return State;
     }
+
+    private TState ReadCopy(ReadOnlyMemory<byte> snapshot) => ReadState(_serializer, snapshot);
 
     private TState ReadState(RaftSerializer serializer, ReadOnlyMemory<byte> snapshot)
     {

@@ -1,0 +1,212 @@
+using System.Text.Json;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Loads the snapshots of a typed state machine. It refuses one with a renamed member, or with data that cannot be read, and lets
+/// the user's Load and Restored run on trial.
+/// </summary>
+/// <typeparam name="TState">The type of the state.</typeparam>
+/// <param name="serializer">The state's serializer.</param>
+/// <param name="initializedMembers">The members that only the initial state sets.</param>
+/// <param name="warn">Receives the possible losses.</param>
+internal sealed class TypedSnapshotLoader<TState>(
+    RaftSerializer serializer, MemberShape[] initializedMembers, Action<string> warn)
+{
+    // The snapshot between its loading and the call of an overridden Restored.
+    private (ReadOnlyMemory<byte> Stored, ReadOnlyMemory<byte> Reconciled) _restoring;
+
+    /// <summary>Returns the state machine's state.</summary>
+    public required Func<TState> GetState { get; init; }
+
+    /// <summary>Calls the state machine's Load, which sees this serializer meanwhile.</summary>
+    public required Action<RaftSerializer, ReadOnlyMemory<byte>> CallLoad { get; init; }
+
+    /// <summary>Calls the state machine's Save.</summary>
+    public required Func<ReadOnlyMemory<byte>> CallSave { get; init; }
+
+    /// <summary>Reads a copy of a state, as the base class does.</summary>
+    public required Func<ReadOnlyMemory<byte>, TState> ReadCopy { get; init; }
+
+    public required bool HasCustomLoad { get; init; }
+
+    public required bool HasCustomSave { get; init; }
+
+    public required bool HasCustomRestored { get; init; }
+
+    private bool HasCustomFormat => HasCustomLoad && HasCustomSave;
+
+    /// <summary>Throws if a snapshot cannot be loaded into a copy. The state machine's own Load must not be needed.</summary>
+    public void Verify(ReadOnlyMemory<byte> snapshot)
+    {
+        TState copy = ReadCopy(Reconcile(snapshot));
+        if (!HasCustomRestored)
+        {
+            CheckSkippedMembers(snapshot, copy);
+        }
+    }
+
+    /// <summary>Replaces the state.</summary>
+    public void Load(ReadOnlyMemory<byte> snapshot)
+    {
+        ReadOnlyMemory<byte> reconciled = snapshot;
+        if (HasCustomLoad)
+        {
+            LoadByOverride(snapshot);
+        }
+        else
+        {
+            reconciled = Reconcile(snapshot);
+            CallLoad(serializer, reconciled);
+        }
+
+        if (HasCustomRestored)
+        {
+            _restoring = (snapshot, reconciled);
+        }
+        else
+        {
+            CheckSkippedMembers(snapshot, GetState());
+        }
+    }
+
+    /// <summary>Calls the state machine's Restored, and checks what only that may have rebuilt.</summary>
+    public void CompleteRestore(Action restored)
+    {
+        (ReadOnlyMemory<byte> stored, ReadOnlyMemory<byte> reconciled) = _restoring;
+        _restoring = default;
+        if (stored.IsEmpty || HasCustomFormat || !serializer.HasRepairs<TState>())
+        {
+            restored();
+        }
+        else
+        {
+            CallRestoredByTrial(reconciled, restored);
+        }
+
+        CheckSkippedMembers(stored, GetState());
+    }
+
+    // Restored may fill a get-only index that it expects to be empty. It runs again only if it changes the state or throws.
+    private void CallRestoredByTrial(ReadOnlyMemory<byte> snapshot, Action restored)
+    {
+        try
+        {
+            ReadOnlyMemory<byte> before = SaveForTrial();
+            restored();
+            if (!before.Span.SequenceEqual(SaveForTrial().Span))
+            {
+                LoadByTrial(snapshot, restored);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The plain reading must rebuild everything, or an unrelated failure would drop data.
+            CallLoad(serializer, snapshot);
+            ulong complete = Digest.OfState(SaveForTrial().Span);
+            LoadWith(serializer.WithoutRepairs, snapshot, restored);
+            if (Digest.OfState(SaveForTrial().Span) != complete)
+            {
+                throw;
+            }
+        }
+    }
+
+    // Returns the snapshot to load. Throws if it has a renamed member.
+    private ReadOnlyMemory<byte> Reconcile(ReadOnlyMemory<byte> snapshot)
+    {
+        SchemaDrift? drift = FindDrift(snapshot);
+        Report(drift);
+        return drift?.WithInitialValues() ?? snapshot;
+    }
+
+    private SchemaDrift? FindDrift(ReadOnlyMemory<byte> snapshot)
+    {
+        bool mayMigrate = HasCustomLoad || HasCustomRestored;
+        try
+        {
+            return serializer.ShapeOf(typeof(TState)) is { } shape && !HasCustomFormat
+                ? new(snapshot, shape, initializedMembers, mayEdit: !mayMigrate)
+                : null;
+        }
+        catch (JsonException)
+        {
+            // Loading reports that, unless an overridden Load knows the format.
+            return null;
+        }
+    }
+
+    private void Report(SchemaDrift? drift)
+    {
+        // An overridden Save may write other members than the state has.
+        if (drift?.Rename is { } rename && !HasCustomSave)
+        {
+            throw new JsonException(rename);
+        }
+
+        drift?.Warnings.ForEach(warn);
+    }
+
+    private void CheckSkippedMembers(ReadOnlyMemory<byte> snapshot, TState loaded)
+    {
+        if (snapshot.IsEmpty || HasCustomFormat || serializer.ShapeOf(typeof(TState)) is not { } shape
+            || SkippedMemberCheck.FindLoss(snapshot, loaded, shape) is not { } loss)
+        {
+            return;
+        }
+
+        // An overridden Save may write other values than the state has.
+        if (!HasCustomSave)
+        {
+            throw new JsonException(loss);
+        }
+
+        warn(loss);
+    }
+
+    private void LoadByOverride(ReadOnlyMemory<byte> snapshot)
+    {
+        if (serializer.HasRepairs<TState>())
+        {
+            LoadByTrial(snapshot, restored: null);
+        }
+        else
+        {
+            CallLoad(serializer, snapshot);
+        }
+
+        if (FindDrift(snapshot) is { HasFindings: true } drift && !HasMigrated(snapshot))
+        {
+            Report(drift);
+        }
+    }
+
+    // Whether an overridden Load has made anything else of a snapshot than the base class would.
+    private bool HasMigrated(ReadOnlyMemory<byte> snapshot)
+    {
+        try
+        {
+            byte[] plain = serializer.LoadedMembersToBytes(ReadCopy(snapshot));
+            return Digest.OfState(plain) != Digest.OfState(SaveForTrial().Span);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return true;
+        }
+    }
+
+    private ReadOnlyMemory<byte> SaveForTrial() => HasCustomFormat ? CallSave() : serializer.LoadedMembersToBytes(GetState());
+
+    private void LoadByTrial(ReadOnlyMemory<byte> snapshot, Action? restored) => RepairTrial.Read(
+        snapshot,
+        () => LoadWith(serializer.WithoutRepairs, snapshot, restored),
+        () => LoadWith(serializer, snapshot, restored),
+        _ => SaveForTrial());
+
+    private TState LoadWith(RaftSerializer reader, ReadOnlyMemory<byte> snapshot, Action? restored)
+    {
+        CallLoad(reader, snapshot);
+        restored?.Invoke();
+        return GetState();
+    }
+}
