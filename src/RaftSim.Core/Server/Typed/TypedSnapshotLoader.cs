@@ -155,8 +155,8 @@ internal sealed class TypedSnapshotLoader<TState>(
             return;
         }
 
-        // An overridden Save may write other values than the state has.
-        if (!HasCustomSave)
+        // An overridden Save may write other values than the state has, and an overridden Load may rebuild them otherwise.
+        if (!HasCustomSave && !HasCustomLoad)
         {
             throw new JsonException(loss);
         }

@@ -17,7 +17,7 @@ public sealed partial class SkippedMemberTests
 
         string error = Assert.Throws<JsonException>(() => Restore(machine, WithRows)).Message;
 
-        Assert.Matches("Bank.Rows.*no public setter.*TimeZoneInfo.*JsonConverter.*RAFTSIM_DROP_MEMBERS=.*Bank.Rows$", error);
+        Assert.Matches("Bank.Rows.*no public setter.*TimeZoneInfo.*JsonConverter.*JsonIgnore.*_MEMBERS=.*Bank.Rows$", error);
         Assert.Equal(["kept"], machine.Value.Names);
     }
 
@@ -33,17 +33,18 @@ public sealed partial class SkippedMemberTests
     [InlineData("""[{"Accounts":[{"Name":"fees","Note":null},{"Name":"tax","Note":null}]},{"Accounts":[]}]""")]
     [InlineData("""[{"Accounts":[{"Name":"fees","Sum":0.00},{"Name":"tax","Sum":0}]}]""")]
     [InlineData("""[{"Accounts":[{"Name":"fees","Due":"2001-01-01"},{"Name":"tax","Due":"2002-01-01"}]}]""")]
-    public void A_constant_loads_with_new_removed_or_computed_members(string snapshot) =>
+    [InlineData("""[{"Accounts":[{"Name":"fees","Note":"removed"}]}]""")]
+    [InlineData("""[{"Accounts":[{"Name":"tax"},{"Name":"fees"}]}]""")]
+    public void A_constant_loads_with_other_members_additional_items_or_another_order(string snapshot) =>
         Assert.Equal(2, Restore(new StateHolder<List<Chart>>([], SkippedJson.Default), snapshot)[0].Accounts.Count);
 
     [Theory]
-    [InlineData("""[{"Name":"fees"}]""")]
-    [InlineData("""[{"Name":"tax"},{"Name":"fees"}]""")]
+    [InlineData("""[{"Name":"fees","Sum":5}]""")]
     [InlineData("""[{"Name":"fees"},{"Name":"rent"}]""")]
     [InlineData("""[{"Name":"fees"},{"Name":"tax"},{"Name":"tax"}]""")]
-    public void A_changed_initial_value_in_any_object_stops_the_server(string accounts)
+    public void A_missing_item_or_value_in_any_object_stops_the_server(string accounts)
     {
-        string snapshot = $$"""[{"Accounts":[{"Name":"fees"},{"Name":"tax"}]},{"Accounts":{{accounts}}}]""";
+        string snapshot = $$"""[{"Accounts":[{"Name":"fees"}]},{"Accounts":{{accounts}}}]""";
 
         Assert.Throws<JsonException>(() => Restore(new StateHolder<List<Chart>>([], SkippedJson.Default), snapshot));
     }
@@ -55,12 +56,48 @@ public sealed partial class SkippedMemberTests
         Assert.Throws<JsonException>(() => Restore(new RebuiltAfterRestore(count: 1), WithRows));
     }
 
-    [Fact]
-    public void A_cache_loads_only_if_Load_rebuilds_all_of_it()
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(1, 1)]
+    public void An_overridden_Load_gets_a_warning_if_it_does_not_rebuild_all(int count, int expectedWarnings)
     {
-        Assert.Equal(2, Restore(new RebuiltInLoad(count: 2), WithRows).Rows.Count);
-        Assert.Throws<JsonException>(() => Restore(new RebuiltInLoad(count: 1), WithRows));
+        List<string> warnings = [];
+
+        Assert.Equal(count, Restore(new RebuiltInLoad(count) { OnTypeProblem = warnings.Add }, WithRows).Rows.Count);
+
+        Assert.Equal(expectedWarnings, warnings.Count);
     }
+
+    // The snapshot is from another day, culture and time zone database.
+    [Fact]
+    public void Computed_members_and_get_only_scalars_may_differ()
+    {
+        const string Snapshot = """
+            {"Offers":[{"IsRunning":true,"Label":"1,5"}],"Zone":{"Id":"UTC","DisplayName":"Koordinierte Weltzeit"}}
+            """;
+
+        Assert.False(Assert.Single(Restore(new StateHolder<Shop>(new(), SkippedJson.Default), Snapshot).Offers).IsRunning);
+    }
+
+    [Fact]
+    public void A_constant_may_now_be_saved_without_any_member() =>
+        Assert.False(Restore(new StateHolder<Shop>(new(), SkippedJson.Default), """{"Sale":{"IsOpen":true}}""").Sale.IsOpen);
+
+    [Theory]
+    [InlineData("""{"Offers":[{"IsRunning":false},{"IsRunning":false}]}""", "Shop.Offers")]
+    [InlineData("""{"Till":{"Name":"till","Sum":7}}""", "Shop.Till")]
+    [InlineData("""{"BranchZone":{"Id":"UTC"}}""", "Shop.BranchZone")]
+    public void A_missing_item_a_missing_scalar_and_an_object_that_loads_as_null_stop_the_server(string snapshot, string member)
+    {
+        StateHolder<Shop> machine = new(new(), SkippedJson.Default);
+
+        Assert.Contains(member, Assert.Throws<JsonException>(() => Restore(machine, snapshot)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Restored_may_remove_the_owner_of_a_constant() =>
+        Assert.Single(Restore(new KeepsOneChart(), """[{"Accounts":[{"Name":"fees"},{"Name":"tax"}]},"""
+            + """{"Accounts":[{"Name":"fees"},{"Name":"tax"}]}]"""));
 
     [Fact]
     public void An_overridden_Save_gets_one_warning()
@@ -97,6 +134,11 @@ public sealed partial class SkippedMemberTests
         }
     }
 
+    private sealed class KeepsOneChart() : StateHolder<List<Chart>>([], SkippedJson.Default)
+    {
+        public override void Restored(LogIndex index, RestoreReason reason) => State = State[..1];
+    }
+
     private sealed class CustomSave() : StateHolder<Bank>(new(), SkippedJson.Default)
     {
         protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
@@ -122,6 +164,34 @@ public sealed partial class SkippedMemberTests
         public List<Account> Accounts { get; } = [new("fees"), new("tax")];
     }
 
+    private sealed class Shop
+    {
+        public List<Offer> Offers { get; } = [new(DateTime.UnixEpoch)];
+
+        public Sale Sale { get; } = new(DateTime.UnixEpoch);
+
+        public Account Till { get; } = new("till");
+
+        public TimeZoneInfo Zone { get; private set; } = TimeZoneInfo.Utc;
+
+        public TimeZoneInfo? BranchZone { get; private set; }
+
+        public void MoveTo(TimeZoneInfo zone) => Zone = BranchZone = zone;
+    }
+
+    private sealed class Offer(DateTime ends)
+    {
+        public bool IsRunning => DateTime.UnixEpoch.AddDays(1) < ends;
+
+        public string Label { get; } = "1.5";
+    }
+
+    private sealed class Sale(DateTime ends)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsOpen => DateTime.UnixEpoch.AddDays(1) < ends;
+    }
+
     private sealed record Account(string Name, TimeZoneInfo? Zone = null, decimal Sum = 0)
     {
         private readonly int _days = Name.Length;
@@ -130,5 +200,6 @@ public sealed partial class SkippedMemberTests
     }
 
     [JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Chart>)), JsonSerializable(typeof(int))]
+    [JsonSerializable(typeof(Shop))]
     private sealed partial class SkippedJson : JsonSerializerContext;
 }

@@ -8,8 +8,9 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Compares the stored values of the members that are not read (<see cref="ReadOnlyMembers.Skips"/>) with those of the loaded
-/// state. Constants and rebuilt caches have them all. Hash order, and the members that a type has gained, do not count.
+/// state. Constants and rebuilt caches have them all. Order, additional items and members that are never loaded do not count.
 /// </summary>
+/// <remarks>A value is compared as its parts: one hash for each object and scalar in it, of its path and its content.</remarks>
 internal sealed class SkippedMemberCheck
 {
     private readonly Lookup<(TypeShape Owner, string Name), bool> _storedMembers = new();
@@ -29,7 +30,7 @@ internal sealed class SkippedMemberCheck
         SkippedMemberCheck check = new();
         string[] allowed = DroppedMembers.Allowed;
         IGrouping<Site, Value>[] stored = [.. check.ValuesIn(snapshot, root, isStored: true)
-            .Where(values => values.Any(static value => !value.IsEmpty) && !allowed.Contains(values.Key.Name))];
+            .Where(values => values.Any(static value => value.Parts.Length > 0) && !allowed.Contains(values.Key.Name))];
         if (stored.Length == 0)
         {
             return null;
@@ -37,22 +38,26 @@ internal sealed class SkippedMemberCheck
 
         byte[] savedAgain = JsonSerializer.SerializeToUtf8Bytes(loaded, root.Info);
         ILookup<Site, Value> actual = check.ValuesIn(savedAgain, root, isStored: false);
-        Site[] lost = [.. stored.Where(values => Differ(values, actual[values.Key])).Select(static values => values.Key)];
+        Site[] lost = [.. stored.Where(values => IsLost(values, actual[values.Key])).Select(static values => values.Key)];
         return lost is not [(TypeShape owner, MemberShape member), ..]
             ? null
             : $"the snapshot has data in {owner.Name}.{member.Name}, which is not read, because it has no public setter, and "
                 + $"{ReadOnlyMembers.DescribeUnreadableType(member, owner)}. Correct that type, or go back to the previous "
-                + "version. To drop the data, set the environment variable "
+                + "version. If the member is a constant, mark it [JsonIgnore]. To drop the data, set the environment variable "
                 + DroppedMembers.AssignmentWith(lost.Select(static site => site.Name));
     }
 
-    // Objects may load in another order, so equal values are paired. A loss leaves a value unpaired on both sides.
-    private static bool Differ(IEnumerable<Value> stored, IEnumerable<Value> loaded)
+    // The member's owners may load in another order, so all their values are compared at once. If each loaded value is a stored
+    // one, only whole owners are missing, which the user's code has removed.
+    private static bool IsLost(IEnumerable<Value> stored, IEnumerable<Value> loaded) =>
+        Exceeds(stored.SelectMany(static value => value.Parts), loaded.SelectMany(static value => value.Parts))
+        && Exceeds(loaded.Select(static value => value.Hash), stored.Select(static value => value.Hash));
+
+    // Whether a hash occurs more often in the first sequence than in the second.
+    private static bool Exceeds(IEnumerable<ulong> hashes, IEnumerable<ulong> others)
     {
-        ILookup<ulong, Value> storedByHash = stored.ToLookup(static value => value.Hash);
-        ILookup<ulong, Value> loadedByHash = loaded.ToLookup(static value => value.Hash);
-        return storedByHash.Any(same => !same.First().IsEmpty && same.Count() > loadedByHash[same.Key].Count())
-            && loadedByHash.Any(same => same.Count() > storedByHash[same.Key].Count());
+        ILookup<ulong, ulong> counted = others.ToLookup(static hash => hash);
+        return hashes.CountBy(static hash => hash).Any(same => same.Value > counted[same.Key].Count());
     }
 
     private ILookup<Site, Value> ValuesIn(ReadOnlyMemory<byte> state, TypeShape root, bool isStored)
@@ -66,7 +71,9 @@ internal sealed class SkippedMemberCheck
             {
                 JsonElement value = json.EnumerateObject().Where(one => ReferenceEquals(shape.MemberOf(one), member))
                     .Select(static one => one.Value).FirstOrDefault();
-                values.Add((new(shape, member), new(HashOf(value, shape.ShapeOf(member), isStored), JsonValues.IsEmpty(value))));
+                bool isNothingStored = isStored && JsonValues.IsEmpty(value);
+                IEnumerable<ulong> parts = isNothingStored ? [] : PartsOf(value, shape.ShapeOf(member), 0, isStored);
+                values.Add((new(shape, member), new(Numbered(parts))));
             }
 
             return true;
@@ -74,50 +81,69 @@ internal sealed class SkippedMemberCheck
         return values.ToLookup(static one => one.Site, static one => one.Value);
     }
 
-    private ulong HashOf(JsonElement json, TypeShape? shape, bool isStored) => json.ValueKind switch
+    // Numbers equal parts, so that the additional item of one owner does not stand in for the missing one of another.
+    private static ulong[] Numbered(IEnumerable<ulong> parts) =>
+    [
+        .. parts.CountBy(static part => part)
+            .SelectMany(static same => Enumerable.Range(0, same.Value).Select(number => Prng.Hash(same.Key, (ulong)number))),
+    ];
+
+    private IEnumerable<ulong> PartsOf(JsonElement json, TypeShape? shape, ulong path, bool isStored) => json.ValueKind switch
     {
-        JsonValueKind.Undefined => 0,
+        JsonValueKind.Undefined or JsonValueKind.Null => [],
         JsonValueKind.Number when json.TryGetDecimal(out decimal number) =>
-            Digest.Of(Encoding.UTF8.GetBytes(number.ToString("G29", CultureInfo.InvariantCulture))),
-        JsonValueKind.Array when shape?.IsSet == true =>
-            Sum(json.EnumerateArray().Select(item => HashOf(item, shape.Element, isStored))),
+            [Digest.Of(Encoding.UTF8.GetBytes(number.ToString("G29", CultureInfo.InvariantCulture)), path)],
         JsonValueKind.Array =>
-            json.EnumerateArray().Aggregate(1UL, (hash, item) => Prng.Hash(hash, HashOf(item, shape?.Element, isStored))),
-        JsonValueKind.Object when json.TryGetProperty("$values"u8, out JsonElement items) => HashOf(items, shape, isStored),
-        JsonValueKind.Object => Sum(json.EnumerateObject().Select(one => HashOf(one, shape?.DerivedTypeOf(json), isStored))),
-        _ => Digest.Of(JsonMarshal.GetRawUtf8Value(json)),
+            json.EnumerateArray().SelectMany(item => PartsOf(item, shape?.Element, Prng.Hash(path, 1), isStored)),
+        JsonValueKind.Object when json.TryGetProperty("$values"u8, out JsonElement items) =>
+            PartsOf(items, shape, path, isStored),
+        JsonValueKind.Object => PartsOfObject(json, shape?.DerivedTypeOf(json), path, isStored),
+        _ => [Digest.Of(JsonMarshal.GetRawUtf8Value(json), path)],
     };
 
-    // Returns 0 for a property that does not count. References are numbered anew, and a computed member may read a clock.
-    private ulong HashOf(JsonProperty property, TypeShape? owner, bool isStored)
+    // The name of the type stands for its discriminator.
+    private IEnumerable<ulong> PartsOfObject(JsonElement json, TypeShape? type, ulong path, bool isStored) =>
+        json.EnumerateObject().SelectMany(property => PartsOf(property, type, path, isStored))
+            .Append(Digest.Of(Encoding.UTF8.GetBytes(type?.Name ?? ""), path));
+
+    // References are numbered anew, and a member that is not loaded may depend on a clock or a culture.
+    private IEnumerable<ulong> PartsOf(JsonProperty property, TypeShape? owner, ulong path, bool isStored)
     {
-        bool isObject = owner?.Info.Kind == JsonTypeInfoKind.Object;
-        MemberShape? member = isObject ? owner!.MemberOf(property) : null;
-        if (member is not null && isStored)
+        if (property.NameEquals("$id"u8) || property.NameEquals("$ref"u8))
         {
-            _storedMembers.Add((owner!, member.Name), true);
+            return [];
         }
 
-        bool isNew = member is not null && !_storedMembers.Contains((owner!, member.Name));
-        bool isRemovedAndEmpty = isObject && member is null && JsonValues.IsEmpty(property.Value);
-        bool isComputed = member?.Role == MemberRole.Computed && !owner!.IsOpaque
-            && (owner.HiddenFields.Length == 0 || owner.MayReadClock(member));
-        if (isNew || isRemovedAndEmpty || isComputed || property.NameEquals("$id"u8) || property.NameEquals("$ref"u8))
+        path = Digest.Of(JsonMarshal.GetRawUtf8PropertyName(property), path);
+        if (owner?.Info.Kind != JsonTypeInfoKind.Object)
         {
-            return 0;
+            return PartsOf(property.Value, owner?.Element, path, isStored);
         }
 
-        ulong value = HashOf(property.Value, member is null ? owner?.Element : owner!.ShapeOf(member), isStored);
-        return Digest.Of(JsonMarshal.GetRawUtf8PropertyName(property), value);
+        if (owner.MemberOf(property) is not { } member)
+        {
+            return owner.HasExtensionData && !JsonValues.IsEmpty(property.Value)
+                ? PartsOf(property.Value, null, path, isStored)
+                : [];
+        }
+
+        if (isStored)
+        {
+            _storedMembers.Add((owner, member.Name), true);
+        }
+
+        return member.IsLoaded && _storedMembers.Contains((owner, member.Name))
+            ? PartsOf(property.Value, owner.ShapeOf(member), path, isStored)
+            : [];
     }
-
-    private static ulong Sum(IEnumerable<ulong> hashes) =>
-        Prng.Hash(hashes.Aggregate(0UL, static (sum, hash) => unchecked(sum + hash)), 1);
 
     private readonly record struct Site(TypeShape Owner, MemberShape Member)
     {
         public string Name => DroppedMembers.NameOf(Owner, Member.Json!.Name);
     }
 
-    private readonly record struct Value(ulong Hash, bool IsEmpty);
+    private readonly record struct Value(ulong[] Parts)
+    {
+        public ulong Hash => Parts.Aggregate(0UL, static (sum, part) => unchecked(sum + part));
+    }
 }
