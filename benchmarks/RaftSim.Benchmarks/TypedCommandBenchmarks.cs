@@ -8,7 +8,8 @@ namespace RaftSim.Benchmarks;
 
 /// <summary>
 /// Compares a typed command with the same JSON for a state machine of bytes, which does not read it. Three servers in memory
-/// admit, replicate and apply it. Each row also prints the size of the command's log entry.
+/// admit, replicate and apply it. The clients also serialize it, and the strict one reads it back. Each row also prints the size
+/// of the command's log entry.
 /// </summary>
 public partial class TypedCommandBenchmarks : IAsyncDisposable
 {
@@ -17,6 +18,7 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
     private LocalCluster _cluster = null!;
     private LocalServer _leader = null!;
     private byte[] _command = [];
+    private Func<Task> _applyTyped = null!;
     private int _entryBytes;
 
     public enum OptionalMembers { None, Set, Unset }
@@ -31,6 +33,12 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
     public Task StartTypedAsync() =>
         StartAsync(_ => Optional == OptionalMembers.None ? new Counter<RequiredOrder>() : new Counter<Order>());
 
+    [GlobalSetup(Target = nameof(ClientAsync))]
+    public Task StartClientAsync() => StartClientAsync(strict: false);
+
+    [GlobalSetup(Target = nameof(StrictClientAsync))]
+    public Task StartStrictClientAsync() => StartClientAsync(strict: true);
+
     [GlobalCleanup]
     public async ValueTask DisposeAsync()
     {
@@ -44,6 +52,23 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
 
     [Benchmark(Description = "typed", OperationsPerInvoke = Concurrency)]
     public Task TypedAsync() => SendAsync();
+
+    [Benchmark(Description = "typed client", OperationsPerInvoke = Concurrency)]
+    public Task ClientAsync() => Task.WhenAll(Enumerable.Range(0, Concurrency).Select(_ => _applyTyped()));
+
+    [Benchmark(Description = "strict client", OperationsPerInvoke = Concurrency)]
+    public Task StrictClientAsync() => ClientAsync();
+
+    private Task StartClientAsync(bool strict) =>
+        Optional == OptionalMembers.None ? StartClientAsync<RequiredOrder>(strict) : StartClientAsync<Order>(strict);
+
+    private async Task StartClientAsync<TCommand>(bool strict)
+    {
+        await StartAsync(_ => new Counter<TCommand>(strict));
+        IRaftClient<Counter<TCommand>> client = new RaftClient(_leader).For(new Counter<TCommand>(strict));
+        TCommand command = client.Serializer.Read<TCommand>(_command);
+        _applyTyped = () => client.ApplyAsync(command);
+    }
 
     private async Task StartAsync(Func<string, IStateMachine> stateMachine)
     {
@@ -89,7 +114,8 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
     private sealed record Order(
         string Customer, Line[] Lines, decimal Vat = 0.19m, decimal Discount = 0, string? Note = null, bool IsGift = false);
 
-    private sealed class Counter<TCommand>() : TypedStateMachine<int, TCommand, int, int, int>(OrderJson.Default, 0)
+    private sealed class Counter<TCommand>(bool strict = false)
+        : TypedStateMachine<int, TCommand, int, int, int>(OrderJson.Default, 0, strict)
     {
         protected override int Apply(TCommand command, in AppliedEntry entry) => ++State;
     }

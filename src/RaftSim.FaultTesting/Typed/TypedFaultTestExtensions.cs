@@ -21,7 +21,7 @@ public static class TypedFaultTestExtensions
         {
             ArgumentNullException.ThrowIfNull(commands);
             RaftSerializer serializer = test.GetCodec().Serializer;
-            Gen<byte[]> payloads = commands.Select(command => serializer.ToBytes<TCommand>(command));
+            Gen<byte[]> payloads = commands.Select(command => serializer.CommandToBytes<TCommand>(command));
             test.Test.Schedules.Commands = Combine(test.Test.Typed.Commands, test.Test.Schedules.Commands, payloads);
             return test.Test;
         }
@@ -188,7 +188,7 @@ public static class TypedFaultTestExtensions
 
         /// <summary>Returns the step that sends a command, like <see cref="FaultStep.Command(byte[])"/>.</summary>
         public FaultStep Command(TCommand command) =>
-            FaultStep.ForRequest(test.GetCodec().Serializer.ToBytes(command), isQuery: false, test.GetCodec());
+            FaultStep.ForRequest(test.GetCodec().Serializer.CommandToBytes(command), isQuery: false, test.GetCodec());
 
         /// <summary>Returns the step that sends a query, like <see cref="FaultStep.Query(byte[])"/>.</summary>
         public FaultStep Query(TQuery query) =>

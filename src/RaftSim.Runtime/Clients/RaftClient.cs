@@ -184,7 +184,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TAnswer> ApplyAsync<TCommand, TAnswer>(
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        SendTypedAsync<TCommand, TAnswer>(command, serializer, ApplyAsync, cancellationToken);
+        SendTypedAsync<TCommand, TAnswer>(command, isCommand: true, serializer, ApplyAsync, cancellationToken);
 
     /// <summary>Runs a typed query. The read is linearizable.</summary>
     /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
@@ -196,7 +196,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        SendTypedAsync<TQuery, TResult>(query, serializer, QueryAsync, cancellationToken);
+        SendTypedAsync<TQuery, TResult>(query, isCommand: false, serializer, QueryAsync, cancellationToken);
 
     /// <summary>Runs a typed query on this server's local state. The result may be stale.</summary>
     /// <typeparam name="TQuery">The exact type that the state machine reads, not a derived type.</typeparam>
@@ -208,7 +208,7 @@ public sealed class RaftClient(IOperator server)
     [SuppressMessage("ApiDesign", "RS0026", Justification = "Only this overload has type arguments, which every call names.")]
     public Task<TResult> QueryStaleAsync<TQuery, TResult>(
         TQuery query, RaftSerializer serializer, CancellationToken cancellationToken = default) =>
-        SendTypedAsync<TQuery, TResult>(query, serializer, QueryStaleAsync, cancellationToken);
+        SendTypedAsync<TQuery, TResult>(query, isCommand: false, serializer, QueryStaleAsync, cancellationToken);
 
     /// <summary>Applies a typed command, and returns its result with its <see cref="AppliedEntry.Index"/>.</summary>
     /// <inheritdoc cref="ApplyAsync{TCommand, TAnswer}"/>
@@ -217,7 +217,8 @@ public sealed class RaftClient(IOperator server)
         TCommand command, RaftSerializer serializer, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        CommandReply reply = await ApplyWithIndexAsync(serializer.ToBytes(command), cancellationToken).ConfigureAwait(false);
+        byte[] bytes = serializer.CommandToBytes(command);
+        CommandReply reply = await ApplyWithIndexAsync(bytes, cancellationToken).ConfigureAwait(false);
         return (serializer.ReadResult<TAnswer>(reply.Result), reply.Index);
     }
 
@@ -288,11 +289,12 @@ public sealed class RaftClient(IOperator server)
     /// <typeparam name="TRequest">The type of the command or query.</typeparam>
     /// <typeparam name="TResult">The type of the result.</typeparam>
     internal static async Task<TResult> SendTypedAsync<TRequest, TResult>(
-        TRequest request, RaftSerializer serializer,
+        TRequest request, bool isCommand, RaftSerializer serializer,
         Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> send, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        return serializer.ReadResult<TResult>(await send(serializer.ToBytes(request), cancellationToken).ConfigureAwait(false));
+        byte[] bytes = isCommand ? serializer.CommandToBytes(request) : serializer.ToBytes(request);
+        return serializer.ReadResult<TResult>(await send(bytes, cancellationToken).ConfigureAwait(false));
     }
 
     /// <summary>Throws if the request exceeds the size limit that all servers enforce.</summary>

@@ -29,8 +29,9 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private readonly JsonReadOptions _plain;
     private readonly JsonReadOptions? _repairing;
     private readonly JsonSerializerOptions _loadedMembers;
+    private readonly CommandCheck? _commandCheck;
 
-    private JsonRaftSerializer(JsonSerializerContext context, bool repairs)
+    private JsonRaftSerializer(JsonSerializerContext context, bool repairs, bool isStrict = false)
     {
         _context = context;
         _shapes = new(context);
@@ -43,10 +44,13 @@ internal sealed class JsonRaftSerializer : RaftSerializer
             WriteIndented = false,
         };
         _loadedMembers.MakeReadOnly();
+        _commandCheck = isStrict ? new(this, context) : null;
     }
 
     // If two threads create it, either result will do.
     internal override RaftSerializer WithoutRepairs => field ??= new JsonRaftSerializer(_context, repairs: false);
+
+    internal override RaftSerializer Strict => field ??= new JsonRaftSerializer(_context, repairs: true, isStrict: true);
 
     public static JsonRaftSerializer Of(JsonSerializerContext context) =>
         _byContext.GetOrAdd(context, static key => new(key, repairs: true));
@@ -71,6 +75,16 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         }
 
         return value;
+    }
+
+    internal override byte[] CommandToBytes<T>(T command)
+    {
+        byte[] bytes = ToBytes(command);
+        return _commandCheck?.FindDifference(command, bytes) is { } difference
+            ? throw new ArgumentException(
+                $"the state machine is strict, and would get another command: {TypeFacts.NameOf(typeof(T))}{difference}",
+                nameof(command))
+            : bytes;
     }
 
     internal override T ReadResult<T>(ReadOnlyMemory<byte> bytes)

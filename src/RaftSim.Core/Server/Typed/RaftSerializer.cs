@@ -39,6 +39,13 @@ public abstract class RaftSerializer
         return bytes.WrittenSpan.ToArray();
     }
 
+    /// <summary>Returns the bytes of a command. A <see cref="Strict"/> serializer throws if they would lose data.</summary>
+    /// <typeparam name="T">The declared type of the command.</typeparam>
+    internal virtual byte[] CommandToBytes<T>(T command) => ToBytes(command);
+
+    /// <summary>This serializer for the clients of a strict state machine.</summary>
+    internal virtual RaftSerializer Strict => this;
+
     /// <summary>Deserializes a command or a query, which is untrusted client input.</summary>
     /// <typeparam name="T">The declared type of the value.</typeparam>
     internal virtual T ReadRequest<T>(ReadOnlyMemory<byte> bytes) => Read<T>(bytes);

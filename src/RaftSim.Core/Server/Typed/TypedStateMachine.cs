@@ -59,7 +59,8 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <param name="state">The initial state. It must not share mutable objects with another instance.</param>
     /// <param name="strict">
     /// Whether to throw <see cref="ArgumentException"/>, instead of logging warnings, if the JSON of the five types may lose
-    /// data, or if the state has a member that is saved but not loaded. Such an event type fails a fault test.
+    /// data, or if the state has a member that is saved but not loaded. Such an event type fails a fault test. Typed clients
+    /// throw that exception for a command that would not read back as it was given.
     /// </param>
     protected TypedStateMachine(RaftSerializer serializer, TState state, bool strict)
         : this(serializer, state)
@@ -82,7 +83,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     /// <summary>The state, for the checks of a fault test.</summary>
     internal TState CurrentState => State;
 
-    internal sealed override RaftSerializer TypedSerializer => _serializer;
+    internal sealed override RaftSerializer TypedSerializer => IsStrict ? _serializer.Strict : _serializer;
 
     internal sealed override bool IsStrict { get; }
 

@@ -110,7 +110,7 @@ internal sealed class CheckedSnapshot<TState>(
             // The comparison names the difference, but it needs more memory than the copy.
             return DiffersOnlyInKeyOrder(copy, _shape.Info.Options.MaxDepth)
                 ? null
-                : SnapshotComparison.Compare(snapshot, serializer.ToBytes(copy), _shape);
+                : JsonComparison.OfSnapshots.Compare(snapshot, serializer.ToBytes(copy), _shape);
         }
 
         // The bytes of equal states may differ in hash order, which can be ignored only in JSON.

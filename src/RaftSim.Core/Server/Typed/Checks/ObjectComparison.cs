@@ -31,7 +31,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
 
     private enum Storage
     {
-        // In the JSON, where SnapshotComparison compares the values.
+        // In the JSON, where JsonComparison compares the values.
         Saved,
 
         // Not loaded, so the copy has the values only if they are constant or follow from other members.
@@ -88,7 +88,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
         }
 
         IEnumerable<MemberShape> members = _observations.Find(one => one.Site == changed)?.Path.OfType<MemberShape>() ?? [];
-        return $"{Format(members)}{SnapshotComparison.OtherValue} in some of its objects";
+        return $"{Format(members)}{JsonComparison.OtherValue} in some of its objects";
     }
 
     private static string Format(IEnumerable<object> path) => string.Concat(path.Select(static step => step switch

@@ -25,7 +25,7 @@ internal readonly record struct Trait(object? Value, string Reason)
             _ when shape is not null => DigestOf(value, shape),
             _ => value.GetType(),
         };
-        return new(comparable, SnapshotComparison.OtherValue);
+        return new(comparable, JsonComparison.OtherValue);
     }
 
     /// <summary>Describes a hidden field, whose type the JSON context need not know.</summary>

@@ -6,22 +6,30 @@ using System.Text.Json.Serialization.Metadata;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Compares a snapshot with the JSON of the state that it loads as. A difference is a path and a reason, such as
-/// <c>.Items[2] loads as another value</c>. Members that are not loaded are left to <see cref="ObjectComparison"/>.
+/// Compares the JSON of a state or command with that of the value that it loads as. A difference is a path and a reason, such as
+/// <c>.Items[2] loads as another value</c>.
 /// </summary>
-internal static class SnapshotComparison
+/// <param name="isCompared">Selects the members to compare.</param>
+internal sealed class JsonComparison(Func<MemberShape, bool> isCompared)
 {
     public const string OtherValue = " loads as another value";
 
+    /// <summary>For a state. Members that are not loaded are left to <see cref="ObjectComparison"/>.</summary>
+    public static JsonComparison OfSnapshots => new(static member => member.IsLoaded && !member.HasConverter);
+
+    /// <summary>For a command, whose get-only members must keep their values, too.</summary>
+    public static JsonComparison OfCommands =>
+        new(static member => member.Role == MemberRole.GetOnly || (member.IsLoaded && !member.HasConverter));
+
     /// <summary>Returns the first difference; <see langword="null"/> if there is none.</summary>
-    public static string? Compare(ReadOnlyMemory<byte> saved, ReadOnlyMemory<byte> loaded, TypeShape shape)
+    public string? Compare(ReadOnlyMemory<byte> saved, ReadOnlyMemory<byte> loaded, TypeShape shape)
     {
         using JsonDocument savedDocument = JsonWalker.Parse(saved, shape);
         using JsonDocument loadedDocument = JsonWalker.Parse(loaded, shape);
         return Compare(savedDocument.RootElement, loadedDocument.RootElement, shape);
     }
 
-    private static string? Compare(JsonElement saved, JsonElement loaded, TypeShape? shape)
+    private string? Compare(JsonElement saved, JsonElement loaded, TypeShape? shape)
     {
         if (saved.ValueKind != loaded.ValueKind)
         {
@@ -59,13 +67,13 @@ internal static class SnapshotComparison
         ? Digest.Of(Encoding.UTF8.GetBytes(value.GetString()!))
         : Digest.OfState(JsonMarshal.GetRawUtf8Value(value));
 
-    private static string? CompareMembers(JsonElement saved, JsonElement loaded, TypeShape shape)
+    private string? CompareMembers(JsonElement saved, JsonElement loaded, TypeShape shape)
     {
-        foreach (MemberShape member in shape.Members.Where(static member => member.IsLoaded && !member.HasConverter))
+        foreach (MemberShape member in shape.Members.Where(isCompared))
         {
             saved.TryGetProperty(member.JsonName, out JsonElement savedValue);
             loaded.TryGetProperty(member.JsonName, out JsonElement loadedValue);
-            if (Compare(savedValue, loadedValue, shape.ShapeOf(member)) is { } difference)
+            if (Compare(savedValue, loadedValue, member.HasConverter ? null : shape.ShapeOf(member)) is { } difference)
             {
                 return $".{member.Name}{difference}";
             }
@@ -74,7 +82,7 @@ internal static class SnapshotComparison
         return null;
     }
 
-    private static string? CompareEntries(JsonElement saved, JsonElement loaded, TypeShape? element)
+    private string? CompareEntries(JsonElement saved, JsonElement loaded, TypeShape? element)
     {
         Lookup<string, JsonElement> unmatched = new(StringComparer.Ordinal);
         foreach (JsonProperty entry in loaded.EnumerateObject())
@@ -96,7 +104,7 @@ internal static class SnapshotComparison
         return unmatched.Count > 0 ? " loads with further keys" : null;
     }
 
-    private static string? CompareItems(JsonElement saved, JsonElement loaded, TypeShape shape)
+    private string? CompareItems(JsonElement saved, JsonElement loaded, TypeShape shape)
     {
         if (saved.GetArrayLength() != loaded.GetArrayLength())
         {
@@ -112,7 +120,7 @@ internal static class SnapshotComparison
         return CompareInOrder(saved.EnumerateArray().OrderBy(DigestOf), loaded.EnumerateArray().OrderBy(DigestOf), shape.Element);
     }
 
-    private static string? CompareInOrder(IEnumerable<JsonElement> saved, IEnumerable<JsonElement> loaded, TypeShape? element)
+    private string? CompareInOrder(IEnumerable<JsonElement> saved, IEnumerable<JsonElement> loaded, TypeShape? element)
     {
         foreach ((int index, (JsonElement savedItem, JsonElement loadedItem)) in saved.Zip(loaded).Index())
         {
