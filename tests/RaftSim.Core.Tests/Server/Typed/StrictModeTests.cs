@@ -14,11 +14,16 @@ public sealed partial class StrictModeTests
 
         Assert.Collection(
             lines[1..],
-            line => Assert.Matches(@"Cart\.Items is saved but not loaded: give it a setter.*JsonIgnore", line),
-            line => Assert.Matches(@"Cart\.Version is saved but not loaded", line),
+            line => Assert.Matches(@"Cart\.Items is saved but not loaded: give it a setter, which may be private$", line),
+            line => Assert.Matches(@"Cart\.Version is saved but not loaded: [^\[]*$", line),
             line => Assert.Matches(@"Cart\._items is not public.*public property", line),
             line => Assert.Matches(@"Note\.Text is not saved.*IncludeFields", line));
     }
+
+    [Fact]
+    public void Only_a_type_without_unsaved_fields_is_offered_to_ignore_a_property() => Assert.Matches(
+        @"Doubled\.Twice .*\[JsonIgnore\] if it follows from other members, unless an earlier version stored data in it",
+        Assert.Throws<ArgumentException>(() => new Machine<Doubled, Doubled>(new(1))).Message);
 
     [Fact]
     public void The_default_mode_starts_with_those_types_and_its_usual_warnings() => Assert.Equal(

@@ -69,7 +69,7 @@ internal sealed class ObjectComparison(TypeShape root, bool lacksCaches, Action<
             string difference = Format(lost.Path) + lost.Trait.Reason;
             if (lost.Site.Storage == Storage.Rebuildable)
             {
-                const string Remedy = "save its data in a public property, or mark it [JsonIgnore] if it is derived";
+                const string Remedy = "save its data in a public property. Mark it [JsonIgnore] only if saved members restore it";
                 warn(lost.Site.Member, $"{difference}: {Remedy}");
             }
             else if (lacksCaches && lost.Trait.Reason is Trait.OtherComparer)

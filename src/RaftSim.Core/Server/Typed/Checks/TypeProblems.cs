@@ -44,6 +44,14 @@ internal sealed class TypeProblems(TypeShapes shapes)
         return _problems;
     }
 
+    /// <summary>
+    /// Continues the remedy for a property. One of a type with unsaved fields may be the only view of their data, and its
+    /// attribute would also end the warning about them.
+    /// </summary>
+    public static string OfferToIgnore(TypeShape owner) => owner.MayHaveHiddenFields
+        ? ""
+        : ", or mark it [JsonIgnore] if it follows from other members, unless an earlier version stored data in it";
+
     private static string? ProblemOf(TypeShape shape)
     {
         Type type = shape.Info.Type;
@@ -103,8 +111,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.GetOnly when owner.ShapeOf(member)?.Info.Kind != JsonTypeInfoKind.None
             && IsSetByOtherConstructor(owner, member) => NotLoaded,
         MemberRole.GetOnly or MemberRole.Computed when ReportsUnloaded && !IsOmittedWithoutSetter(owner, member) =>
-            "is saved but not loaded: give it a setter, which may be private, or mark it [JsonIgnore] if it follows from other "
-            + "members",
+            $"is saved but not loaded: give it a setter, which may be private{OfferToIgnore(owner)}",
         MemberRole.Populated when StartsAsNull(owner, member) && Varies(owner, member) => NotLoaded,
         MemberRole.Populated when IsSetByOtherConstructor(owner, member)
             && !ReadOnlyMembers.CanAssignAnyValue(member, owner, member.GetInitialValue(owner.Prototype)) =>
@@ -233,7 +240,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
         {
             _problems.AddRange(shape.HiddenFields.Select(hidden =>
                 $"{name}.{hidden.Name} is not public, so it is not saved: make it a public property, which may have a private "
-                + "setter, or mark it [JsonIgnore] if it follows from other members"));
+                + "setter. Only if it is a cache of members that are saved and loaded, put [JsonIgnore] on it"));
         }
     }
 }
