@@ -37,6 +37,8 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Generates the client workload, once a story or the run has started it.</summary>
     public WorkloadDriver Driver { get; } = new(world);
 
+    public StoryChecks Story { get; } = new(world);
+
     /// <summary>Checks liveness until the faults end.</summary>
     public LivenessUnderFaults? UnderFaults { get; private set; }
 
@@ -254,6 +256,20 @@ internal sealed class SeedRun(SimWorld world)
     /// <summary>Schedules an action of a scenario.</summary>
     public void Schedule(Duration span, Action action) => Injector!.Later(span, action);
 
+    /// <summary>Fails the world if the times breach a requirement.</summary>
+    public void RequireLatencies(RunTimes times)
+    {
+        foreach (Requirement requirement in Requirements)
+        {
+            // A run with only some of its decisions may have nothing to measure. That alone is not a failure.
+            bool shouldCheck = !world.Filter.IsFiltering || requirement.HasSamples(times);
+            if (shouldCheck && requirement.Breach(times) is { } violation)
+            {
+                world.Fail("required", violation);
+            }
+        }
+    }
+
     // Starts fault injection and the workload.
     private void Begin(Duration duration)
     {
@@ -330,7 +346,7 @@ internal sealed class SeedRun(SimWorld world)
             world.Checkers.Find<FinalChecksumCheck>()?.Run();
         }
 
-        RequireLatencies();
+        RequireLatencies(world.Checkers.Times.Times);
     }
 
     // No faults are active now, so any late or wrong outcome is a violation. These steps stop servers, and the last one leaves
@@ -363,20 +379,7 @@ internal sealed class SeedRun(SimWorld world)
         {
             bool IsBehind(SimServer server) => server.Apply is { } stage && stage.LastApplied < world.Checkers.Results!.Last;
             world.RunUntil(() => !Array.Exists(world.Servers, IsBehind), _catchUpMax);
-            world.RunChecked(world.Commands.CompareReplicas);
-        }
-    }
-
-    // A run with only some of its decisions may have nothing to measure. That alone is not a failure.
-    private void RequireLatencies()
-    {
-        foreach (Requirement requirement in Requirements)
-        {
-            bool shouldCheck = !world.Filter.IsFiltering || requirement.HasSamples(world.Checkers.Times.Times);
-            if (shouldCheck && requirement.Breach(world.Checkers.Times.Times) is { } violation)
-            {
-                world.Fail("required", violation);
-            }
+            world.RunChecked(() => world.Commands.CompareReplicas(world.Servers));
         }
     }
 }

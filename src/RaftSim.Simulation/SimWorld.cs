@@ -326,8 +326,10 @@ public sealed class SimWorld
 
     /// <summary>
     /// Runs a story in a new world for each seed: <c>SimWorld.RunSeeds(world => { … }, servers: 5, seeds: 25)</c>. It fails by
-    /// throwing, as an assertion or a wait does, or by a violation. Afterwards the logs are checked, and the state machines are
-    /// closed. Nothing is healed, and the cluster need not recover. Cancellation passes through. Returns the total statistics.
+    /// throwing, as an assertion or a wait does, or by a violation. Afterwards the logs, the replicas of your state machine, the
+    /// workload's commands and the requirements are checked, and the state machines are closed. No time passes for that, and the
+    /// cluster need not recover. Cancellation passes through. Returns the total statistics, with what remained
+    /// <see cref="SimCampaign.Unchecked"/>.
     /// </summary>
     /// <param name="story">The steps and assertions. It gets a world at time 0, without a leader. It must not be async.</param>
     /// <param name="servers">The number of servers, including <see cref="SimOptions.Newcomers"/>.</param>
@@ -366,7 +368,8 @@ public sealed class SimWorld
     public void StopWorkload() => Runner.Driver.StopForStory();
 
     /// <summary>
-    /// Sets latency requirements for <see cref="Run"/>: if one is not met, the run fails (<c>required</c>). Default: none.
+    /// Sets latency requirements for <see cref="Run"/>, or for the end of a story in <see cref="RunSeeds"/>: if one is not met,
+    /// the world fails (<c>required</c>). Default: none.
     /// </summary>
     public SimWorld WithRequirements(params IEnumerable<Requirement> requirements) => Runner.WithRequirements(requirements);
 

@@ -17,7 +17,7 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
         for (ulong i = 0; i < (ulong)seeds; i++)
         {
             SimWorld world = new(firstSeed + i, servers, options);
-            campaign.Add(Play(world) is { } failure ? throw Report(world, failure) : world.Result);
+            campaign.Add(Play(world) is { } failure ? throw Report(world, failure, isFirstSeed: i == 0) : world.Result);
         }
 
         return campaign;
@@ -49,7 +49,8 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
         try
         {
             // SimWorld.Run only returns a violation, and the story may have caught one.
-            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.RequireLogs);
+            failure = Catch(() => story(world)) ?? Catch(() => world.Result.RequireSuccess()) ?? Catch(world.RequireLogs)
+                ?? Catch(world.Runner.Story.Run);
         }
         finally
         {
@@ -60,21 +61,30 @@ internal sealed class StoryRunner(Action<SimWorld> story, int servers, SimOption
         return failure;
     }
 
-    private SimulationFailedException Report(SimWorld world, Exception failure)
+    private SimulationFailedException Report(SimWorld world, Exception failure, bool isFirstSeed)
     {
         SimulationResult result = ResultOf(world, failure);
         List<string> lines =
         [
-            $"seed {result.Seed}: {result.Verdict}",
+            .. world.Runner.Story.LostMajority is { } lost
+                ? [$"seed {result.Seed}: {lost}, so Raft guarantees nothing", result.Verdict]
+                : new[] { $"seed {result.Seed}: {result.Verdict}" },
             .. result.Violation!.Explanation.ReplaceLineEndings("\n").Split('\n').Skip(1),
             $"replay: {result.ReplayCommand}",
             $"clients: {result.Acknowledged} commands acknowledged, longest standstill {result.Times.Standstill.Rounded()}"
+                + result.Times.StandstillStart
                 + (world.Runner.Driver.HasRunForStory ? "" : "; StartWorkload was not called"),
             .. world.Servers.Select(static server => $"s{server.Number}: {(server.IsUp ? server.Status.Role : "down")}, "
                 + (server.Status.Configuration.IsVoter(server.Status.Self) ? "voter, " : "no vote, ")
                 + $"term {server.Status.Term}, last index {server.Status.LastIndex}, id {server.Status.Self}"),
             world.History.DescribeLatest(HistoryLines),
         ];
+        if (!isFirstSeed && options is { Checkers.Count: > 0 })
+        {
+            lines.Add("the checkers in the options have also seen the earlier seeds: if this seed passes alone, they have shared "
+                + "state");
+        }
+
         if (Catch(() => WriteTimeline(world, lines)) is { } error)
         {
             lines.Add($"the timeline could not be written: {error.Message}");

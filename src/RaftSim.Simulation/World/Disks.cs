@@ -225,6 +225,7 @@ internal sealed class Disks(SimWorld world)
         world.Addresses.RefreshPeers(server.Number);
         server.PendingLoss = PendingDiskLoss.None;
         world.Log(server, "is wiped");
+        world.Runner.Story.RecordLostDisk(server);
     }
 
     public void RecordFault(SimServer server, SimDiskFault fault)

@@ -151,6 +151,37 @@ public sealed class StoryWorkloadTests
         Assert.True(before.Times.Standstill < Duration.Milliseconds(100));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public void The_standstill_of_session_clients_covers_the_whole_outage(int secondsBefore) => SimWorld.RunSeeds(world =>
+    {
+        world.WaitForHealth(static health => health.FailureTolerance == 1);
+        world.WithWorkload(new() { SessionsPerMille = 1_000 }).StartWorkload();
+        world.RunFor(Duration.Seconds(secondsBefore));
+        world.Kill(0);
+        world.Kill(1);
+
+        world.RunFor(Duration.Seconds(120));
+
+        Assert.InRange(world.Result.Times.Standstill.ToTimeSpan().TotalSeconds, 118, 121);
+    }, seeds: 20);
+
+    [Fact]
+    public void Readers_have_no_standstill_and_neither_have_the_pauses_of_slow_writers()
+    {
+        SimWorld world = Healthy();
+        world.WithWorkload(new() { Gap = Duration.Seconds(1) }).StartWorkload();
+        world.RunFor(Duration.Seconds(30));
+        world.WithWorkload(new() { ReadsPerMille = 1_000 }).RunFor(Duration.Seconds(1));
+        world.Kill(0);
+        world.Kill(1);
+
+        world.RunFor(Duration.Seconds(30));
+
+        Assert.InRange(world.Result.Times.Standstill.Nanos, 1, 100_000_000);
+    }
+
     [Fact]
     public void Time_without_clients_is_no_standstill() => SimWorld.RunSeeds(static world =>
     {

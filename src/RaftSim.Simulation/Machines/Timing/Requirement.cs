@@ -70,7 +70,8 @@ public readonly record struct Requirement(RunMeasure Measure, int Percent, Durat
         };
         if (measured > Limit)
         {
-            return $"{this} is required, but the result was {measured.RoundedAgainst(Limit)}";
+            string start = Measure == RunMeasure.Standstill ? times.StandstillStart : "";
+            return $"{this} is required, but the result was {measured.RoundedAgainst(Limit)}{start}";
         }
 
         string missing = Measure == RunMeasure.Commands ? "no command was acknowledged" : "there was no failover";

@@ -21,10 +21,14 @@ public sealed class RunTimes
     public Spans Failovers { get; } = new();
 
     /// <summary>
-    /// The longest unavailability: a period without a commit while a client was waiting for a command. In a story, one that has
-    /// not ended counts up to now. It is zero without clients, and includes the first election if they start before it.
+    /// The longest unavailability: a period without a commit while a client was waiting for a command. In a story, it begins with a
+    /// valid command or a session's opening, and while a workload writes steadily, only a commit ends it. One that has not ended
+    /// counts up to now. It is zero without writers, and includes the first election if they start before it.
     /// </summary>
     public Duration Standstill { get; private set; }
+
+    /// <summary>In a story: when <see cref="Standstill"/> began, as the end of a sentence. Otherwise empty.</summary>
+    internal string StandstillStart { get; private init; } = "";
 
     /// <summary>Adds the times of other runs.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -45,9 +49,12 @@ public sealed class RunTimes
         ? $"none{period}"
         : string.Create(CultureInfo.InvariantCulture, $"{histogram.Count}{suffix}{period}, {histogram}");
 
-    internal RunTimes WithStandstill(Duration standstill)
+    internal RunTimes WithStandstill(Duration standstill, Duration start)
     {
-        RunTimes copy = new() { Standstill = standstill };
+        RunTimes copy = new()
+        {
+            Standstill = standstill, StandstillStart = standstill > Duration.Zero ? $", beginning at {start.Rounded()}" : "",
+        };
         copy.Commands.Add(Commands);
         copy.Failovers.Add(Failovers);
         return copy;

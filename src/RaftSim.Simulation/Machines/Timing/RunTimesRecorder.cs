@@ -15,9 +15,12 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     private int _firstPending;
     private bool _isEnded;
 
-    // A story has periods without clients, so its unavailability also ends when no client waits any longer.
+    // A story has periods without clients, so its unavailability also ends when no client waits any longer. Steady writers
+    // whose request has failed count as waiting until the next commit.
     private Duration? _storyWaitSince;
-    private Duration _storyStandstill;
+    private (Duration Length, Duration Start) _storyStandstill;
+    private bool _hasFailedWriter;
+    private readonly Queue<SimRequest> _storyWrites = new();
 
     /// <inheritdoc/>
     public string Name => "times";
@@ -25,23 +28,28 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <summary>The times measured so far.</summary>
     public RunTimes Times { get; } = new();
 
-    private Duration StoryStandstill =>
-        _storyWaitSince is { } since && world.Now - since > _storyStandstill ? world.Now - since : _storyStandstill;
+    private (Duration Length, Duration Start) StoryStandstill =>
+        _storyWaitSince is { } since && world.Now - since > _storyStandstill.Length
+            ? (world.Now - since, since)
+            : _storyStandstill;
+
+    private bool HasSteadyWriters => world.Runner is { Driver.IsRunning: true, Workload.HasSteadyWrites: true };
 
     // These clients want to write, but can send no request.
-    private bool HaveClientsNoServer => world.Runner is { Driver.IsRunning: true, Workload.HasSteadyWrites: true }
-        && !Array.Exists(world.Servers, static server => server.IsUp);
+    private bool HaveClientsNoServer => HasSteadyWriters && !Array.Exists(world.Servers, static server => server.IsUp);
 
     /// <summary>Returns the times for a result. In a story, and after its workload, that is a copy with its standstill.</summary>
-    public RunTimes Current() =>
-        world.Runner is { Injector: not null, Driver.HasRunForStory: false } ? Times : Times.WithStandstill(StoryStandstill);
+    public RunTimes Current() => world.Runner is { Injector: not null, Driver.HasRunForStory: false }
+        ? Times
+        : Times.WithStandstill(StoryStandstill.Length, StoryStandstill.Start);
 
     /// <summary>Must be called at each commit, and whenever a client may have begun or ceased to wait.</summary>
     public void UpdateWait(bool hasCommitted = false)
     {
         _storyStandstill = StoryStandstill;
         Duration since = hasCommitted ? world.Now : _storyWaitSince ?? world.Now;
-        _storyWaitSince = !_isEnded && (FirstPending() is not null || HaveClientsNoServer) ? since : null;
+        bool isWaiting = world.Runner.Injector is null ? IsStoryWaiting(hasCommitted) : FirstPending() is not null;
+        _storyWaitSince = !_isEnded && (isWaiting || HaveClientsNoServer) ? since : null;
     }
 
     /// <inheritdoc/>
@@ -104,6 +112,12 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
     {
+        if (world.Runner.Injector is null && IsValidWrite(request))
+        {
+            _storyWrites.Enqueue(world.Requests[^1]);
+            UpdateWait();
+        }
+
         if (_isEnded || request is not ProposeRequest)
         {
             return;
@@ -122,12 +136,16 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Replied(in ReplyObservation observation)
     {
+        if (observation.Request is ProposeRequest or OpenSessionRequest)
+        {
+            UpdateWait();
+        }
+
         if (_isEnded || observation.Request is not ProposeRequest)
         {
             return;
         }
 
-        UpdateWait();
         if (observation.Reply is CommandReply)
         {
             Times.Commands.Add(world.Now - observation.AskedAt);
@@ -162,6 +180,23 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         {
             Times.RecordUnavailability(world.Now - since);
         }
+    }
+
+    private bool IsValidWrite(ServerRequest request) => request is ProposeRequest propose
+        ? KnownCommands.RejectionReason(world.Versions.Validator, propose.Payload) is null
+        : request is OpenSessionRequest;
+
+    private bool IsStoryWaiting(bool hasCommitted)
+    {
+        while (_storyWrites.TryPeek(out SimRequest? oldest) && oldest.IsOver)
+        {
+            _storyWrites.Dequeue();
+            bool endedBeforeCommit = oldest.AnsweredAt < _storyWaitSince;
+            _hasFailedWriter |= oldest.Reply is null or ErrorReply && !endedBeforeCommit;
+        }
+
+        _hasFailedWriter &= HasSteadyWriters && !hasCommitted;
+        return _storyWrites.Count > 0 || _hasFailedWriter;
     }
 
     // Returns the first command that a client is still waiting for.

@@ -65,7 +65,10 @@ internal sealed class RequestDispatcher(SimWorld world)
             throw new InvalidOperationException($"server {server} is down");
         }
 
-        SimRequest sent = new((ulong)_requests.Count, server, target.Incarnation, request, world.Now) { OnReply = onReply };
+        SimRequest sent = new((ulong)_requests.Count, server, target.Incarnation, request, world.Now)
+        {
+            OnReply = onReply, IsFromClient = world.Loop.IsRunning,
+        };
         _requests.Add(sent);
         world.Record?.RecordRequest(sent);
         target.PendingRequests.Add(sent);

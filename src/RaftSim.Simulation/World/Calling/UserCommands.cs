@@ -24,6 +24,10 @@ internal sealed class UserCommands(SimWorld world)
     /// <summary>Creates the custom clients of <see cref="Workload.Caller"/>; null if there are none.</summary>
     public Func<ISimCaller>? ClientFactory => CustomWorkload?.Caller;
 
+    /// <summary>Returns the current workload's command for a number; null unless the user supplies them.</summary>
+    public Func<ulong, byte[]>? CommandSource =>
+        CustomWorkload is { Command: { } command } ? number => Make(command, "command", number) : null;
+
     // WithWorkload may set only the request rate, and leave the payloads to the options.
     private Workload? CustomWorkload => IfCustom(world.Runner.Workload) ?? IfCustom(world.Options.Workload);
 
@@ -51,10 +55,19 @@ internal sealed class UserCommands(SimWorld world)
             return fatal.ToArray();
         }
 
+        return mayBeMalformed ? Make(CustomWorkload!.Command!, "command", number) : FirstValid(CommandSource!, number);
+    }
+
+    /// <summary>Returns the first command of a source, from a number on, that the newest state machine accepts.</summary>
+    /// <param name="source">Returns the command for a number.</param>
+    /// <param name="number">The first number.</param>
+    /// <param name="remedy">Ends the error if there is none.</param>
+    public byte[] FirstValid(Func<ulong, byte[]> source, ulong number, string remedy = "")
+    {
         for (int attempt = 1; ; attempt++)
         {
-            byte[] command = Make(CustomWorkload!.Command!, "command", number);
-            if (mayBeMalformed || KnownCommands.RejectionReason(world.Versions.Validator, command) is not { } rejection)
+            byte[] command = source(number);
+            if (KnownCommands.RejectionReason(world.Versions.Validator, command) is not { } rejection)
             {
                 return command;
             }
@@ -62,7 +75,7 @@ internal sealed class UserCommands(SimWorld world)
             if (attempt == CommandAttemptsMax)
             {
                 throw WorkloadError(
-                    $"the state machine refuses {attempt} commands in a row; {ByteFormatter.Of(command)}: {rejection}");
+                    $"the state machine refuses {attempt} commands in a row{remedy}; {ByteFormatter.Of(command)}: {rejection}");
             }
 
             number = Prng.Hash(number, 0);
@@ -70,7 +83,7 @@ internal sealed class UserCommands(SimWorld world)
     }
 
     /// <summary>Returns the workload's query for a number; <see langword="null"/> if it makes no queries.</summary>
-    public byte[]? MakeQuery(ulong number) => CustomWorkload!.Query is { } query ? Make(query, "query", number) : null;
+    public byte[]? MakeQuery(ulong number) => CustomWorkload?.Query is { } query ? Make(query, "query", number) : null;
 
     /// <summary>Returns the queries by which states are compared.</summary>
     public byte[][] SampleQueries() =>
@@ -79,10 +92,10 @@ internal sealed class UserCommands(SimWorld world)
             ?? Enumerable.Range(0, SampleQueriesMax).Select(i => MakeQuery(FirstQuerySeed + (ulong)i)).OfType<byte[]>(),
     ];
 
-    /// <summary>Compares the running servers with reference replicas, after the faults.</summary>
-    public void CompareReplicas()
+    /// <summary>Compares those of the servers that run with reference replicas, after the faults.</summary>
+    public void CompareReplicas(IEnumerable<SimServer> compared)
     {
-        ServerReplica[] servers = [.. world.Servers.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
+        ServerReplica[] servers = [.. compared.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
         byte[][] queries = SampleQueries();
         IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0);
         ResultDeterminism results = world.Checkers.Results!;

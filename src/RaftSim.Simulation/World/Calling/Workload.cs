@@ -121,6 +121,9 @@ internal sealed class WorkloadDriver(SimWorld world)
     private readonly Lookup<ServerRequest, SharedReaders> _sharedReads = new();
     private readonly WatchClient[] _watchers = [new(world), new(world)];
     private readonly RareRequests _rare = new(world);
+
+    // One for each workload with writes that a story has started.
+    private readonly List<Action> _commandChecks = [];
     private Workload _workload = Workload.None;
     private RequestBursts _bursts = new(world.Seed, isOn: false);
     private Func<ISimCaller>? _clientFactory;
@@ -134,6 +137,10 @@ internal sealed class WorkloadDriver(SimWorld world)
     public bool IsForStory { get; private set; }
 
     public bool HasRunForStory { get; private set; }
+
+    /// <summary>Whether the custom clients implement <see cref="ISimCaller.Finish"/>.</summary>
+    public bool HasFinish => _customClient?.GetType().GetInterfaceMap(typeof(ISimCaller)).TargetMethods
+        .All(static method => method.DeclaringType != typeof(ISimCaller)) == true;
 
     private bool IsBetweenPeaks => _workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
 
@@ -174,6 +181,14 @@ internal sealed class WorkloadDriver(SimWorld world)
             _clients.Add(new SessionClient(world));
         }
 
+        if (isForStory && _workload.Gap > Duration.Zero && _workload.ReadsPerMille < 1_000)
+        {
+            Func<ulong, byte[]>? custom = world.Commands.CommandSource;
+            string remedy = custom is null ? $", so give the workload its commands with {nameof(Workload)}.Of" : "";
+            Func<ulong, byte[]> source = custom ?? (number => Payload(_draw.At(number), number));
+            _commandChecks.Add(() => world.Commands.FirstValid(source, 0, remedy));
+        }
+
         // Custom clients keep what they remember.
         if (_clientFactory != world.Commands.ClientFactory)
         {
@@ -200,6 +215,9 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Returns whether a scheduled request is still wanted. A later start schedules another in its place.</summary>
     public bool IsDue(int slot) => IsRunning && _workload.Gap > Duration.Zero && slot == unchecked((int)_count);
 
+    /// <summary>Requires that the state machine accepts commands of every workload that a story has started.</summary>
+    public void RequireValidCommands() => _commandChecks.ForEach(static check => check());
+
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
     public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
 
@@ -222,7 +240,7 @@ internal sealed class WorkloadDriver(SimWorld world)
             else if (kind.PerMille(WorkloadKey.HasSession, _workload.SessionsPerMille))
             {
                 SessionClient client = _clients[kind.Below(WorkloadKey.Client, _workload.SessionClients)];
-                client.Act(draw.At(ClientPart), server, () => Payload(draw));
+                client.Act(draw.At(ClientPart), server, () => Payload(draw, _count));
             }
             else
             {
@@ -304,17 +322,17 @@ internal sealed class WorkloadDriver(SimWorld world)
             };
         }
 
-        return new ProposeRequest(Payload(draw));
+        return new ProposeRequest(Payload(draw, _count));
     }
 
-    private byte[] Payload(Draw draw)
+    private byte[] Payload(Draw draw, ulong number)
     {
         int longest = _workload.PayloadBytesMax * (draw.Below(WorkloadKey.IsLong, 32) == 0 ? 64 : 1);
         int padding = draw.Below(WorkloadKey.Length, Math.Max(1, longest - sizeof(ulong) + 1));
         byte[] payload = new byte[sizeof(ulong) + padding];
 
         // Every command is unique, so its bytes identify it.
-        BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
+        BinaryPrimitives.WriteUInt64LittleEndian(payload, number);
         return payload;
     }
 

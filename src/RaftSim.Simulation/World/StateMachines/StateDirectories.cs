@@ -8,9 +8,12 @@ internal sealed class StateDirectories(SimWorld world)
 {
     public TempDirectories Scratch { get; } = new();
 
+    public bool AreClosed { get; private set; }
+
     /// <inheritdoc cref="SimWorld.CloseStateMachines"/>
     public void CloseStateMachines()
     {
+        AreClosed = true;
         try
         {
             foreach (SimServer server in world.Servers.Concat(world.Clones.All).Where(

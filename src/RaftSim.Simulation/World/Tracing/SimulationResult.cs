@@ -70,7 +70,7 @@ public sealed record SimulationResult
     /// </summary>
     public bool IsRecoverable { get; init; } = true;
 
-    /// <summary>The checks of liveness that were left out, each with the setting or fault that makes its wait endless.</summary>
+    /// <summary>The checks that were left out, each with its reason, such as a fault that makes a wait endless.</summary>
     public IReadOnlyList<string> Unchecked { get; init; } = [];
 
     /// <summary>

@@ -1,0 +1,83 @@
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Faults;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Ends a story with the checks of <see cref="SimWorld.Run"/> that need neither healing nor time, and lists in the result what
+/// the story has not shown.
+/// </summary>
+internal sealed class StoryChecks(SimWorld world)
+{
+    private const string Replicas = "replicas";
+
+    /// <summary>The first loss of a disk that left no majority; <see langword="null"/> for none.</summary>
+    public string? LostMajority { get; private set; }
+
+    /// <summary>Must be called when a server has lost its disk. Later, the servers may have formed another cluster.</summary>
+    public void RecordLostDisk(SimServer server)
+    {
+        if (LostMajority is null && world.Runner.Injector is null
+            && !new FaultBudget(world, ignoresSuspects: false).IsRecoverable())
+        {
+            LostMajority = $"{SeedRun.LostDisks}, when s{server.Number} was wiped at {world.Now.Rounded()}";
+        }
+    }
+
+    /// <summary>Runs the checks, unless the story has called <see cref="SimWorld.Run"/>, which has its own.</summary>
+    public void Run()
+    {
+        if (world.Runner.Injector is not null)
+        {
+            return;
+        }
+
+        ListUnchecked();
+        if (world.StateDirectories.AreClosed)
+        {
+            ListIf(world.HasUserMachine, Replicas, "the story has closed its state machines");
+            ListIf(world.Runner.Requirements.Count > 0, "requirements", "the story has closed its state machines");
+            return;
+        }
+
+        world.RunChecked(world.Runner.Driver.RequireValidCommands);
+        if (world.Checkers.Results is { } results)
+        {
+            world.RunChecked(() => CompareReplicas(results));
+        }
+
+        world.Runner.RequireLatencies(world.Checkers.Times.Current());
+    }
+
+    private void ListUnchecked()
+    {
+        WorkloadDriver driver = world.Runner.Driver;
+        bool hasWritten = world.Requests.Any(static sent => sent is { IsFromClient: true, Reply: CommandReply });
+        ListIf(driver.HasRunForStory && !hasWritten, "writes", "no write of the workload was acknowledged");
+        ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
+        ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
+    }
+
+    private void CompareReplicas(ResultDeterminism results)
+    {
+        if (!results.Log.Any(static applied => applied.IsCommand))
+        {
+            world.Runner.CanCheck(Replicas, "no command was applied");
+            return;
+        }
+
+        SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number));
+        SimServer[] compared = Array.FindAll(members, server => server.Apply?.LastApplied >= results.Last && !IsOlder(server));
+        ListIf(compared.Length < members.Length, "some replicas", "their servers are down, behind or on the older version");
+        world.Commands.CompareReplicas(compared);
+        bool showsState = world.Commands.SampleQueries().Length > 0
+            || compared.Any(static server => server.Apply!.Machine.GetStateChecksum() is not null);
+        ListIf(compared.Length > 0 && !showsState, "the states of replicas", "there are no queries and no checksum");
+    }
+
+    private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
+
+    private void ListIf(bool isUnchecked, string subject, string obstacle) =>
+        world.Runner.CanCheck(subject, isUnchecked ? obstacle : null);
+}

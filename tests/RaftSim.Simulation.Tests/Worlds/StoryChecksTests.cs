@@ -1,0 +1,199 @@
+using System.Text.Json.Serialization;
+using RaftSim.Raft;
+using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
+using RaftSim.Simulation.Timing;
+
+namespace RaftSim.Simulation.Tests.Worlds;
+
+/// <summary>Tests that a story fails, or lists as unchecked, what it has not shown.</summary>
+public sealed partial class StoryChecksTests
+{
+    private const int Seeds = 20;
+
+    private static readonly Workload _additions = Workload.Of(static random => [(byte)('1' + random.Below(9))]);
+
+    [Fact]
+    public void A_workload_whose_commands_are_all_refused_fails() => AssertEachSeedFails(
+        "workload: the state machine refuses 1000 commands in a row, so give the workload its commands with Workload.Of",
+        new() { StateMachine = static () => new Sum() },
+        static world => Write(world, seconds: 1));
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_snapshot_that_keeps_nothing_fails_even_if_none_was_taken(bool hasWorkload) => AssertEachSeedFails(
+        "same-answers",
+        new() { StateMachine = static () => new Forgetful(), Workload = hasWorkload ? _additions : Workload.None },
+        static world =>
+        {
+            Write(world, seconds: 1);
+            world.Propose(0, "1"u8.ToArray());
+            world.Propose(0, "2"u8.ToArray());
+            world.RunFor(Duration.Seconds(1));
+        });
+
+    [Fact]
+    public void A_requirement_is_checked_and_names_the_start_of_the_standstill() => AssertEachSeedFails(
+        @"required: standstill max <= 1s is required, but the result was \S+, beginning at \d",
+        new(),
+        static world =>
+        {
+            world.WithRequirements(new Requirement(RunMeasure.Standstill, 100, Duration.Seconds(1)));
+            Write(world, seconds: 1);
+            world.Kill(0);
+            world.Kill(1);
+            world.RunFor(Duration.Seconds(3));
+        });
+
+    [Fact]
+    public void A_correct_story_passes_without_time_and_with_nothing_unchecked()
+    {
+        Duration ended = default;
+
+        SimCampaign campaign = Run(new() { StateMachine = static () => new Sum(), Workload = _additions }, world =>
+        {
+            Write(world, seconds: 1);
+            world.StopWorkload();
+            world.RunFor(Duration.Seconds(1));
+            ended += world.Now;
+        });
+
+        Assert.Empty(campaign.Unchecked);
+        Assert.Equal((ended, (ulong)Seeds), (campaign.Simulated, campaign.Judged[ResultDeterminism.Name]));
+    }
+
+    [Fact]
+    public void A_server_that_is_down_is_not_compared() => AssertUnchecked(
+        "some replicas",
+        new() { StateMachine = static () => new Sum(), Workload = _additions },
+        static world =>
+        {
+            Write(world, seconds: 1);
+            world.Kill(0);
+        });
+
+    [Fact]
+    public void Closed_state_machines_are_not_compared() => AssertUnchecked(
+        "replicas, because the story has closed",
+        new() { StateMachine = static () => new Forgetful(), Workload = _additions },
+        static world =>
+        {
+            Write(world, seconds: 1);
+            world.CloseStateMachines();
+        });
+
+    [Fact]
+    public void A_missing_quorum_is_no_refusal_and_a_scripted_write_hides_nothing() => AssertUnchecked(
+        "writes, because no write of the workload",
+        new(),
+        static world =>
+        {
+            world.Ask<CommandReply>(world.AwaitLeader(), new ProposeRequest(new byte[8]));
+            world.Kill(0);
+            world.Kill(1);
+            world.StartWorkload();
+            world.RunFor(Duration.Seconds(2));
+        });
+
+    [Fact]
+    public void Lost_disks_are_listed() => AssertUnchecked("acknowledged writes, because more disks", new(), static world =>
+    {
+        Write(world, seconds: 1);
+        int isolated = world.Next(world.Leader!.Value);
+        world.Isolate(isolated);
+        world.RunFor(Duration.Seconds(1));
+        world.Wipe(world.Next(isolated));
+        world.Wipe(world.Next(world.Next(isolated)));
+        world.Settle();
+    });
+
+    [Fact]
+    public void The_end_of_a_custom_client_is_listed_and_not_called() => AssertUnchecked(
+        "ISimCaller.Finish",
+        new() { Workload = _additions with { Caller = static () => new FailsAtFinish() } },
+        static world => Write(world, seconds: 1));
+
+    [Fact]
+    public void A_failure_after_too_many_lost_disks_begins_with_them()
+    {
+        string message = Fail(new(), firstSeed: 1, seeds: 1, static world =>
+        {
+            Write(world, seconds: 1);
+            for (int server = 0; server < world.ServerCount; server++)
+            {
+                world.Wipe(server);
+                world.Restart(server);
+            }
+
+            world.RunFor(Duration.Seconds(30));
+        });
+
+        Assert.Matches(@"^seed 1: more disks were lost than the cluster can tolerate, when s1 was wiped.*\nFAILED", message);
+    }
+
+    [Fact]
+    public void A_checker_that_has_seen_earlier_seeds_gets_a_hint() => Assert.Contains(
+        "they have shared state",
+        Fail(new() { Checkers = [new EndsOnce()] }, firstSeed: 1, seeds: 2, static world => world.RunFor(Duration.Seconds(1))),
+        StringComparison.Ordinal);
+
+    private static void Write(SimWorld world, int seconds)
+    {
+        world.WaitForHealth(static health => health.FailureTolerance == 1);
+        world.StartWorkload();
+        world.RunFor(Duration.Seconds(seconds));
+    }
+
+    private static SimCampaign Run(SimOptions options, Action<SimWorld> story) =>
+        SimWorld.RunSeeds(story, options: options, seeds: Seeds);
+
+    private static void AssertUnchecked(string start, SimOptions options, Action<SimWorld> story) => Assert.Contains(
+        Run(options, story).Unchecked, one => one.Key.StartsWith(start, StringComparison.Ordinal) && one.Value == Seeds);
+
+    private static void AssertEachSeedFails(string pattern, SimOptions options, Action<SimWorld> story) =>
+        AssertEach(Enumerable.Range(1, Seeds), seed => Assert.Matches(pattern, Fail(options, (ulong)seed, seeds: 1, story)));
+
+    private static string Fail(SimOptions options, ulong firstSeed, int seeds, Action<SimWorld> story)
+    {
+        string message = Assert.Throws<SimulationFailedException>(
+            () => SimWorld.RunSeeds(story, options: options, seeds: seeds, firstSeed: firstSeed)).Message;
+        File.Delete(message.Split("timeline: ")[^1]);
+        return message;
+    }
+
+    private class Sum() : TypedStateMachine<long, int, long, int, long>(SumJson.Default, 0)
+    {
+        protected override long Apply(int command, in AppliedEntry entry) => State += command;
+    }
+
+    private sealed class Forgetful : Sum
+    {
+        protected override void Load(ReadOnlyMemory<byte> state) => State = 0;
+    }
+
+    private sealed class FailsAtFinish : ISimCaller
+    {
+        public void Act(SimWorld world, int server, Prng random) { }
+
+        public void Finish(SimWorld world) => throw new ViolationException("finish", "on purpose");
+    }
+
+    private sealed class EndsOnce : IChecker
+    {
+        private readonly SortedSet<int> _ended = [];
+
+        public string Name => "ends-once";
+
+        public void Ended(int server, in RaftStatus status, ReplicaLog log)
+        {
+            if (!_ended.Add(server))
+            {
+                throw new ViolationException(Name, "on purpose");
+            }
+        }
+    }
+
+    [JsonSerializable(typeof(int)), JsonSerializable(typeof(long))]
+    private sealed partial class SumJson : JsonSerializerContext;
+}
