@@ -49,8 +49,8 @@ public static class OperatorExtensions
 
     /// <summary>
     /// Reads health reports, also through elections, and returns the first that began after this call and meets a condition. It
-    /// must also hold if the servers that have not responded since the call count as unhealthy. At the limit, the leader's latest
-    /// report decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
+    /// must also hold if the servers that have not responded since the call count as unhealthy. If no round has begun by the
+    /// limit, the condition alone decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
     /// </summary>
     /// <param name="server">Any server of the cluster that keeps running.</param>
     /// <param name="condition">What the report must show.</param>
@@ -139,10 +139,11 @@ public static class OperatorExtensions
         {
             cancellationToken.ThrowIfCancellationRequested();
             using CancellationTokenSource extra = new(HealthWait.ExplanationTimeout.ToTimeSpan(), time);
+            Duration sentAt = Elapsed();
             ServerReply? last = wait.NeedsReadAtLimit()
                 ? await AskAsync(new GetAutopilotHealthRequest()).ConfigureAwait(false)
                 : null;
-            return wait.ObserveAtLimit(last, Elapsed()) ?? throw new TimeoutException(
+            return wait.ObserveAtLimit(last, sentAt, Elapsed()) ?? throw new TimeoutException(
                 wait.DescribeTimeout(await AskAsync(new GetAutopilotExplanationRequest()).ConfigureAwait(false), Elapsed()), e);
 
             Task<ServerReply?> AskAsync(ServerRequest read) => TryAttemptAsync(server, read, extra.Token, cancellationToken);

@@ -88,7 +88,20 @@ public sealed class HealthWaitTests
     });
 
     [Fact]
-    public void At_the_limit_the_latest_report_decides()
+    public void At_the_limit_a_silent_server_still_counts_as_unhealthy() => AssertEach(Enumerable.Range(1, 20), seed =>
+    {
+        SimWorld world = Healthy(new((ulong)seed));
+        int dead = world.Next(world.Leader!.Value);
+        world.Kill(dead);
+
+        TimeoutException timeout = Assert.Throws<TimeoutException>(
+            () => world.WaitForHealth(health => health.Healthy && health.FailureTolerance == 1, Duration.Seconds(5)));
+
+        Assert.Matches($"only with s{dead}[^,]*, which did not respond|s{dead}.*unhealthy", timeout.Message);
+    });
+
+    [Fact]
+    public void At_the_limit_a_report_from_before_the_call_decides()
     {
         SimWorld world = new(1, 3, new() { Configure = (_, one) => one with { AutopilotStateInterval = Duration.Seconds(600) } });
         Assert.True(world.GetHealth().Healthy);

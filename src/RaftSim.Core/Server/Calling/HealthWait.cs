@@ -17,6 +17,9 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
     private Duration _receivedAt;
     private string? _error;
 
+    // The servers without whose response the last report did not meet the condition.
+    private string[] _silent = [];
+
     public Duration Limit { get; } = limit <= Duration.Zero || limit > Duration.Seconds(1_000 * 3_600)
         ? throw new ArgumentOutOfRangeException(nameof(limit), $"limit {limit}: must be above 0 and up to 1000h")
         : limit ?? Duration.Seconds(120);
@@ -48,12 +51,31 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
 
         AutopilotServerState[] servers = [.. report.Servers.Zip(ages.Responses, (server, age) =>
             age >= sentAt ? server with { Health = server.Health with { Healthy = false } } : server)];
-        return servers.SequenceEqual(report.Servers) || _condition(WithHealthOf(servers, report)) ? report : null;
+        if (servers.SequenceEqual(report.Servers) || _condition(WithHealthOf(servers, report)))
+        {
+            return report;
+        }
+
+        _silent = [.. report.Servers.Except(servers).Select(static one => AutopilotEngine.NameOf(one.Server))];
+        return null;
     }
 
-    /// <summary>Records the reply to the read at the limit. Returns its report if that meets the condition, at any age.</summary>
-    public AutopilotState? ObserveAtLimit(ServerReply? reply, Duration now) =>
-        reply is not null && Record(reply, now) is { } report && _condition(report) ? report : null;
+    /// <summary>Like <see cref="Observe"/>. But if no round has begun since the call, the condition alone decides.</summary>
+    public AutopilotState? ObserveAtLimit(ServerReply? reply, Duration sentAt, Duration now)
+    {
+        if (reply is null)
+        {
+            return null;
+        }
+
+        bool isFromBeforeCall = reply is AutopilotHealthReply { Ages: { } ages } && ages.Round >= sentAt;
+        if (!isFromBeforeCall)
+        {
+            return Observe(reply, sentAt, now);
+        }
+
+        return Record(reply, now) is { } report && _condition(report) ? report : null;
+    }
 
     /// <summary>Returns the message for a timeout, given the reply to a request for an explanation, if there was one.</summary>
     public string DescribeTimeout(ServerReply? explanation, Duration now)
@@ -62,6 +84,11 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
         Duration held = now - _receivedAt;
         string age = _ages is null ? $"at least {held.Rounded()}" : $"{(_ages.Round + held).Rounded()}";
         lines.AddRange(_report is null ? ["last report: none"] : Describe(_report, age));
+        if (_silent.Length > 0)
+        {
+            lines.Add($"it meets the condition only with {string.Join(", ", _silent)}, which did not respond since the call");
+        }
+
         if (_error is not null)
         {
             lines.Add($"the last read failed: {_error}");
@@ -83,6 +110,7 @@ internal sealed class HealthWait(Func<AutopilotState, bool> condition, string co
 
         // A user's IOperator may have replaced the state of a real reply.
         _report = report;
+        _silent = [];
         _ages = ages?.Responses.Count == report.Servers.Count ? ages : null;
         _receivedAt = now;
         return report;

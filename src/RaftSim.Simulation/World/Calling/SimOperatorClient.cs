@@ -30,8 +30,7 @@ internal sealed class SimOperatorClient(SimWorld world, int? via)
         Duration end = calledAt + wait.Limit;
         while (world.Now < end)
         {
-            // The leader's clock may be slow, and understate the ages.
-            Duration sentAt = Elapsed() - new Duration((long)((Int128)Elapsed().Nanos * world.Options.DriftPpmMax / 1_000_000));
+            Duration sentAt = ElapsedOnLeader();
             ServerReply? reply = Attempt(new GetAutopilotHealthRequest(), end - world.Now);
             if (reply is not null && wait.Observe(reply, sentAt, Elapsed()) is { } report)
             {
@@ -42,7 +41,9 @@ internal sealed class SimOperatorClient(SimWorld world, int? via)
         }
 
         end = world.Now + HealthWait.ExplanationTimeout;
-        if (wait.NeedsReadAtLimit() && wait.ObserveAtLimit(Ask(new GetAutopilotHealthRequest()), Elapsed()) is { } last)
+        Duration lastSentAt = ElapsedOnLeader();
+        if (wait.NeedsReadAtLimit()
+            && wait.ObserveAtLimit(Ask(new GetAutopilotHealthRequest()), lastSentAt, Elapsed()) is { } last)
         {
             return last;
         }
@@ -51,6 +52,10 @@ internal sealed class SimOperatorClient(SimWorld world, int? via)
         throw new TimeoutException($"{Context}: {wait.DescribeTimeout(explanation, Elapsed())}");
 
         Duration Elapsed() => world.Now - calledAt;
+
+        // The leader's clock may be slow, and understate the ages.
+        Duration ElapsedOnLeader() =>
+            Elapsed() - new Duration((long)((Int128)Elapsed().Nanos * world.Options.DriftPpmMax / 1_000_000));
 
         ServerReply? Ask(ServerRequest read) => via is int server && !world.IsUp(server) ? null : Attempt(read, end - world.Now);
     }
