@@ -161,7 +161,7 @@ public sealed class SimWorld
     };
 
     /// <summary>How often an operator has replaced the state with an archive, as far as any server has applied that.</summary>
-    public int Restores => Checkers.Results?.Restores ?? 0;
+    public int Restores => Checkers.Order.Restores;
 
     /// <summary>The number of steps that the simulator has executed. <see cref="ServerEvents"/> has what servers did.</summary>
     public long Events => Loop.Events;
@@ -383,7 +383,8 @@ public sealed class SimWorld
 
     /// <summary>
     /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
-    /// server is up. The clients of <see cref="StartWorkload"/> continue.
+    /// server is up. Every link gets the default latency of 100 µs, whatever <see cref="SimOptions.Network"/> says. The clients of
+    /// <see cref="StartWorkload"/> continue.
     /// </summary>
     public void Settle() => Runner.Settle();
 

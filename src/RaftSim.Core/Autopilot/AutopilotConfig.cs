@@ -24,6 +24,7 @@ public sealed record AutopilotConfig
 
     /// <summary>
     /// The maximum time without leader contact before a server counts as unhealthy. Any value is stored; Nomad's default: 200 ms.
+    /// A server reports that time itself. If it is cut off, its last stats count until <c>FailureTimeout</c>, as in Nomad.
     /// </summary>
     [Description("Maximum time without leader contact before a server is unhealthy")]
     public Duration LastContactThreshold { get; init; } = Duration.Milliseconds(200);

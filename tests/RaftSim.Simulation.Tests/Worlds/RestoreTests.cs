@@ -30,6 +30,7 @@ public sealed class RestoreTests
         client.Send<CommandReply>(new RestoreSnapshotRequest(new(RestoreVerb.Commit, restore, 1)));
 
         Assert.True(world.Now - requestedAt > Duration.Seconds(50));
+        Assert.Equal(1, world.Restores);
     }
 
     // If the caller disconnects during a restore, the log can still be compacted later.

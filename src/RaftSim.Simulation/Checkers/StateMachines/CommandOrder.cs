@@ -16,6 +16,7 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
 
     private readonly PagedList<(TimeSpan Time, ulong Offset)> _commands = new();
     private readonly List<(LogIndex From, ulong Offset)> _restoreIndexOffsets = [(LogIndex.Zero, 0)];
+    private readonly SortedSet<LogIndex> _restoreCommits = [];
     private (LogIndex Index, TimeSpan Time) _last;
 
     // The smallest difference so far between a command's cluster time and the real time of its request. Cluster time never runs
@@ -40,9 +41,13 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         return new(clientIndex.Value - _restoreIndexOffsets[at].Offset);
     }
 
+    /// <inheritdoc cref="SimWorld.Restores"/>
+    public int Restores => _restoreCommits.Count;
+
     /// <summary>Handles the last step of a restore, when a server applies it.</summary>
     public void Restored(in AppliedEntry commit)
     {
+        _restoreCommits.Add(commit.Index);
         if (commit.RestoreIndexOffset > _restoreIndexOffsets[^1].Offset)
         {
             _restoreIndexOffsets.Add((commit.Index, commit.RestoreIndexOffset));

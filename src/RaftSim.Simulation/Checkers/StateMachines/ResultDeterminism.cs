@@ -37,9 +37,6 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     /// <summary>The last entry that any state machine has applied.</summary>
     public LogIndex Last => _indexes.Count > 0 ? _indexes[^1] : LogIndex.Zero;
 
-    /// <summary>How many restores by an operator were applied up to <see cref="Last"/>.</summary>
-    public int Restores { get; private set; }
-
     /// <summary>Returns the entry at an index; <see langword="null"/> if no state machine has applied one there.</summary>
     public AppliedResult? Find(LogIndex index) => _indexes.BinarySearch(index) is >= 0 and int at ? _log[at] : null;
 
@@ -50,10 +47,6 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         {
             _log.Add(applied);
             _indexes.Add(applied.Entry.Index);
-            if (applied.Entry.Restore is { Verb: RestoreVerb.Commit })
-            {
-                Restores++;
-            }
         }
         else if (applied.IsCommand && isEnabled() && Find(applied.Entry.Index) is { } first)
         {

@@ -47,17 +47,28 @@ function drawStrikes(pen) {
   for (const [name, x, y, room] of names) label(pen, [name], x, y, room);
 }
 
+// A text, and then ever shorter beginnings of it.
+function abbreviations(text) {
+  const words = text.split(" ");
+  return words.map((_, cut) => cut === 0 ? text : words.slice(0, -cut).join(" ") + "…");
+}
+
+// Notes that are too close for a label each share the first one's.
 function drawLoneNotes(pen) {
   const y = RulerHeight + strikeRows * StrikeHeight;
-  let next = size.width;
+  let next = size.width, texts = [];
   for (let i = loneNotes.length - 1; i >= 0; i--) {
     const x = xOf(run.notes.t[loneNotes[i]]);
     if (x > size.width || x < Gutter) continue;
     pen.fillStyle = colours["fault-edge"];
     pen.fillRect(x, y + 2, 2, StrikeHeight - 4);
     pen.fillStyle = colours.text;
-    label(pen, [textAt(run.notes.text[loneNotes[i]])], x + 4, y + 11, next - x - 8);
+    texts.unshift(textAt(run.notes.text[loneNotes[i]]));
+    const previous = i > 0 ? xOf(run.notes.t[loneNotes[i - 1]]) : -Infinity;
+    if (previous >= Gutter && x - previous < 4) continue;
+    label(pen, abbreviations(texts.slice(0, 3).join("; ")), x + 4, y + 11, next - x - 8);
     next = Math.min(next, x);
+    texts = [];
   }
 }
 
