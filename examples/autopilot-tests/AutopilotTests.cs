@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using FsCheck;
 using FsCheck.Fluent;
 using FsCheck.Xunit;
@@ -173,6 +174,35 @@ public sealed class AutopilotTests
         });
     }
 
+    // After the story, the servers' states are compared with each other, and with a replica that is restored from snapshots.
+    [Fact]
+    public void A_state_machine_keeps_its_writes_through_snapshots_and_a_power_cut()
+    {
+        RaftSerializer json = CounterJson.Default;
+        SimOptions options = new()
+        {
+            StateMachine = () => new Counter(),
+            Workload = Workload.Of(random => json.ToBytes(1 + (int)random.Below(9))),
+            Configure = (_, server) => server with { SnapshotEntries = 50 },
+        };
+        SimCampaign campaign = SimWorld.RunSeeds(servers: 3, options: options, seeds: Seeds, story: world =>
+        {
+            world.StartWorkload();
+            world.RunFor(Duration.Seconds(10));
+            Assert.True(world.Status(0).Snapshot.Index > LogIndex.Zero);
+
+            world.Crash(0);
+            world.Crash(1);
+            world.Crash(2);
+            world.Settle();
+            world.WaitForHealth(health => health.FailureTolerance == 1);
+            world.StopWorkload();
+            world.RunFor(Duration.Seconds(2));
+        });
+
+        Assert.Empty(campaign.Unchecked);
+    }
+
     [Property(MaxTest = 50)]
     public Property A_dead_server_is_pruned_exactly_if_the_configuration_allows_it(ulong seed)
     {
@@ -202,4 +232,12 @@ public sealed class AutopilotTests
         NewcomersJoin = true,
         Configure = (n, server) => server.WithUpgradeVersion(n < 3 ? "1.0" : "2.0"),
     });
+}
+
+[JsonSerializable(typeof(int)), JsonSerializable(typeof(long))]
+public sealed partial class CounterJson : JsonSerializerContext;
+
+public sealed class Counter() : TypedStateMachine<long, int, long, int, long>(CounterJson.Default, 0, strict: true)
+{
+    protected override long Apply(int amount, in AppliedEntry entry) => State += amount;
 }
