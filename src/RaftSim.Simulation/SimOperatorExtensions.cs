@@ -41,7 +41,8 @@ public static class SimOperatorExtensions
     /// <summary>
     /// Runs the world, also through elections, and returns the first health report that began after this call and meets a
     /// condition. It must also hold if the servers that have not responded since the call count as unhealthy. If no round has
-    /// begun by the limit, the condition alone decides. If a fault takes time to show, as a slow disk does, first wait for its effect.
+    /// begun by the limit, the condition alone decides. If a fault takes time to show, as a slow disk does, first wait for
+    /// its effect.
     /// </summary>
     /// <param name="world">The world.</param>
     /// <param name="condition">What the report must show. <c>health.FindByName("s2")</c> finds server 2.</param>

@@ -383,8 +383,8 @@ public sealed class SimWorld
 
     /// <summary>
     /// Ends all faults, including random ones: the network heals, disks work at normal speed and no longer fail, and every
-    /// server is up. Every link gets the default latency of 100 µs, whatever <see cref="SimOptions.Network"/> says. The clients of
-    /// <see cref="StartWorkload"/> continue.
+    /// server is up. Every link gets the default latency of 100 µs, whatever <see cref="SimOptions.Network"/> says. The clients
+    /// of <see cref="StartWorkload"/> continue.
     /// </summary>
     public void Settle() => Runner.Settle();
 
