@@ -131,8 +131,13 @@ public sealed class MemberListCommitTests
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(4);
         DotNextNode leader = cluster.Leader.Node;
+
+        // The round that first carries the entry never ends, so server 2 must not have its turn in it before the entry exists.
+        await cluster.BlockRequestsAsync(2);
+        await cluster.AwaitRequestsAsync(3);
         cluster[3].Host.DiskHangs = cluster[4].Host.DiskHangs = true;
         long index = (long)cluster.Propose().First.Value;
+        cluster[2].Requests.Open();
         await cluster.UntilAsync(() => leader.ProgressOf(cluster[2].Name)?.Match == index);
         Assert.True(await leader.ResignAsync());
 
