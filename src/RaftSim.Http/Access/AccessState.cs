@@ -25,6 +25,9 @@ internal sealed record AccessState : IAclRecordView<AccessState>
     /// <summary>The index of the entry that last wrote or deleted a policy.</summary>
     public LogIndex PolicyIndex { get; private init; }
 
+    /// <summary>Whether the first token was created, even if no token is left.</summary>
+    public bool IsBootstrapped { get; private init; }
+
     /// <summary>The tokens by their accessors.</summary>
     public ImmutableSortedDictionary<string, Stored<StoredToken>> Tokens { get; private init; } = Empty<Stored<StoredToken>>();
 
@@ -82,6 +85,7 @@ internal sealed record AccessState : IAclRecordView<AccessState>
         {
             TokenDeleted => this with { TokenIndex = LogIndex.Max(TokenIndex, changed) },
             PolicyDeleted => this with { PolicyIndex = LogIndex.Max(PolicyIndex, changed) },
+            ClusterRecord.FirstToken => this with { IsBootstrapped = true },
             _ => this,
         };
     }

@@ -14,6 +14,8 @@ internal sealed class TokenApi(AccessPipeline api)
 
     private static readonly RecordWrite _deletionMarker = new(AclRecordCodec.TokenDeleted, ReadOnlyMemory<byte>.Empty);
 
+    private static ApiResult AlreadyBootstrapped => BadRequest("ACL bootstrap already done");
+
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
@@ -103,6 +105,16 @@ internal sealed class TokenApi(AccessPipeline api)
             return ApiPipeline.BadRequest("invalid acl token");
         }
 
+        // Anyone may send this request, so it reaches the log only if neither this server nor the leader knows of a bootstrap.
+        return UnlessBootstrappedAsync(
+            isStale: true, () => UnlessBootstrappedAsync(isStale: false, () => WriteFirstTokenAsync(request, secret)));
+
+        Task<ApiResult> UnlessBootstrappedAsync(bool isStale, Func<Task<ApiResult>> next) =>
+            api.WithStateAsync(request, isStale, state => state.IsBootstrapped ? Task.FromResult(AlreadyBootstrapped) : next());
+    }
+
+    private Task<ApiResult> WriteFirstTokenAsync(ApiRequest request, string secret)
+    {
         StoredToken token = new(AccessSettings.HashOf(secret), "Bootstrap Token", true, [], true, api.Now, null);
         string accessor = Guid.NewGuid().ToString();
         RecordWrite[] writes =
@@ -110,8 +122,8 @@ internal sealed class TokenApi(AccessPipeline api)
             new(ClusterRecord.FirstToken, AclRecordCodec.Serialize(accessor)) { Cas = 0 },
             new(AclRecordCodec.TokenPrefix + accessor, AclRecordCodec.Serialize(token)),
         ];
-        ApiResult conflict = BadRequest("ACL bootstrap already done");
-        return WriteAsync(request, writes, index => TokenResponse(request, new(accessor, token, index, index), secret), conflict);
+        return WriteAsync(
+            request, writes, index => TokenResponse(request, new(accessor, token, index, index), secret), AlreadyBootstrapped);
     }
 
     private Task<ApiResult> PutAsync(ApiRequest request, string? accessor) =>

@@ -70,12 +70,7 @@ public sealed class RouteFuzzTests
         TestServer api = app.GetTestServer();
         JsonNode document = JsonNode.Parse(await ManageAsync(api, "GET", "/v1/openapi.json"))!;
         byte[] archive = await ManageAsync(api, "GET", "/v1/operator/snapshot");
-        string[] routes =
-        [
-            .. app.Services.GetRequiredService<EndpointDataSource>().Endpoints.Select(endpoint => endpoint.DisplayName!)
-                .Where(name => name.StartsWith('/')).Append("/*")
-                .Union(document["paths"]!.AsObject().Select(path => path.Key), StringComparer.Ordinal),
-        ];
+        string[] routes = RoutesOf(app, document);
         Assert.Contains("/ui/lab", routes);
 
         Mutator mutator = new(seed: 1);
@@ -95,6 +90,44 @@ public sealed class RouteFuzzTests
         Assert.Equal("true"u8.ToArray(), await ManageAsync(api, "PUT", Settings, _bodies[0].Body));
         await app.StopAsync();
     }
+
+    // The bootstrap token is deleted, so only the record of the bootstrap shows that there was one. A join may invite a server,
+    // but none is at its address.
+    [Fact]
+    public async Task After_the_bootstrap_no_request_without_a_token_reaches_the_log()
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(1, null, new LoopbackHub(), _ => new VariableStore());
+        (LocalServer server, _) = await cluster.StabilizeAsync();
+        await using WebApplication app = Create(cluster, server, needsTokens: true);
+        app.MapVariables(server);
+        await app.StartAsync();
+        TestServer api = app.GetTestServer();
+        JsonNode document = JsonNode.Parse(await ManageAsync(api, "GET", "/v1/openapi.json"))!;
+        byte[] archive = await ManageAsync(api, "GET", "/v1/operator/snapshot");
+        JsonNode first = JsonNode.Parse(await ManageAsync(api, "POST", "/v1/acl/bootstrap"))!;
+        await ManageAsync(api, "DELETE", $"/v1/acl/token/{first["AccessorID"]}");
+        await cluster.StabilizeAsync();
+        LogIndex before = server.Status.LastIndex;
+
+        foreach (string route in NonEmpty(RoutesOf(app, document)))
+        {
+            foreach (string method in _methods)
+            {
+                await MeasureAsync(api, RequestsTo(document, route, method, archive, new(seed: 1)).First());
+            }
+        }
+
+        await cluster.StabilizeAsync();
+        Assert.Equal(before, server.Status.LastIndex);
+        await app.StopAsync();
+    }
+
+    private static string[] RoutesOf(WebApplication app, JsonNode document) =>
+    [
+        .. app.Services.GetRequiredService<EndpointDataSource>().Endpoints.Select(endpoint => endpoint.DisplayName!)
+            .Where(name => name.StartsWith('/')).Append("/*")
+            .Union(document["paths"]!.AsObject().Select(path => path.Key), StringComparer.Ordinal),
+    ];
 
     private static WebApplication Create(LocalCluster cluster, LocalServer server, bool needsTokens) =>
         OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
