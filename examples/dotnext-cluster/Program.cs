@@ -35,6 +35,8 @@ WebApplication CreateNode(int number)
 
     WebApplication app = builder.Build();
     app.MapRaftWebSockets();
+
+    // Anyone who reaches this port can download or replace the state, and remove servers.
     app.MapOperatorApi();
     return app;
 }

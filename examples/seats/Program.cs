@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Authentication;
 using RaftSim.Http;
 using RaftSim.Runtime;
 
@@ -7,6 +8,8 @@ builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
 builder.Services.AddLeaderJob<Reaper>();
 builder.Services.AddSingleton<BoxOffice>();
 builder.Services.AddProblemDetails();
+builder.Services.AddAuthentication().AddScheme<AuthenticationSchemeOptions, OperatorAuthentication>("operator", null);
+builder.Services.AddAuthorization();
 
 var app = builder.Build();
 app.UseExceptionHandler(new ExceptionHandlerOptions
@@ -17,6 +20,8 @@ app.MapPost("/hold", (int seat, string customer, BoxOffice office) => office.Sen
 app.MapPost("/pay", (int seat, string customer, BoxOffice office) => office.SendAsync(new Pay(seat, customer)));
 app.MapPost("/release", (int seat, string customer, BoxOffice office) => office.SendAsync(new Release(seat, customer)));
 app.MapGet("/reservations", (IRaftClient<SeatMachine> seats) => seats.QueryAsync(new ListReservations()));
-app.MapOperatorApi();
-app.MapOperatorPage();
+
+// These let their callers download or replace the state, and remove servers.
+app.MapOperatorApi().RequireAuthorization();
+app.MapOperatorPage().RequireAuthorization();
 app.Run();

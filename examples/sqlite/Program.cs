@@ -14,5 +14,7 @@ app.MapPut("/values/{key}", async (string key, Stream body, RaftClient raft) =>
     return Results.Bytes(await raft.ApplyAsync(command));
 });
 app.MapGet("/values/{key}", async (string key, RaftClient raft) => Results.Bytes(await raft.QueryAsync(UTF8.GetBytes(key))));
+
+// Anyone who reaches this port can download or replace the state, and remove servers.
 app.MapOperatorApi();
 app.Run();
