@@ -50,9 +50,9 @@ spec:
                 - sh
                 - -ec
                 - |
-                  rm -f raftsim-*.snap.tmp
+                  rm -f raftsim-????????T??????Z*.snap.tmp
                   raftsim operator snapshot save "raftsim-$(date -u +%Y%m%dT%H%M%SZ).snap"
-                  ls -r raftsim-*.snap | sed 1,48d | xargs -r rm
+                  ls -r raftsim-????????T??????Z.snap | sed 1,48d | xargs -r rm
               # The secret's variables override the config map's.
               envFrom:
                 - configMapRef: { name: raftsim-backup }

@@ -192,16 +192,17 @@ fail_a_backup() {
   kubectl delete job failing --cascade=foreground
 }
 
-# The volume starts with more archives than the job keeps, and with the remains of a killed save.
+# The volume starts with more archives than the job keeps, the remains of a killed save, and an archive saved by hand.
 play_backup() {
   kubectl apply -f backup.yaml
   printf '%s\n' raftsim-20000101T0000{10..59}Z.snap > old-archives
-  with_archives "touch $(tr '\n' ' ' < old-archives) raftsim-20000102T000000Z.snap.tmp"
+  with_archives "touch $(tr '\n' ' ' < old-archives) raftsim-20000102T000000Z.1a2b.snap.tmp 'raftsim-0 by hand.snap'"
   fail_a_backup
-  with_archives 'ls raftsim-*.snap' | diff old-archives - || fail "a failed backup changed the archives"
+  with_archives 'ls raftsim-2*.snap' | diff old-archives - || fail "a failed backup changed the archives"
 
   back_up
   head -n -1 archives | diff <(tail -n 47 old-archives) - || fail "a backup must keep the newest 48 archives, and nothing else"
+  with_archives "ls 'raftsim-0 by hand.snap'" || fail "a backup has deleted an archive that it did not make"
   restore
 }
 
@@ -211,7 +212,7 @@ back_up() {
   documented kubectl create job backup-now --from cronjob/raftsim-backup
   await "the backup ends" has_ended backup-now
   has_succeeded backup-now || fail "the backup failed: $(log_of backup-now)"
-  with_archives 'ls -d raftsim-*' > archives
+  with_archives 'ls -d raftsim-2*' > archives
 }
 
 # restore [OPTION...]: restores the newest archive. That must lose a write from after the backup, which also tests the check.
