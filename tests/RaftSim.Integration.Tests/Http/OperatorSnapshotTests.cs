@@ -80,6 +80,43 @@ public sealed class OperatorSnapshotTests : IDisposable
         Assert.InRange(file.Length, Part, Part + 4_000);
     }
 
+    // The first request for a later part runs a second save to the same name, which fails after it has written to its file.
+    [Fact]
+    public async Task A_save_is_whole_although_an_overlapping_one_has_failed()
+    {
+        byte[] state = StateOf(BlobMachine.Noise(4 * Part));
+        Func<Task<string>>? overlap = null;
+        string? failure = null;
+        bool isOverlapping = false;
+        StubOperator cluster = new(async (request, token) =>
+        {
+            if (request is SaveSnapshotRequest { Part: 2 } && failure is null)
+            {
+                if (isOverlapping)
+                {
+                    return new ErrorReply(ServerErrorKind.Refused, "it is gone");
+                }
+
+                isOverlapping = true;
+                failure = await overlap!();
+            }
+
+            return request is SaveSnapshotRequest save
+                ? PartOf(state, save)
+                : await new FakeOperator().RequestAsync(request, token);
+        });
+        await using WebApplication api = OperatorWebHost.Create(cluster, "127.0.0.1:0");
+        await api.StartAsync();
+        string[] command = ["operator", "snapshot", "save", "a.snap", "-address", api.Urls.Single()];
+        overlap = () => InProcess.FailAsync(_directory.Path, null, command);
+
+        await InProcess.EndAsync(0, _directory.Path, null, command);
+
+        Assert.Contains("it is gone", failure, StringComparison.Ordinal);
+        await using FileStream file = File.OpenRead(Assert.Single(Directory.GetFiles(_directory.Path)));
+        Assert.Equal(4 * Part, (await SnapshotArchive.ReadAsync(file, Stream.Null, default)).Contents.MachineBytes);
+    }
+
     [Fact]
     public async Task Corrupt_frames_are_detected()
     {

@@ -24,7 +24,6 @@ public sealed class FileModeTests : IDisposable
             _directory.Path, "cluster", "--servers", "1", "--base-port", "0", "--data-dir", "new/parents/data", "--engine",
             engine);
         string address = (await cluster.Out.WaitForAsync("http://")).Split(' ').First(word => word.Contains("http://"));
-        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "a.snap.tmp"), "left by a crash");
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
 
         // A restore is followed by a snapshot.

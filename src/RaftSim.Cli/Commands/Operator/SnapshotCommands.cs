@@ -61,7 +61,9 @@ internal static class SnapshotCommands
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.ChooseServerAsync(cancellation);
-        string tempFile = file + ".tmp";
+
+        // Each save has its own, or one of two that overlap could publish the other's part. Backup scripts delete *.snap.tmp.
+        string tempFile = System.IO.Path.ChangeExtension(file, $"{Guid.NewGuid():N}.snap.tmp");
         bool isComplete = false;
         try
         {
