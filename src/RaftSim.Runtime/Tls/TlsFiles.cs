@@ -45,7 +45,7 @@ internal sealed class TlsFiles
     {
         TlsFiles files = new(options);
         string[] paths = [options.CaFile, options.CertFile, options.KeyFile];
-        return string.Join('\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, File.ReadAllText) : ""));
+        return string.Join('\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, SmallFile.ReadAllText) : ""));
     }
 
     private void ReadAll(TlsOptions options, string region)

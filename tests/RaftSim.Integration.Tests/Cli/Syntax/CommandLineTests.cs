@@ -27,6 +27,22 @@ public sealed class CommandLineTests : IDisposable
         Assert.Contains("Autopilot loop:", help, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("appsettings.json", "cluster --ephemeral --base-port 0")]
+    [InlineData("appsettings.Production.json", "cluster --ephemeral --base-port 0")]
+    [InlineData("acl.json", "cluster --ephemeral --base-port 0 --acl-file acl.json")]
+    [InlineData("ca.pem", "server members -address https://127.0.0.1:1 -ca-cert ca.pem")]
+    [InlineData("outage.txt", "what-if outage.txt")]
+    public async Task A_huge_file_is_refused_by_name(string file, string command)
+    {
+        using TempDirectory directory = new();
+        await File.WriteAllBytesAsync(Path.Combine(directory.Path, file), new byte[(16 << 20) + 1]);
+
+        string line = await InProcess.FailAsync(directory.Path, null, command.Split(' '));
+
+        Assert.Contains($"{file}: the file has 16777217 bytes, but must have at most 16 MiB", line, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Without_arguments_it_shows_help()
     {

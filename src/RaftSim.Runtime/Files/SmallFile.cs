@@ -1,0 +1,26 @@
+#if !CLIENT
+namespace RaftSim.Runtime;
+#else
+namespace RaftSim.Client.Tls;
+#endif
+
+/// <summary>Reads a file of settings. A huge file in its place is refused, because it would exhaust the memory.</summary>
+internal static class SmallFile
+{
+    private const int MebibytesMax = 16;
+
+    /// <summary>Like <see cref="File.ReadAllText(string)"/>, but throws <see cref="IOException"/> above 16 MiB.</summary>
+    public static string ReadAllText(string path) => File.ReadAllText(RequireSmall(path));
+
+    /// <summary>Like <see cref="File.ReadAllBytes"/>, but throws <see cref="IOException"/> above 16 MiB.</summary>
+    public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(RequireSmall(path));
+
+    // The length of a symbolic link is not that of its target, which Kubernetes mounts behind two of them.
+    private static string RequireSmall(string path)
+    {
+        FileSystemInfo? target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true) : null;
+        return (target ?? new FileInfo(path)) is FileInfo { Exists: true, Length: > MebibytesMax << 20 and var length }
+            ? throw new IOException($"the file has {length} bytes, but must have at most {MebibytesMax} MiB")
+            : path;
+    }
+}
