@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Http.Go;
 
 namespace RaftSim.Cli.Syntax;
 
@@ -6,6 +7,9 @@ namespace RaftSim.Cli.Syntax;
 internal sealed class SingleDashOptions
 {
     private readonly HashSet<string> _options = new(StringComparer.Ordinal);
+
+    // The options that are no boolean in some command.
+    private readonly HashSet<string> _valued = new(StringComparer.Ordinal);
     private readonly Command _root;
 
     /// <summary>Collects the option names of a command and all its subcommands.</summary>
@@ -20,7 +24,7 @@ internal sealed class SingleDashOptions
     {
         args = VarArguments.Reorder(_root, args);
         string[] options = [.. args.TakeWhile(static arg => arg is not "--")];
-        return [.. options.Select(Normalize).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
+        return [.. options.Select(Normalize).Select(WithPlainBoolean).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }
 
     /// <summary>Normalizes the dashes in a line that the user typed.</summary>
@@ -28,6 +32,12 @@ internal sealed class SingleDashOptions
 
     private string Normalize(string arg) =>
         arg.StartsWith('-') && _options.Contains("-" + arg.Split('=', ':')[0]) ? "-" + arg : arg;
+
+    // Go also reads 1, 0, t and f as booleans.
+    private string WithPlainBoolean(string arg) => arg.Split('=') is [var name, var text]
+        && _options.Contains(name) && !_valued.Contains(name) && Strconv.TryParseBool(text, out bool isSet)
+            ? $"{name}={(isSet ? "true" : "false")}"
+            : arg;
 
     // The parser would take the next argument as the value of -token=$UNSET.
     private string[] WithEmptyValue(string arg) => arg.EndsWith('=') && _options.Contains(arg[..^1]) ? [arg[..^1], ""] : [arg];
@@ -38,6 +48,10 @@ internal sealed class SingleDashOptions
         {
             _options.Add(option.Name);
             _options.UnionWith(option.Aliases);
+            if (option is not Option<bool>)
+            {
+                _valued.UnionWith(option.Aliases.Append(option.Name));
+            }
         }
 
         foreach (Command sub in command.Subcommands)

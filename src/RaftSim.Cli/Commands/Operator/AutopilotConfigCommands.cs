@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
 using RaftSim.Client;
+using RaftSim.Http.Go;
 
 namespace RaftSim.Cli.Commands;
 
@@ -124,7 +125,7 @@ internal static class AutopilotConfigCommands
 
         public JsonNode Read(string text) => Kind switch
         {
-            Kind.Flag when bool.TryParse(text, out bool flag) => flag,
+            Kind.Flag when Strconv.TryParseBool(text, out bool flag) || bool.TryParse(text, out flag) => flag,
             Kind.Flag => throw Invalid(text, "must be true or false"),
             Kind.Count when ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong count) => count,
             Kind.Count => throw Invalid(text, "must be a whole number"),

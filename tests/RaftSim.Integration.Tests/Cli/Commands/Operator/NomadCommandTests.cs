@@ -37,6 +37,10 @@ public sealed class NomadCommandTests
         Configuration updated!
 
         """)]
+    [InlineData("operator autopilot set-config -cleanup-dead-servers=1 -tls-skip-verify=f", """
+        Configuration updated!
+
+        """)]
     [InlineData("server members", """
         Name       Address    Port  Status  Leader  Raft Version  Build  Datacenter  Region
         s1.global  127.0.0.1  4647  alive   true    3             0.1.0  dc1         global
