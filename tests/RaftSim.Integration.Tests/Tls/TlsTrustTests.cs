@@ -119,7 +119,6 @@ public sealed class TlsTrustTests : IDisposable
 
     [Theory]
     [InlineData(false, false)]
-    [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
     public async Task A_client_certificate_is_suggested_only_if_the_server_asks_for_one(bool asks, bool hasCertificate)
@@ -135,6 +134,11 @@ public sealed class TlsTrustTests : IDisposable
 
         Assert.True(asks == line.Contains("-client-cert", StringComparison.Ordinal), line);
     }
+
+    // On macOS, .NET reports a configured certificate as used even if the server has not asked for it.
+    [FactOn(Systems.Linux)]
+    public Task A_certificate_that_the_server_has_not_asked_for_is_not_blamed() =>
+        A_client_certificate_is_suggested_only_if_the_server_asks_for_one(asks: false, hasCertificate: true);
 
     // A server does not start with a chain that other servers would refuse because of an authority's uses.
     [Fact]
