@@ -30,7 +30,11 @@ internal static class RequestValidator
     }
 
     // Rejects values that the deserializer accepts but the declared types exclude, such as nulls and undefined enum values.
-    public static void Validate(object? value, JsonTypeInfo info, string name)
+    public static void Validate(object? value, JsonTypeInfo info, string name) =>
+        Validate(value, info, name, info.Options.ReferenceHandler is null ? null : new(ReferenceEqualityComparer.Instance));
+
+    // Preserved references may form a cycle, so each object is then visited once.
+    private static void Validate(object? value, JsonTypeInfo info, string name, Lookup<object, bool>? visited)
     {
         if (value is null)
         {
@@ -41,7 +45,7 @@ internal static class RequestValidator
         }
         else if (Nullable.GetUnderlyingType(info.Type) is { } underlying)
         {
-            Validate(value, info.Options.GetTypeInfo(underlying), name);
+            Validate(value, info.Options.GetTypeInfo(underlying), name, visited);
         }
         else if (value is Enum number)
         {
@@ -53,15 +57,15 @@ internal static class RequestValidator
         }
         else if (info.Kind == JsonTypeInfoKind.Object)
         {
-            ValidateMembers(value, RuntimeTypeInfo(value, info, name));
+            ValidateMembers(value, RuntimeTypeInfo(value, info, name), visited);
         }
-        else if (info.ElementType is { } element && ItemsOf(value, info) is { } items)
+        else if (info.ElementType is { } element && ItemsOf(value, info) is { } items && visited?.Add(value, true) != false)
         {
             JsonTypeInfo itemInfo = info.Options.GetTypeInfo(element);
             string itemName = $"an item of {name}";
             foreach (object? item in items)
             {
-                Validate(item, itemInfo, itemName);
+                Validate(item, itemInfo, itemName, visited);
             }
         }
     }
@@ -69,8 +73,13 @@ internal static class RequestValidator
     private static IEnumerable? ItemsOf(object value, JsonTypeInfo info) =>
         info.Kind == JsonTypeInfoKind.Dictionary ? (value as IDictionary)?.Values : value as IEnumerable;
 
-    private static void ValidateMembers(object value, JsonTypeInfo info)
+    private static void ValidateMembers(object value, JsonTypeInfo info, Lookup<object, bool>? visited)
     {
+        if (visited?.Add(value, true) == false)
+        {
+            return;
+        }
+
         foreach (JsonPropertyInfo property in info.Properties)
         {
             bool isAlwaysValid = property.PropertyType.IsPrimitive || property.PropertyType == typeof(decimal);
@@ -87,7 +96,7 @@ internal static class RequestValidator
 
             if (member is not (null or string) && property.CustomConverter is null)
             {
-                Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name);
+                Validate(member, info.Options.GetTypeInfo(property.PropertyType), property.Name, visited);
             }
         }
     }
