@@ -56,6 +56,21 @@ public sealed partial class CommandCheckTests
     [Fact]
     public void A_command_that_cannot_be_read_is_left_to_the_leader() => AssertSent(new Batch(null!));
 
+    [Fact]
+    public void Members_that_are_never_read_may_have_any_type() => AssertSent(new Search());
+
+    [Fact]
+    public void A_cycle_of_preserved_references_is_sent_and_read()
+    {
+        Link link = new();
+        link.Next.Add(link);
+        RaftSerializer serializer = new Machine<Link>(strict: true, LinkJson.Default).TypedSerializer;
+
+        Link copy = serializer.ReadRequest<Link>(serializer.CommandToBytes(link));
+
+        Assert.Same(copy, Assert.Single(copy.Next));
+    }
+
     private static void AssertSent<T>(T command) => Assert.NotEmpty(SerializerOf<T>(strict: true).CommandToBytes(command));
 
     private static void AssertRefused<T>(T command, string difference)
@@ -68,8 +83,8 @@ public sealed partial class CommandCheckTests
 
     private static RaftSerializer SerializerOf<T>(bool strict) => new Machine<T>(strict).TypedSerializer;
 
-    private sealed class Machine<TCommand>(bool strict)
-        : TypedStateMachine<int, TCommand, int, int, int>(CommandJson.Default, 0, strict)
+    private sealed class Machine<TCommand>(bool strict, JsonSerializerContext? json = null)
+        : TypedStateMachine<int, TCommand, int, int, int>(json ?? CommandJson.Default, 0, strict)
     {
         protected override int Apply(TCommand command, in AppliedEntry entry) => 0;
     }
@@ -110,11 +125,30 @@ public sealed partial class CommandCheckTests
         public ContractOrder Preview => new RushOrder { Item = Email };
     }
 
+    private sealed class Search
+    {
+        public string Text { get; init; } = "";
+
+        public StringComparer Comparer { get; } = StringComparer.Ordinal;
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
+        public ContractOrder Preview => new RushOrder { Item = Text };
+    }
+
+    private sealed class Link
+    {
+        public List<Link> Next { get; set; } = [];
+    }
+
     private sealed record Tagged(
         ISet<string> Sorted, ImmutableHashSet<string> Hashed, ImmutableDictionary<string, int> Keys,
         IReadOnlyCollection<string> Queued);
 
     [JsonSerializable(typeof(Batch)), JsonSerializable(typeof(Payment)), JsonSerializable(typeof(Signup))]
-    [JsonSerializable(typeof(Tagged)), JsonSerializable(typeof(IEnumerable<int>))]
+    [JsonSerializable(typeof(Tagged)), JsonSerializable(typeof(IEnumerable<int>)), JsonSerializable(typeof(Search))]
     private sealed partial class CommandJson : JsonSerializerContext;
+
+    [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.Preserve)]
+    [JsonSerializable(typeof(Link)), JsonSerializable(typeof(int))]
+    private sealed partial class LinkJson : JsonSerializerContext;
 }

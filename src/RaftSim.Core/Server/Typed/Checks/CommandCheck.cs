@@ -71,14 +71,20 @@ internal sealed class CommandCheck
 
     private void OmitComputedMembers(JsonTypeInfo info)
     {
-        foreach (JsonPropertyInfo property in info.Properties)
+        TypeShape? owner = _serializer.ShapeOf(info.Type);
+        foreach (JsonPropertyInfo property in info.Properties.Where(property => owner is not null && IsComputed(owner, property)))
         {
-            if (_serializer.ShapeOf(info.Type)?.MemberOf(property) is { Role: MemberRole.Computed })
-            {
-                property.Get = null;
-            }
+            property.Get = null;
         }
     }
+
+    // An abstract object without a setter is never read, so its owner creates it, as it does a computed one.
+    private static bool IsComputed(TypeShape owner, JsonPropertyInfo property) => owner.MemberOf(property) switch
+    {
+        null => !property.IsExtensionData,
+        { Role: MemberRole.GetOnly, Type.IsAbstract: true } member => owner.ShapeOf(member)?.Info.Kind == JsonTypeInfoKind.Object,
+        { } member => member.Role == MemberRole.Computed,
+    };
 
     private byte[] Write<T>(T value) =>
         JsonSerializer.SerializeToUtf8Bytes(value, (JsonTypeInfo<T>)_options.GetTypeInfo(typeof(T)));
