@@ -14,7 +14,7 @@ public sealed partial class StrictModeTests
 
         Assert.Collection(
             lines[1..],
-            line => Assert.Matches(@"Cart\.Items is saved but not loaded: give it a setter, which may be private$", line),
+            line => Assert.Matches(@"Cart\.Items is saved but not loaded: give it a setter, .*must fill any field[^\[]*$", line),
             line => Assert.Matches(@"Cart\.Version is saved but not loaded: [^\[]*$", line),
             line => Assert.Matches(@"Cart\._items is not public.*public property", line),
             line => Assert.Matches(@"Note\.Text is not saved.*IncludeFields", line));

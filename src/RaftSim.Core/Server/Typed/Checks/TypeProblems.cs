@@ -111,7 +111,8 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.GetOnly when owner.ShapeOf(member)?.Info.Kind != JsonTypeInfoKind.None
             && IsSetByOtherConstructor(owner, member) => NotLoaded,
         MemberRole.GetOnly or MemberRole.Computed when ReportsUnloaded && !IsOmittedWithoutSetter(owner, member) =>
-            $"is saved but not loaded: give it a setter, which may be private{OfferToIgnore(owner)}",
+            $"is saved but not loaded: give it a setter, which may be private{OfferToIgnore(owner)}"
+            + (owner.MayHaveHiddenFields ? ", and must fill any field that the member shows" : ""),
         MemberRole.Populated when StartsAsNull(owner, member) && Varies(owner, member) => NotLoaded,
         MemberRole.Populated when IsSetByOtherConstructor(owner, member)
             && !ReadOnlyMembers.CanAssignAnyValue(member, owner, member.GetInitialValue(owner.Prototype)) =>
