@@ -1,6 +1,7 @@
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
+using RaftSim.Simulation.Timing;
 
 namespace RaftSim.Simulation;
 
@@ -57,6 +58,14 @@ internal sealed class StoryChecks(SimWorld world)
         ListIf(driver.HasRunForStory && !hasWritten, "writes", "no write of the workload was acknowledged");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
+        foreach (Requirement requirement in world.Runner.Requirements)
+        {
+            bool isStandstill = requirement.Measure == RunMeasure.Standstill;
+            ListIf(isStandstill && !driver.HasRunSteadyWrites, $"{requirement}", "no workload with steady writes ran");
+            ListIf(
+                !isStandstill && world.Checkers.Times.OpenStandstill > requirement.Limit, $"{requirement}",
+                "the story ends in a longer standstill");
+        }
     }
 
     private void CompareReplicas(ResultDeterminism results)

@@ -97,6 +97,44 @@ public sealed partial class StoryChecksTests
         });
 
     [Fact]
+    public void The_writes_of_a_job_are_not_those_of_the_workload() => AssertUnchecked(
+        "writes, because no write of the workload",
+        new()
+        {
+            StateMachine = static () => new Sum(), LeaderJob = static _ => "1"u8.ToArray(),
+            Workload = _additions with { ReadsPerMille = 1_000 },
+        },
+        static world => Write(world, seconds: 3));
+
+    [Fact]
+    public void A_workload_that_only_reads_needs_no_valid_command() => Assert.Equal(
+        (ulong)Seeds,
+        Run(
+            new() { StateMachine = static () => new Sum(), Workload = new() { Command = static _ => [], ReadsPerMille = 1_000 } },
+            static world =>
+            {
+                world.Ask<CommandReply>(world.AwaitLeader(), new ProposeRequest("1"u8.ToArray()));
+                Write(world, seconds: 1);
+            }).Judged[ResultDeterminism.Name]);
+
+    [Theory]
+    [InlineData(RunMeasure.Standstill, 0, "standstill max <= 1s, because no workload with steady writes ran")]
+    [InlineData(RunMeasure.Commands, 1, "commands max <= 1s, because the story ends in a longer standstill")]
+    public void A_requirement_that_misses_an_outage_is_listed(RunMeasure measure, int secondsOfWrites, string listed) =>
+        AssertUnchecked(listed, new(), world =>
+        {
+            world.WithRequirements(new Requirement(measure, 100, Duration.Seconds(1)));
+            if (secondsOfWrites > 0)
+            {
+                Write(world, secondsOfWrites);
+            }
+
+            world.Kill(0);
+            world.Kill(1);
+            world.RunFor(Duration.Seconds(3));
+        });
+
+    [Fact]
     public void Lost_disks_are_listed() => AssertUnchecked("acknowledged writes, because more disks", new(), static world =>
     {
         Write(world, seconds: 1);

@@ -28,6 +28,9 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <summary>The times measured so far.</summary>
     public RunTimes Times { get; } = new();
 
+    /// <summary>How long a story's current unavailability has lasted.</summary>
+    public Duration OpenStandstill => world.Now - (_storyWaitSince ?? world.Now);
+
     private (Duration Length, Duration Start) StoryStandstill =>
         _storyWaitSince is { } since && world.Now - since > _storyStandstill.Length
             ? (world.Now - since, since)

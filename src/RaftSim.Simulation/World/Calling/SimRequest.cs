@@ -41,7 +41,7 @@ public sealed class SimRequest
     internal int Incarnation { get; }
 
     /// <summary>Whether a simulated client has sent it, rather than the test's own code.</summary>
-    internal bool IsFromClient { get; init; }
+    internal bool IsFromClient { get; set; }
 
     /// <summary>The client's callback. It receives the reply, or an error if the server has stopped.</summary>
     internal Action<ServerReply>? OnReply { get; init; }

@@ -97,7 +97,10 @@ internal sealed class UserCommands(SimWorld world)
     {
         ServerReplica[] servers = [.. compared.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
         byte[][] queries = SampleQueries();
-        IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0);
+
+        // A story whose workload only reads may have a placeholder for its commands.
+        bool hasWritten = world.Runner.Injector is not null || world.Runner.Driver.HasWrites;
+        IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands && hasWritten ? ExtraCommands : 0);
         ResultDeterminism results = world.Checkers.Results!;
         results.RunFinalCheck(servers, queries, extra.Select(i => MakeCommand(FirstCommandSeed + (ulong)i)));
         bool expectsResults = HasCustomCommands && queries.Length > 0 && results.Log.Count > 0;

@@ -30,6 +30,8 @@ public sealed record Workload
     /// <summary>A workload without requests.</summary>
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
+    internal bool HasWrites => Gap > Duration.Zero && ReadsPerMille < 1_000;
+
     /// <summary>Whether the workload sends a steady stream of writes.</summary>
     internal bool HasSteadyWrites => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
 
@@ -138,9 +140,13 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     public bool HasRunForStory { get; private set; }
 
-    /// <summary>Whether the custom clients implement <see cref="ISimCaller.Finish"/>.</summary>
-    public bool HasFinish => _customClient?.GetType().GetInterfaceMap(typeof(ISimCaller)).TargetMethods
-        .All(static method => method.DeclaringType != typeof(ISimCaller)) == true;
+    public bool HasRunSteadyWrites { get; private set; }
+
+    /// <summary>Whether the workload that was started last has writes.</summary>
+    public bool HasWrites => _workload.HasWrites;
+
+    /// <summary>Whether any workload's custom clients have implemented <see cref="ISimCaller.Finish"/>.</summary>
+    public bool HasFinish { get; private set; }
 
     private bool IsBetweenPeaks => _workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
 
@@ -174,6 +180,7 @@ internal sealed class WorkloadDriver(SimWorld world)
         _bursts = new(world.Seed, _workload.HasBursts);
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
+        HasRunSteadyWrites |= _workload.HasSteadyWrites;
         IsRunning = true;
         world.Checkers.Times.UpdateWait();
         while (_clients.Count < _workload.SessionClients)
@@ -181,7 +188,7 @@ internal sealed class WorkloadDriver(SimWorld world)
             _clients.Add(new SessionClient(world));
         }
 
-        if (isForStory && _workload.Gap > Duration.Zero && _workload.ReadsPerMille < 1_000)
+        if (isForStory && _workload.HasWrites)
         {
             Func<ulong, byte[]>? custom = world.Commands.CommandSource;
             string remedy = custom is null ? $", so give the workload its commands with {nameof(Workload)}.Of" : "";
@@ -194,6 +201,8 @@ internal sealed class WorkloadDriver(SimWorld world)
         {
             _clientFactory = world.Commands.ClientFactory;
             world.Commands.RunClientCode(() => _customClient = _clientFactory?.Invoke());
+            HasFinish |= isForStory && _customClient?.GetType().GetInterfaceMap(typeof(ISimCaller)).TargetMethods
+                .All(static method => method.DeclaringType != typeof(ISimCaller)) == true;
         }
 
         if (_workload.Gap > Duration.Zero)
