@@ -34,10 +34,12 @@ internal static class DataRemedies
         $"Keep the server at {server} stopped, and keep its data directory. To save its writes, run 'raftsim storage recover' on "
         + "a copy with only an unused address in --peers, start the copy alone there, and run 'raftsim operator snapshot save "
         + $"FILE'. To rejoin without them, move the directory away, and start the server with {JoinInPlaceOfPeers}. If the "
-        + "others have no leader without it, first stop them, and repeat their recovery without it.";
+        + "others have no leader without it, or you want its data in place of theirs, stop all servers. Then recover the one "
+        + "that you choose, with only itself in --peers, and let the others rejoin in that way.";
 
     // A restarted server applies the end of its log only once a leader has confirmed it.
     private static string InspectBoth(ServerAddress one, ServerAddress other) =>
         $"Look at the data at {string.Join(" and ", new SortedSet<ServerAddress> { one, other })}, and save each with "
-        + "'raftsim operator snapshot save -stale FILE'. Without a leader, a server may not show all its data.";
+        + "'raftsim operator snapshot save -stale FILE'. Without a leader, a server may not show all its data: stop it, and "
+        + "check its last entry with 'raftsim storage inspect'.";
 }
