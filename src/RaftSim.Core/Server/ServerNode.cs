@@ -114,7 +114,7 @@ public sealed class ServerNode
 
         Compatibility compatibility = new(_self, _members, clients, _applier.State);
         _discovery = new Discovery(_self, _events, ids, _members, _outbox, _log, leave, compatibility, _shutdown);
-        _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Duplicates);
+        _gate = new MessageGate(_self, _events, _members, _outbox, _discovery.Misrouted, _discovery.Clones);
         _leadership = new Leadership(
             _self, _events, ids, _members, _outbox, clients, _reports, _applier, compatibility, _discovery, _probe);
         _changes = new StatusChanges(_self, _events, _members, _leadership.Autopilot);

@@ -198,7 +198,7 @@ public sealed class MemberAddressesTests
 
         MemberAddresses moved = Places("b1 b2 b3", at: "b1");
         Assert.True(moved.MayCampaign(Server(1), _now, isLeaderless: false));
-        moved.RecordDuplicate(Hear(1, "a1", _now, 1));
+        moved.RecordClone(Hear(1, "a1", _now, 1));
         Assert.False(moved.MayCampaign(Server(1), _now, isLeaderless: true));
         Assert.True(moved.MayCampaign(Server(1), _now + Duration.Seconds(6), isLeaderless: false));
     }

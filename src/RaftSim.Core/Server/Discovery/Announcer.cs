@@ -27,7 +27,7 @@ internal sealed class Announcer(
 
     /// <summary>
     /// Asks which cluster the server at an address belongs to. The envelope has no cluster, so that no release admits the sender:
-    /// a copy or a recovered server has the cluster id of servers whose log differs from its own.
+    /// a clone or a recovered server has the cluster id of servers whose log differs from its own.
     /// </summary>
     public void Inquire(ServerAddress address)
     {

@@ -54,7 +54,7 @@ internal sealed class Discovery
         Announcer = new Announcer(self, members, outbox, _joinState, _bootstrap);
         Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer, _contacts, Reasons);
         Misrouted = new MisroutedMessageHandler(self, events, members, outbox, _joinState, Announcer, Joining, Reasons);
-        Duplicates = new DuplicateIdentityDetector(self, events, members, Announcer, Joining, Reasons);
+        Clones = new CloneDetector(self, events, members, Announcer, Joining, Reasons);
         Recovery = new RecoveryGuard(self, events, shutdown, Announcer, Reasons);
     }
 
@@ -66,7 +66,7 @@ internal sealed class Discovery
 
     public MisroutedMessageHandler Misrouted { get; }
 
-    public DuplicateIdentityDetector Duplicates { get; }
+    public CloneDetector Clones { get; }
 
     public RecoveryGuard Recovery { get; }
 
@@ -170,7 +170,7 @@ internal sealed class Discovery
         member.AnnouncedAt = now;
         if (!announcement.TwinAt.IsNone && !announcement.TwinAt.IsSameAs(_self.Options.Address))
         {
-            Duplicates.RecordDuplicate(announcement.TwinAt, isOriginal: false, now);
+            Clones.RecordClone(announcement.TwinAt, isOriginal: false, now);
         }
 
         // A server that was down for a long time may know only followers. Only the leader can re-add it at a new address.

@@ -10,7 +10,7 @@ internal sealed class InquiryTargets(ThisServer self, MemberDirectory members, J
 {
     private Configuration Configuration => self.Raft.Configuration;
 
-    /// <summary>Lists this server's running copy, and the contacts that it does not know as servers of its cluster.</summary>
+    /// <summary>Lists this server's running clone, and the contacts that it does not know as servers of its cluster.</summary>
     public IEnumerable<ServerAddress> List(MonoTime now)
     {
         SortedSet<ServerAddress> configured = [.. Configuration.Members.Select(static server => server.Address.Normalized)];
@@ -18,7 +18,7 @@ internal sealed class InquiryTargets(ThisServer self, MemberDirectory members, J
             address => !configured.Contains(address.Normalized) && !IsHeard(members.Table.FindLatest(address), now));
 
         // Any address may be an alias of the older server, unless another cluster has responded there.
-        return (MayHaveOlderServer(now) ? unknown.Where(contacts.LeadsToOtherCluster) : unknown).Union(contacts.CopyAt(now));
+        return (MayHaveOlderServer(now) ? unknown.Where(contacts.LeadsToOtherCluster) : unknown).Union(contacts.CloneAt(now));
     }
 
     // A server that is about to be readmitted, or has just been removed, is heard although it is not in the configuration.

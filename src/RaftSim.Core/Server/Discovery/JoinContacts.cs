@@ -32,16 +32,16 @@ internal sealed class JoinContacts(ThisServer self, MemberDirectory members, Joi
     public IEnumerable<ServerAddress> Missing(MonoTime now)
     {
         // The first configuration has index 1, or 2 on dotnext.
-        bool hasFormedAlone = self.LeadsAlone && self.Raft.ConfigurationIndex.Value <= 2 && CopyAt(now) is [];
+        bool hasFormedAlone = self.LeadsAlone && self.Raft.ConfigurationIndex.Value <= 2 && CloneAt(now) is [];
         bool isForming = self.HasEmptyLog && joinState.Intent != JoinIntent.Asks;
         IEnumerable<ServerAddress> awaited = isForming ? Peers : self.Options.Join.Union(hasFormedAlone ? Peers : []);
         return awaited.Where(address => (self.HasEmptyLog || hasFormedAlone) && !address.IsSameAs(self.Options.Address)
             && !(_responses.TryGetValue(address.Normalized, out (bool, MonoTime At) response) && IsRecent(response.At, now)));
     }
 
-    /// <summary>Returns the address of this server's copy, if it has been heard from recently.</summary>
-    public ServerAddress[] CopyAt(MonoTime now) =>
-        members.Addresses.Duplicate is { } copy && IsRecent(copy.HeardAt, now) ? [copy.Address] : [];
+    /// <summary>Returns the address of this server's clone, if it has been heard from recently.</summary>
+    public ServerAddress[] CloneAt(MonoTime now) =>
+        members.Addresses.Clone is { } clone && IsRecent(clone.HeardAt, now) ? [clone.Address] : [];
 
     private bool IsRecent(MonoTime time, MonoTime now) => self.Listening.Elapsed(time, now) <= self.Options.FailureTimeout;
 }

@@ -11,7 +11,7 @@ internal sealed class JoinCoordinator(
     JoinState joinState, Announcer announcer, JoinContacts contacts, MembershipReasons reasons)
 {
     // Members of the cluster to join, as named by an operator or by other members.
-    private readonly SortedSet<ServerAddress> _contacts = [];
+    private readonly SortedSet<ServerAddress> _knownMembers = [];
     private readonly List<JoinAttempt> _attempts = [];
     private readonly InquiryTargets _inquiries = new(self, members, contacts);
     private readonly OtherLeaderReports _otherLeaders = new(self);
@@ -68,7 +68,7 @@ internal sealed class JoinCoordinator(
     {
         if (joinState.TryAbortRejoin(now))
         {
-            _contacts.Clear();
+            _knownMembers.Clear();
         }
 
         if (!self.HasEmptyLog)
@@ -86,7 +86,8 @@ internal sealed class JoinCoordinator(
 
     /// <summary>Adds a member of the cluster to join. Returns whether it is new.</summary>
     public bool AddContact(ServerAddress address) =>
-        !address.IsSameAs(self.Options.Address) && _contacts.Count < Limits.ConfigurationServersMax && _contacts.Add(address);
+        !address.IsSameAs(self.Options.Address) && _knownMembers.Count < Limits.ConfigurationServersMax
+        && _knownMembers.Add(address);
 
     /// <summary>
     /// Announces this server to known servers outside the initial peer list. That is how a server that is in no peer list finds
@@ -102,14 +103,14 @@ internal sealed class JoinCoordinator(
             }
         }
 
-        foreach (ServerAddress contact in _contacts)
+        foreach (ServerAddress contact in _knownMembers)
         {
             announcer.Announce(contact, wantsResponse);
         }
 
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && !members.IsInitialPeer(server.Address) && !_contacts.Contains(server.Address))
+            if (server.Id != self.Id && !members.IsInitialPeer(server.Address) && !_knownMembers.Contains(server.Address))
             {
                 announcer.Announce(server.Address, wantsResponse);
             }

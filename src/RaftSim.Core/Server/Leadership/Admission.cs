@@ -187,7 +187,7 @@ internal sealed class Admission(
         }
         else if (isSameDisk && RespondedConcurrently(server, address, envelope))
         {
-            discovery.Duplicates.ReportDuplicate(server.Id, address, envelope.FromAddress);
+            discovery.Clones.ReportClone(server.Id, address, envelope.FromAddress);
             Announcer announcer = discovery.Announcer;
             announcer.Announce(envelope.FromAddress, announcer.Build(envelope.FromAddress) with { TwinAt = address });
         }

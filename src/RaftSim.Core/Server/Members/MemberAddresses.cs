@@ -28,7 +28,7 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
     /// <summary>
     /// Another process with this server's id and data directory; <see langword="null"/> if none was heard from.
     /// </summary>
-    public Member? Duplicate { get; private set; }
+    public Member? Clone { get; private set; }
 
     /// <summary>Applies a new latest configuration, and discards the moves of servers whose entry it changes.</summary>
     public void ApplyConfiguration(Configuration configuration)
@@ -51,7 +51,7 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
         localEntry.Id.IsNone || localEntry.Address.IsSameAs(options.Address) ? default : localEntry.Address;
 
     /// <summary>Records another process that announces itself with this server's id and data directory.</summary>
-    public void RecordDuplicate(Member duplicate) => Duplicate = duplicate;
+    public void RecordClone(Member clone) => Clone = clone;
 
     /// <summary>
     /// Whether this server may take part in elections at its current address. If its entry in the configuration,
@@ -64,8 +64,8 @@ internal sealed class MemberAddresses(ServerOptions options, MemberTable members
             return true;
         }
 
-        bool hasDuplicate = Duplicate is { } duplicate && IsRecent(duplicate, now);
-        return !hasDuplicate && HasMoved(localEntry, options.Address, now) && MayMove(now, isLeaderless);
+        bool hasClone = Clone is { } clone && IsRecent(clone, now);
+        return !hasClone && HasMoved(localEntry, options.Address, now) && MayMove(now, isLeaderless);
     }
 
     /// <summary>

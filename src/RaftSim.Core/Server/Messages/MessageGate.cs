@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class MessageGate(
     ThisServer self, Reporter events, MemberDirectory members, ServerOutbox outbox, MisroutedMessageHandler misroutedHandler,
-        DuplicateIdentityDetector duplicates)
+        CloneDetector clones)
 {
     /// <summary>Whether a message is for this server and from another one. All other messages are handled here.</summary>
     public bool TryAcceptRecipient(in Envelope received, MonoTime now)
@@ -28,7 +28,7 @@ internal sealed class MessageGate(
 
         if (received.From == self.Id)
         {
-            duplicates.Handle(received, now);
+            clones.Handle(received, now);
             return false;
         }
 

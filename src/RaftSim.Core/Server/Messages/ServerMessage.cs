@@ -146,8 +146,8 @@ public sealed record Announcement
     public LogIndex AddedAt { get; init; }
 
     /// <summary>
-    /// The address of another process with the receiver's id and data directory, which means that the receiver is a duplicate
-    /// running on a clone. Default: none.
+    /// The address of another process with the receiver's id and data directory, which means that the receiver is a clone.
+    /// Default: none.
     /// </summary>
     public ServerAddress TwinAt { get; init; }
 

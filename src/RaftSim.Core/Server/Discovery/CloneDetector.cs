@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// Detects a server running on a cloned data directory alongside the original. See
 /// docs/internals/decisions/0008-one-identity-one-place.md.
 /// </summary>
-internal sealed class DuplicateIdentityDetector(
+internal sealed class CloneDetector(
     ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining,
     MembershipReasons reasons)
 {
@@ -24,7 +24,7 @@ internal sealed class DuplicateIdentityDetector(
         Announcement announcement = (Announcement)envelope.Message.Body!;
         ConfiguredServer localEntry = members.LocalEntry;
         bool isOriginal = members.Addresses.PreviousAddress(localEntry).IsNone && announcement.AddedAt <= localEntry.AddedAt;
-        RecordDuplicate(envelope.FromAddress, isOriginal, now);
+        RecordClone(envelope.FromAddress, isOriginal, now);
         if (announcement.WantsAnswer)
         {
             announcer.Announce(envelope.FromAddress, wantsResponse: false);
@@ -32,19 +32,19 @@ internal sealed class DuplicateIdentityDetector(
     }
 
     /// <summary>Records that another process with this server's id and data directory runs at an address.</summary>
-    public void RecordDuplicate(ServerAddress address, bool isOriginal, MonoTime now)
+    public void RecordClone(ServerAddress address, bool isOriginal, MonoTime now)
     {
-        members.Addresses.RecordDuplicate(members.Table.Heard(self.Id, self.Disk, address, now));
+        members.Addresses.RecordClone(members.Table.Heard(self.Id, self.Disk, address, now));
         members.UpdateDisplaced(now);
-        ReportDuplicate(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
+        ReportClone(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
         reasons.Record(
             reasons.IsInCluster ? MembershipReasonKind.Stranger : MembershipReasonKind.Copy, address, ReasonCode.CopiedFolder,
             $"copies of one data directory run at {self.Options.Address} and {address}");
     }
 
-    /// <summary>Reports that two processes share one identity, and that the duplicate is rejected.</summary>
-    public void ReportDuplicate(ServerId id, ServerAddress original, ServerAddress duplicate) =>
+    /// <summary>Reports that two processes share one identity, and that the clone is rejected.</summary>
+    public void ReportClone(ServerId id, ServerAddress original, ServerAddress clone) =>
         events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,
-            $"server {id} runs at two addresses, {original} and {duplicate}, with copies of one data directory: "
-            + $"the one at {duplicate} is rejected. {DataRemedies.ForCopies(original, duplicate)}", id);
+            $"server {id} runs at two addresses, {original} and {clone}, with copies of one data directory: "
+            + $"the one at {clone} is rejected. {DataRemedies.ForCopies(original, clone)}", id);
 }
