@@ -22,7 +22,7 @@ internal sealed class PerSecondColumn : IColumn
 
     public UnitType UnitType => UnitType.Dimensionless;
 
-    public string Legend => "Median throughput in operations per second; docs/reference/BENCHMARKS.md defines an operation";
+    public string Legend => "Median throughput in operations per second; benchmarks/README.md defines an operation";
 
     public string GetValue(Summary summary, BenchmarkCase benchmarkCase) =>
         summary[benchmarkCase]?.ResultStatistics is { Median: > 0 } statistics
