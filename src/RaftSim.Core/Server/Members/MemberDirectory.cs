@@ -75,9 +75,10 @@ internal sealed class MemberDirectory
     public Member? SenderOf(in Envelope envelope) => Table.Find(envelope.From, envelope.FromDisk, envelope.FromAddress);
 
     /// <summary>
-    /// Finds a configured server at whichever address it was last heard from; <see langword="null"/> if it never was.
+    /// Finds a configured server at its effective address. If it is silent there, finds it wherever it was last heard from.
+    /// Returns <see langword="null"/> if it never was.
     /// </summary>
-    public Member? Find(in ConfiguredServer server) => Table.Find(server.Id, server.Disk);
+    public Member? Find(in ConfiguredServer server) => Table.FindOriginal(server.Id, server.Disk, AddressOf(server));
 
     /// <summary>Finds a leader, preferring the process that last sent a leader's message.</summary>
     public Member? FindLeader(ServerId id) => _lastHeardLeader?.Id == id ? _lastHeardLeader : Table.FindLatest(id);

@@ -155,6 +155,15 @@ public sealed class MemberTable
     }
 
     /// <summary>
+    /// Like <see cref="Find(ServerId, DiskId)"/>, but prefers the member at an address to its clones, unless it is silent.
+    /// </summary>
+    internal Member? FindOriginal(ServerId id, DiskId disk, ServerAddress address)
+    {
+        Member? latest = Find(id, disk);
+        return Find(id, disk, address) is { } original && latest!.HeardAt - original.HeardAt <= SilenceMax ? original : latest;
+    }
+
+    /// <summary>
     /// The member last heard from with an id, regardless of its disk; <see langword="null"/> if the id is not known.
     /// </summary>
     public Member? FindLatest(ServerId id) => Latest(MembersOf(_byId, id));

@@ -35,9 +35,11 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
         foreach (Member member in members.All)
         {
-            if (members.FindLatest(member.Id) == member && members.FindLatest(member.Address) == member)
+            Observation? reported = observations.GetValueOrDefault(member.Id);
+            if (FindProcess(member.Id, status.Configuration, reported, now) == member
+                && members.FindLatest(member.Address) == member)
             {
-                observations[member.Id] = Merge(observations.GetValueOrDefault(member.Id), member, now);
+                observations[member.Id] = Merge(reported, member, now);
             }
         }
 
@@ -63,6 +65,22 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         [.. all.Where(one => one.Member.Status != NodeStatus.Left || !IsReplaced(one, all)).Select(static one => one.Member)];
 
     private static bool IsReplaced(Observation left, Observation[] all) => Array.Exists(all, other => Replaces(other, left));
+
+    // While a server is alive at its configured address, a clone elsewhere does not describe it.
+    private Member? FindProcess(ServerId id, Configuration configuration, Observation? reported, MonoTime now)
+    {
+        if (configuration.TryFind(id, out ConfiguredServer server))
+        {
+            Member? original = members.FindLatest(server.Address) is { } occupant && occupant.Id == id ? occupant : null;
+            bool isReportedThere = reported is { IsAlive: true } && reported.Member.Address.IsSameAs(server.Address);
+            if (isReportedThere || (original is not null && IsRecent(original.HeardAt, now)))
+            {
+                return original;
+            }
+        }
+
+        return members.FindLatest(id);
+    }
 
     // The newer description wins, unless it is not based on an announcement. A follower may never hear from a server again, and
     // its last message may have been delayed. So the leader's description of a live server eventually wins.

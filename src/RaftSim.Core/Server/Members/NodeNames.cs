@@ -61,7 +61,8 @@ public sealed class NodeNames(ServerOptions options, MemberTable members)
 
     /// <summary>Returns the name of another server, wherever it runs; empty if it is not known.</summary>
     internal string Of(in ConfiguredServer server) =>
-        members.Find(server.Id, server.Disk)?.Announcement?.MemberName ?? NameInRoster(server.Id) ?? server.JoinedAs;
+        members.FindOriginal(server.Id, server.Disk, server.Address)?.Announcement?.MemberName
+        ?? NameInRoster(server.Id) ?? server.JoinedAs;
 
     // An entry without a version does not come from an announcement, so its name is only the leader's guess.
     private string? NameInRoster(ServerId id) => Roster?.Find(id)?.Member is { Version.Length: > 0 } member ? member.Node : null;
