@@ -282,6 +282,11 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     public bool IsOfTerm(LogIndex index, Term term) => Node?.Log.IsOfTerm(index, term) ?? false;
 
     /// <inheritdoc/>
+    bool IConsensus.IsRemovedInRecoveredLog(ServerId server) =>
+        Node?.Log is { Membership.Latest: { } latest } log && RecoveryTerms.FollowsRecovery(new((ulong)log.LastTerm))
+        && !latest.Configuration.Contains(server);
+
+    /// <inheritdoc/>
     public IReadOnlyList<ProgressStatus> GetProgress() => IsLeader ? _leadership.GetProgress() : [];
 
     /// <inheritdoc/>

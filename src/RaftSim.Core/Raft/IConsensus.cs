@@ -57,6 +57,12 @@ public interface IConsensus
     /// <summary>Whether a leader's log shows that a recovery has replaced committed entries. The server must then stop.</summary>
     internal bool HasReplacedEntries => false;
 
+    /// <summary>
+    /// Whether a recovered log has removed a server that <see cref="Configuration"/> still lists, because the engine uses a
+    /// configuration only once it has committed and replayed it.
+    /// </summary>
+    internal bool IsRemovedInRecoveredLog(ServerId server) => false;
+
     /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
     internal bool HasApplyBacklog => false;
 

@@ -34,6 +34,9 @@ internal sealed class LoggedMembership(LogPosition snapshot)
     public long ProvenCommit =>
         ProvenCommitOf(Array.FindAll(_entries, static entry => entry.Configuration is not { SupportsNonVoters: false }));
 
+    /// <summary>The last configuration, committed or not; <see langword="null"/> if the log has none.</summary>
+    public NamedConfiguration? Latest => LastConfiguration(_entries, long.MaxValue)?.Configuration;
+
     /// <summary>Returns <see cref="ProvenCommit"/> for these entries, which are in the order of their log.</summary>
     public static long ProvenCommitOf(IReadOnlyList<MembershipEntry> entries)
     {

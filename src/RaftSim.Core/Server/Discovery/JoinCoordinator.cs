@@ -110,7 +110,8 @@ internal sealed class JoinCoordinator(
 
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
         {
-            if (server.Id != self.Id && !members.IsInitialPeer(server.Address) && !_knownMembers.Contains(server.Address))
+            if (server.Id != self.Id && !members.IsInitialPeer(server.Address) && !_knownMembers.Contains(server.Address)
+                && !self.Raft.IsRemovedInRecoveredLog(server.Id))
             {
                 announcer.Announce(server.Address, wantsResponse);
             }

@@ -25,7 +25,8 @@ internal sealed class RecoveryGuard(
         string text = DescribeCause(announcement.Name);
         events.ReportRefusal(EventAction.AddServer, ReasonCode.StateDiffers, $"{text}: it is not admitted", envelope.From);
         reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, ReasonCode.StateDiffers, text);
-        if (self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk)
+        if (self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server) && server.Disk == envelope.FromDisk
+            && !self.Raft.IsRemovedInRecoveredLog(server.Id))
         {
             announcer.RequireStop(envelope, announcement.Committed.Index);
         }
