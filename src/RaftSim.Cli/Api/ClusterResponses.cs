@@ -1,4 +1,5 @@
 using RaftSim.Client;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Api;
 
@@ -67,6 +68,10 @@ internal sealed record ClusterResponses
 
     /// <summary>The permission that the token lacks for the most useful request; null if it was not denied.</summary>
     public string? MissingPermission { get; init; }
+
+    /// <summary>Whether the queried server refuses the process at a server's address.</summary>
+    public bool Refuses(ServerLabel server) =>
+        Reasons.Any(reason => reason["Kind"].Text is "stranger" && server.HasAddress(reason["Address"].Text));
 
     /// <summary>Returns a server's part of <see cref="Explanation"/>, which may be missing.</summary>
     public JsonFields ExplanationOf(string id) => Explanation?["Servers"].Items

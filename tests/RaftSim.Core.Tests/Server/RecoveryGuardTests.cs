@@ -68,9 +68,43 @@ public sealed class RecoveryGuardTests
         rig.Discovery.Recovery.ReportIfLostLeader(
             PartsRig.From(2, PartsRig.Cluster) with { Message = ServerMessage.Of(Raft.SingleServer.Heartbeat(2, term)) });
 
-        Assert.Equal(
-            isReported, rig.Discovery.Reasons.List(rig.Now).Any(static reason => reason.Kind == MembershipReasonKind.Stranger));
+        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Stranger));
     }
+
+    // A server without a leader may be a survivor that has yet to receive the recovery.
+    [Theory]
+    [InlineData(Recovered, true, true)]
+    [InlineData(Recovered, false, false)]
+    [InlineData(9, true, false)]
+    public void A_cluster_reports_a_recovered_server_that_inquires(ulong term, bool hasLeader, bool isReported)
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2]);
+        if (hasLeader)
+        {
+            rig.Elect();
+        }
+
+        Envelope envelope = From(2, 4, term);
+        Announcement inquiry = (Announcement)envelope.Message.Body! with { InquiringCluster = PartsRig.Cluster };
+        rig.Hear(envelope with { Cluster = default, Message = ServerMessage.Of(inquiry) });
+
+        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Stranger));
+    }
+
+    [Fact]
+    public void A_recovered_server_that_leads_is_not_removed_by_its_former_cluster()
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2, Recovered]);
+        rig.Discovery.Reasons.Record(MembershipReasonKind.Removed, new("a2"), ReasonCode.NotListed, "it is not admitted");
+        Assert.True(HasReason(rig, MembershipReasonKind.Removed));
+
+        rig.Elect();
+
+        Assert.False(HasReason(rig, MembershipReasonKind.Removed));
+    }
+
+    private static bool HasReason(PartsRig rig, MembershipReasonKind kind) =>
+        rig.Discovery.Reasons.List(rig.Now).Any(reason => reason.Kind == kind);
 
     private static Envelope From(int server, ulong committedIndex, ulong committedTerm)
     {

@@ -1,5 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Cli.Api;
+using RaftSim.Server;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.Status;
@@ -62,7 +63,14 @@ internal sealed class ClusterStatus
     public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
 
     /// <summary>Why the queried server, or one that it refuses, is outside its cluster.</summary>
-    public IEnumerable<string> Reasons => Responses.Reasons.Select(static reason => reason["Message"].Text);
+    public IEnumerable<string> Reasons =>
+        Recovered.Select(static server => RecoveryGuard.DescribeRecovered(server.Name, new(server.Label.Address)))
+            .Union(Responses.Reasons.Select(static reason => reason["Message"].Text), StringComparer.Ordinal);
+
+    /// <summary>The remedies for <see cref="Reasons"/>, most urgent first.</summary>
+    public IEnumerable<string> Remedies =>
+        Recovered.Select(server => DataRemedies.ForTwoClusters(new(Responses.Leader), new(server.Label.Address)))
+            .Concat(Responses.Reasons.Select(static reason => reason["Remedy"].Text));
 
     /// <summary>The verdict with its cause, in one sentence.</summary>
     public string Summary => Verdict switch
@@ -86,6 +94,8 @@ internal sealed class ClusterStatus
         { Health: null } => "the leader did not report the health of the servers",
         _ => "the leader is new, and has not checked the servers yet",
     };
+
+    private IEnumerable<StatusServer> Recovered => Peers.Where(server => server.HasLaterRecovery && Leader is not null);
 
     private string Causes => string.Join(", ", Peers.Where(static server => server.IsFailing)
         .CountBy(static server => server.Health, StringComparer.Ordinal)

@@ -12,10 +12,10 @@ internal static class StatusAdvice
     public static IEnumerable<string> For(ClusterStatus status)
     {
         // The remedy for the most urgent reason replaces the guesses.
-        IEnumerable<string> remedies = status.Responses.Reasons.Take(1).Select(static reason => reason["Remedy"].Text);
+        IEnumerable<string> remedies = status.Remedies.Take(1);
         IEnumerable<string> steps = (status.Verdict, status.Responses.OwnReasons) switch
         {
-            (Verdict.NoLeader, []) => WithoutLeader(status).Concat(remedies),
+            (Verdict.NoLeader, []) => WithoutLeader(status, remedies),
             (Verdict.NoLeader, _) => remedies,
             _ => remedies.Concat(WithLeader(status)),
         };
@@ -24,9 +24,8 @@ internal static class StatusAdvice
             : steps;
     }
 
-    private static IEnumerable<string> WithoutLeader(ClusterStatus status)
+    private static IEnumerable<string> WithoutLeader(ClusterStatus status, IEnumerable<string> remedies)
     {
-        StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
         bool isOutside = status.Servers.Any(server => !server.IsPeer && server.Label.HasName(status.QueriedServer));
         if (isOutside || status.Responses.Peers is [])
         {
@@ -34,24 +33,33 @@ internal static class StatusAdvice
             [
                 "If the cluster is new, start its other servers, and query each with -address. Otherwise let this one join: "
                     + $"raftsim server join HOST:PORT{status.AddressOption}",
+                .. remedies,
             ];
         }
 
-        string[] firstSteps = down.Length == 0 || status.WorkingVoters >= status.Quorum
-            ?
-            [
-                "An election may be in progress: retry in a few seconds.",
-                $"If this lasts, start {DataRemedies.StoppedVoters}.",
-            ]
-            : [$"Start whichever is stopped and has its data, unless a recovery has removed it: {NamesOf(down)}."];
         return
         [
-            .. firstSteps,
+            .. StartVoters(status),
+            .. remedies,
             "If a server stops again, its log says why.",
             $"{status.QueriedServer} may be isolated or removed: check the network, and query the others with -address.",
             $"If addresses have changed, restart all servers with their data and all new addresses in {SettingNames.Peers}.",
             "Only if a majority is permanently lost: raftsim help storage recover",
         ];
+    }
+
+    private static IEnumerable<string> StartVoters(ClusterStatus status)
+    {
+        StatusServer[] down = [.. status.Peers.Where(static server => server is { IsDown: true, Role: "voter" or "unknown" })];
+        if (down.Length == 0 || status.WorkingVoters >= status.Quorum)
+        {
+            yield return "An election may be in progress: retry in a few seconds.";
+            yield return $"If this lasts, start {DataRemedies.StoppedVoters}.";
+        }
+        else if (Array.FindAll(down, server => !status.Responses.Refuses(server.Label)) is [_, ..] stopped)
+        {
+            yield return $"Start whichever is stopped and has its data, unless a recovery has removed it: {NamesOf(stopped)}.";
+        }
     }
 
     private static IEnumerable<string> WithLeader(ClusterStatus status)
@@ -86,6 +94,8 @@ internal static class StatusAdvice
                     + $"{SettingNames.JoinInPlaceOfPeers}.";
         }
 
-        StatusServer[] Matching(Func<StatusServer, bool> predicate) => [.. status.Servers.Where(predicate)];
+        // A recovered server has the remedy for two clusters.
+        StatusServer[] Matching(Func<StatusServer, bool> predicate) =>
+            [.. status.Servers.Where(server => !server.HasLaterRecovery && predicate(server))];
     }
 }

@@ -32,6 +32,9 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>The time since it last heard from the leader; null if that is not known.</summary>
     public Duration? LastContact { get; init; }
 
+    /// <summary>Whether its log has a recovery that the leader's log lacks.</summary>
+    public bool HasLaterRecovery { get; init; }
+
     /// <summary>Whether it is in the Raft configuration.</summary>
     public bool IsPeer => Role is not "none";
 

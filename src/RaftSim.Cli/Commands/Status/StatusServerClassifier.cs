@@ -1,6 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Cli.Api;
 using RaftSim.Client;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Status;
@@ -42,9 +43,7 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
     private StatusServer DescribeNonPeer(ClusterMember member)
     {
         ServerLabel label = KnownServers.LabelOf(member);
-        bool isRefused = IsQueried(member)
-            ? responses.OwnReasonKind is "removed" or "refused"
-            : responses.Reasons.Any(reason => reason["Kind"].Text is "stranger" && label.HasAddress(reason["Address"].Text));
+        bool isRefused = IsQueried(member) ? responses.OwnReasonKind is "removed" or "refused" : responses.Refuses(label);
         string running = isRefused ? "refused" : "joining";
         return new(label, "none", member.Status is "alive" ? running : "removed") { Version = member.Tag("build") };
     }
@@ -78,6 +77,8 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
             NonVoterReason = responses.ExplanationOf(label.Id)["NonVoterReason"].Text,
             Lag = lag is { } entries ? (long)Int128.Clamp(entries, 0, long.MaxValue) : null,
             LastContact = stats?.LastContact,
+            HasLaterRecovery = leader is { LastTerm: > 0 } && stats is not null
+                && RecoveryTerms.SpansRecovery(new(leader.LastTerm), new(stats.LastTerm)),
         };
         server = server with { Health = HealthOf(server, health, member?.Status) };
 
@@ -94,6 +95,9 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         return (status, health?.IsHealthy) switch
         {
             ("failed" or "leaving" or "left", _) when responses.Leader.Length == 0 => "unreachable",
+
+            // A server that has lost its data is alive under its old id, if that id is a setting.
+            _ when responses.Leader.Length == 0 && responses.Refuses(server.Label) => "unreachable",
             ("failed", _) => "failed",
             ("leaving" or "left" or "none", _) => "left",
             (_, true) => "healthy",

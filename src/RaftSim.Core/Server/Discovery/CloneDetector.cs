@@ -36,14 +36,22 @@ internal sealed class CloneDetector(
     {
         members.Addresses.RecordClone(members.Table.Heard(self.Id, self.Disk, address, now));
         members.UpdateDisplaced(now);
-        ReportClone(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
+        LogClone(self.Id, isOriginal ? self.Options.Address : address, isOriginal ? address : self.Options.Address);
         reasons.Record(
             reasons.IsInCluster ? MembershipReasonKind.Stranger : MembershipReasonKind.Copy, address, ReasonCode.CopiedFolder,
             $"copies of one data directory run at {self.Options.Address} and {address}");
     }
 
-    /// <summary>Reports that two processes share one identity, and that the clone is rejected.</summary>
-    public void ReportClone(ServerId id, ServerAddress original, ServerAddress clone) =>
+    /// <summary>Leader only: reports that two processes share a member's identity, and that the clone is rejected.</summary>
+    public void ReportClone(ServerId id, ServerAddress original, ServerAddress clone)
+    {
+        LogClone(id, original, clone);
+        string text = $"copies of one data directory run at {original} and {clone}, and the one at {clone} is rejected";
+        reasons.Store(
+            new(MembershipReasonKind.Stranger, clone, text, DataRemedies.ForCopies(original, clone)), ReasonCode.CopiedFolder);
+    }
+
+    private void LogClone(ServerId id, ServerAddress original, ServerAddress clone) =>
         events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,
             $"server {id} runs at two addresses, {original} and {clone}, with copies of one data directory: "
             + $"the one at {clone} is rejected. {DataRemedies.ForCopies(original, clone)}", id);

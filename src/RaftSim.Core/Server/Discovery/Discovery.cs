@@ -49,7 +49,7 @@ internal sealed class Discovery
         _compatibility = compatibility;
         _joinState = new JoinState(self);
         _contacts = new JoinContacts(self, members, _joinState);
-        Reasons = new MembershipReasons(self, _contacts);
+        Reasons = new MembershipReasons(self, members, _contacts);
         _bootstrap = new ClusterBootstrap(self, events, identities, members, log, _joinState, Reasons);
         Announcer = new Announcer(self, members, outbox, _joinState, _bootstrap);
         Joining = new JoinCoordinator(self, events, members, outbox, compatibility, _joinState, Announcer, _contacts, Reasons);
@@ -134,6 +134,7 @@ internal sealed class Discovery
         Envelope envelope = received with { Cluster = announcement.InquiringCluster };
         if (!RefuseIfOtherEngine(envelope, announcement) && !Misrouted.RefuseIfForeignCluster(envelope, announcement))
         {
+            Recovery.ReportIfRecovered(envelope, announcement);
             Announcer.Respond(envelope, announcement);
         }
 

@@ -7,7 +7,7 @@ namespace RaftSim.Server;
 /// Keeps the reasons why this server, or one that it refuses, is outside its cluster. They are only for operators: no decision
 /// depends on them. Each expires after the failure timeout without new evidence.
 /// </summary>
-internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
+internal sealed class MembershipReasons(ThisServer self, MemberDirectory members, JoinContacts contacts)
 {
     private const int ReasonsMax = 1_000;
 
@@ -21,6 +21,7 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     [
         .. _evidence.Values.Where(one => IsCurrent(one, now)).Select(static one => one.Reason)
             .Concat(IsInCluster ? [] : DescribeMissedRecovery().Concat(contacts.Missing(now).Select(DescribeMissing)))
+            .Concat(self.Raft.Leader.IsNone ? DescribeEmptyVoters(now) : [])
             .OrderBy(static reason => reason.Kind),
     ];
 
@@ -65,7 +66,8 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
         }
     }
 
-    private void Store(MembershipReason reason, ReasonCode code)
+    /// <summary>Records new evidence for a reason that has its own remedy.</summary>
+    public void Store(MembershipReason reason, ReasonCode code)
     {
         // Strangers must not crowd out this server's own reasons.
         (MembershipReasonKind, ServerAddress, ReasonCode) key = (reason.Kind, reason.Address, code);
@@ -76,8 +78,28 @@ internal sealed class MembershipReasons(ThisServer self, JoinContacts contacts)
     }
 
     private bool IsCurrent(Evidence evidence, MonoTime now) =>
-        self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout
-        && (evidence.Reason.Kind == Stranger || !IsInCluster);
+        self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout && evidence.Reason.Kind switch
+        {
+            Stranger => true,
+            Removed => self.Raft.Leader.IsNone,
+            _ => !IsInCluster,
+        };
+
+    private IEnumerable<MembershipReason> DescribeEmptyVoters(MonoTime now)
+    {
+        foreach (ConfiguredServer voter in self.Raft.Configuration.Members.Where(static one => one.Suffrage == Suffrage.Voter))
+        {
+            if (members.Table.FindLatest(members.AddressOf(voter)) is { Announcement: { IsEmpty: true } announced } occupant
+                && occupant.Disk != voter.Disk && members.Detector.IsHeard(occupant, now))
+            {
+                yield return new(
+                    Stranger, occupant.Address,
+                    $"{announced.Name} at {occupant.Address} runs with an empty data directory, so it cannot vote",
+                    "If an empty server's old data directory is intact, as on a volume that is not mounted, restart it with "
+                    + "that. Otherwise that voter is permanently lost.");
+            }
+        }
+    }
 
     private IEnumerable<MembershipReason> DescribeMissedRecovery()
     {

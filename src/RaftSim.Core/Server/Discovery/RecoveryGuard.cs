@@ -57,11 +57,22 @@ internal sealed class RecoveryGuard(
         if (message is { Kind: RaftMessageKind.Heartbeat, Term.Value: > 0 }
             && RecoveryTerms.SpansRecovery(message.Term, self.Raft.Term))
         {
-            string text = $"{envelope.FromAddress} has missed a recovery, and leads a second cluster with the same id";
-            events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, text, envelope.From);
-            reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, ReasonCode.OtherCluster, text);
+            ReportSplit(envelope, $"{envelope.FromAddress} has missed a recovery, and leads a second cluster with the same id");
         }
     }
+
+    /// <summary>Reports the sender of an inquiry if it has committed a recovery that this server's leader has missed.</summary>
+    public void ReportIfRecovered(in Envelope envelope, Announcement inquiry)
+    {
+        if (!self.Raft.Leader.IsNone && RecoveryTerms.SpansRecovery(self.Raft.Term, inquiry.Committed.Term))
+        {
+            ReportSplit(envelope, DescribeRecovered(inquiry.Name, envelope.FromAddress));
+        }
+    }
+
+    /// <summary>Describes a recovered server to the operator of a cluster that has missed the recovery.</summary>
+    public static string DescribeRecovered(string name, ServerAddress address) =>
+        $"{name} at {address} has the log of a recovery that this cluster has missed, so there are two clusters with the same id";
 
     /// <summary>Stops this server, because a recovery has replaced its own committed entries.</summary>
     public void Stop()
@@ -72,6 +83,12 @@ internal sealed class RecoveryGuard(
 
     private static string DescribeCause(string name) =>
         $"the data directory of {name} has writes that the others lack, because a recovery has replaced its committed entries";
+
+    private void ReportSplit(in Envelope envelope, string text)
+    {
+        events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, text, envelope.From);
+        reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, ReasonCode.OtherCluster, text);
+    }
 
     // A recovered log has all the earlier entries that its cluster will ever have, so no leader is needed for this.
     private bool HasReplaced(LogPosition committed)

@@ -335,6 +335,28 @@ public sealed class MembershipReasonScriptTests
         Assert.Contains("Restart one of the two servers with a Name", ReasonsOf(Outsider)[0].Remedy, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [Seeds]
+    public void A_clone_does_not_replace_its_running_original_in_any_member_list(ulong seed)
+    {
+        Form(seed, _members);
+        _cluster.Expect(ReasonCode.CopiedFolder);
+        _cluster.Expect(ReasonCode.FormerSelfAnswers);
+        _cluster.Expect(ReasonCode.Rejected);
+        int leader = World.Leader!.Value;
+        _cluster.CopyDirectory(_members.First(server => server != leader), Outsider);
+        StartJoining(Outsider, leader);
+
+        for (Duration end = World.Now + (Expiry * 2); World.Now < end; World.RunFor(_cluster.Interval / 20))
+        {
+            AssertEach(_members, server => Assert.Equal(
+                _members.Select(World.AddressOf),
+                _cluster.Ask<AgentReply>(server, new GetAgentRequest()).Members.Select(static one => one.Address).Order()));
+        }
+
+        Require(leader, Stranger, Outsider, $"the one at {World.AddressOf(Outsider)} is rejected");
+    }
+
     private static ServerOptions AsReplica(ServerOptions options) => options with
     {
         Meta = new SortedDictionary<string, string>(StringComparer.Ordinal) { [Autopilot.ServerTraits.NonVoterTag] = "1" },

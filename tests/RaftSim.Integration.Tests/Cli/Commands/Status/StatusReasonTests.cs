@@ -24,14 +24,7 @@ public sealed class StatusReasonTests : IDisposable
     public async Task A_sole_voter_with_a_running_copy_is_degraded(string engine)
     {
         await RunAloneAsync(engine, "s1");
-        string source = Path.Combine(_directory.Path, "s1");
-        foreach (string file in Directory.GetFiles(source, "*", SearchOption.AllDirectories))
-        {
-            string target = Path.Combine(_directory.Path, "s2", Path.GetRelativePath(source, file));
-            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-            File.Copy(file, target);
-        }
-
+        Copy("s1", "s2");
         await using ServerHost original = await StartAsync(engine, "s1");
         await TestBed.AddAsync(original, Writes);
         await using (ServerHost copy = await StartAsync(engine, "s2", join: "s1:1"))
@@ -154,7 +147,7 @@ public sealed class StatusReasonTests : IDisposable
             await WaitForStatusAsync(stuck, 3, "its log says why", "permanently lost: raftsim help storage recover");
         }
 
-        await InProcess.EndAsync(0, _directory.Path, null, "storage", "recover", "--data-dir", "s3", "--peers", "s3", "--yes");
+        await RecoverAsync("s3");
         await using ServerHost recovered = await StartAsync(engine, "s3", join: "s1:1");
         await WaitForStatusAsync(recovered, 0, "add servers until three vote: start each with an empty data directory");
         MoveAway("s1");
@@ -188,6 +181,65 @@ public sealed class StatusReasonTests : IDisposable
             Move(options);
             Array.ForEach(_three, name => options.Peers.Add(new(name, new($"{name}:2"))));
         }
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_voter_that_runs_without_its_data_is_told_to_restart_with_it(string engine)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        MoveAway("s2");
+        await using ServerHost first = await StartAsync(engine, "s1");
+        await using (ServerHost empty = await StartAsync(engine, "s2", join: "s1:1"))
+        {
+            await WaitForStatusAsync(
+                first, 3, "s2 at s2:1 runs with an empty data directory", "has removed it: s3. ", "restart it with that");
+        }
+
+        await using ServerHost second =
+            await StartAsync(engine, "s2", join: "s1:1", configure: options => options.DataFolder = PathOf("s2-moved"));
+        Assert.Equal(Writes, await TestBed.SumAsync(second));
+    }
+
+    // On dotnext, the old majority learns the recovered server's term, and so loses its leader.
+    [Theory]
+    [InlineData(Engines.Builtin, 2, "s3 at s3:1 has the log of a recovery")]
+    [InlineData(Engines.DotNext, 3, "has writes that the others lack")]
+    public async Task An_old_majority_keeps_running_and_names_the_recovery(string engine, int exit, string reason)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        await RecoverAsync("s3");
+        await using ServerHost first = await StartAsync(engine, "s1");
+        await using ServerHost second = await StartAsync(engine, "s2");
+        await TestBed.AddAsync(first, 1);
+
+        await using ServerHost recovered = await StartAsync(engine, "s3", join: "s1:1");
+
+        await WaitForStatusAsync(first, exit, reason);
+        await WaitForStatusAsync(second, exit, reason);
+        Assert.Equal((Writes + 1, Writes), (await SavedSumAsync(first), await TestBed.SumAsync(recovered)));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_copy_that_is_recovered_to_save_its_writes_contacts_no_former_member(string engine)
+    {
+        ServerHost[] peers = await Task.WhenAll(_three.Select(name => StartAsync(engine, name, configure: ListAll)));
+        await TestBed.AddAsync(peers[0], Writes);
+        await peers.StabilizeAsync(voters: 3);
+        await Task.WhenAll(peers.Select(static server => server.DisposeAsync().AsTask()));
+        Copy("s3", "copy");
+        await RecoverAsync("copy");
+        int messages = 0;
+        _hub.Connect(new("s1:1"), _ => Interlocked.Increment(ref messages));
+
+        await using ServerHost copy = await StartAsync(engine, "copy");
+
+        await WaitForStatusAsync(copy, 0, "Healthy: 1 server, 1 voter");
+        Assert.Equal((Writes, 0), (await SavedSumAsync(copy), messages));
+
+        static void ListAll(RaftServerOptions options) =>
+            Array.ForEach(_three, name => options.Peers.Add(new(name, new($"{name}:1"))));
     }
 
     private static async Task RequireSameRemedyAsync(ServerHost one, ServerHost other, string part)
@@ -255,6 +307,19 @@ public sealed class StatusReasonTests : IDisposable
             TestBed.Connect(options, new LoopbackHub());
         });
         return await TestBed.SumAsync(server);
+    }
+
+    private async Task RecoverAsync(string name) => await InProcess.EndAsync(
+        0, _directory.Path, null, "storage", "recover", "--data-dir", name, "--peers", $"{name}:1", "--yes");
+
+    private void Copy(string source, string copy)
+    {
+        foreach (string file in Directory.GetFiles(PathOf(source), "*", SearchOption.AllDirectories))
+        {
+            string target = Path.Combine(PathOf(copy), Path.GetRelativePath(PathOf(source), file));
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
     }
 
     private void MoveAway(string name) => Directory.Move(PathOf(name), PathOf($"{name}-moved"));
