@@ -379,7 +379,7 @@ internal sealed class SeedRun(SimWorld world)
         {
             bool IsBehind(SimServer server) => server.Apply is { } stage && stage.LastApplied < world.Checkers.Results!.Last;
             world.RunUntil(() => !Array.Exists(world.Servers, IsBehind), _catchUpMax);
-            world.RunChecked(() => world.Commands.CompareReplicas(world.Servers));
+            world.RunChecked(world.Commands.CompareReplicas);
         }
     }
 }

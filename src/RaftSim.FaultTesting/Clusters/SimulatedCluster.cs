@@ -158,7 +158,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
 
     // The simulator's own state machine has its own checkers.
     public override void CompareReplicas() =>
-        World.RunChecked(World.Checkers.Results is null ? static () => { } : () => World.Commands.CompareReplicas(World.Servers));
+        World.RunChecked(World.Checkers.Results is null ? static () => { } : World.Commands.CompareReplicas);
 
     public override ValueTask DisposeAsync()
     {

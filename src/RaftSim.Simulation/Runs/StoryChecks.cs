@@ -54,8 +54,7 @@ internal sealed class StoryChecks(SimWorld world)
     private void ListUnchecked()
     {
         WorkloadDriver driver = world.Runner.Driver;
-        bool hasWritten = world.Requests.Any(static sent => sent is { IsFromClient: true, Reply: CommandReply });
-        ListIf(driver.HasRunForStory && !hasWritten, "writes", "no write of the workload was acknowledged");
+        ListIf(driver.HasRunForStory && !driver.HasWrittenSince(0), "writes", "no write of the workload was acknowledged");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
         foreach (Requirement requirement in world.Runner.Requirements)
@@ -79,10 +78,24 @@ internal sealed class StoryChecks(SimWorld world)
         SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number));
         SimServer[] compared = Array.FindAll(members, server => server.Apply?.LastApplied >= results.Last && !IsOlder(server));
         ListIf(compared.Length < members.Length, "some replicas", "their servers are down, behind or on the older version");
-        world.Commands.CompareReplicas(compared);
-        bool showsState = world.Commands.SampleQueries().Length > 0
-            || compared.Any(static server => server.Apply!.Machine.GetStateChecksum() is not null);
-        ListIf(compared.Length > 0 && !showsState, "the states of replicas", "there are no queries and no checksum");
+        ServerReplica[] servers = Array.ConvertAll(compared, static server => server.Apply!.AsReplica());
+        byte[][] queries = world.Commands.SampleQueries();
+
+        // A workload that only reads may have a placeholder for its commands.
+        IEnumerable<byte[]> commands = world.Runner.Driver.HasCurrentCommands ? world.Commands.SampleCommands() : [];
+
+        // An upgrade that stops all servers may change formats in one direction.
+        results.RunFinalCheck(servers, queries, commands, comparesVersions: results.HaveVersionsOverlapped);
+        ListIf(
+            world.Options.UpgradedStateMachine is not null && !results.HaveVersionsOverlapped,
+            "the compatibility of the versions", "they have not applied commands side by side");
+        if (servers is [var first, ..])
+        {
+            ListIf(queries.Length > 0 && queries.All(query => first.Query(query).Result is null), "queries", "none succeeds");
+            ListIf(
+                !results.ShowsState(first, queries), "the states of replicas",
+                "there is no checksum, and no query tells them from an empty state");
+        }
     }
 
     private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json.Serialization;
 using RaftSim.Raft;
 using RaftSim.Server;
@@ -12,6 +13,7 @@ public sealed partial class StoryChecksTests
     private const int Seeds = 20;
 
     private static readonly Workload _additions = Workload.Of(static random => [(byte)('1' + random.Below(9))]);
+    private static readonly Workload _counts = Workload.Of(static _ => [1], static _ => [Counter.Count]);
 
     [Fact]
     public void A_workload_whose_commands_are_all_refused_fails() => AssertEachSeedFails(
@@ -53,9 +55,7 @@ public sealed partial class StoryChecksTests
 
         SimCampaign campaign = Run(new() { StateMachine = static () => new Sum(), Workload = _additions }, world =>
         {
-            Write(world, seconds: 1);
-            world.StopWorkload();
-            world.RunFor(Duration.Seconds(1));
+            WriteAndCatchUp(world);
             ended += world.Now;
         });
 
@@ -176,6 +176,90 @@ public sealed partial class StoryChecksTests
         Fail(new() { Checkers = [new EndsOnce()] }, firstSeed: 1, seeds: 2, static world => world.RunFor(Duration.Seconds(1))),
         StringComparison.Ordinal);
 
+    [Fact]
+    public void The_commits_of_sessions_do_not_end_a_standstill_of_refused_commands() => Run(
+        Upgrade(static () => new Counter { Version = 1, Requires = 1 }) with
+        {
+            Workload = _additions with { SessionsPerMille = 500 },
+        },
+        static world =>
+        {
+            Write(world, seconds: 20);
+            Assert.InRange(world.Result.Times.Standstill, Duration.Seconds(19), Duration.Seconds(20));
+
+            UpgradeAll(world, pause: Duration.Zero);
+            world.RunFor(Duration.Seconds(20));
+            Assert.InRange(world.Result.Times.Standstill, Duration.Seconds(19), Duration.Seconds(30));
+        });
+
+    [Theory]
+    [InlineData(Counter.Nothing, "the states of replicas, because")]
+    [InlineData(Counter.Unknown, "queries, because none succeeds")]
+    public void Queries_that_do_not_show_the_state_are_listed(byte query, string listed) => AssertUnchecked(
+        listed,
+        new() { StateMachine = static () => new Counter(), Workload = Workload.Of(static _ => [1], _ => [query]) },
+        WriteAndCatchUp);
+
+    [Fact]
+    public void A_query_that_shows_the_state_needs_no_checksum() =>
+        Assert.Empty(Run(new() { StateMachine = static () => new Counter(), Workload = _counts }, WriteAndCatchUp).Unchecked);
+
+    [Fact]
+    public void A_snapshot_that_the_older_version_cannot_load_fails_only_a_rolling_upgrade()
+    {
+        SimOptions options = Upgrade(static () => new Counter { Version = 1, Format = 1 });
+
+        AssertUnchecked("the compatibility of the versions", options, static world => Story(world, pause: Duration.Zero));
+        AssertEachSeedFails("the older version misreads", options, static world => Story(world, Duration.Seconds(5)));
+
+        static void Story(SimWorld world, Duration pause)
+        {
+            Write(world, seconds: 1);
+            UpgradeAll(world, pause);
+            WriteAndCatchUp(world);
+        }
+    }
+
+    [Fact]
+    public void Retired_commands_fail_only_a_workload_that_outlasts_the_older_version()
+    {
+        SimOptions options = Upgrade(static () => new Counter { Version = 1, Refuses = true });
+
+        SimCampaign campaign = Run(options, static world =>
+        {
+            WriteAndCatchUp(world);
+            UpgradeAll(world, pause: Duration.Seconds(5));
+            Assert.NotEqual(Duration.Zero, world.Result.Times.Standstill);
+        });
+
+        Assert.Equal((ulong)Seeds, campaign.Judged[ResultDeterminism.Name]);
+        AssertEachSeedFails("refuses 1000 commands in a row", options, static world =>
+        {
+            Write(world, seconds: 1);
+            UpgradeAll(world, pause: Duration.Seconds(5));
+            world.StopWorkload();
+        });
+    }
+
+    private static SimOptions Upgrade(Func<IStateMachine> newer) =>
+        new() { StateMachine = static () => new Counter(), UpgradedStateMachine = newer, Workload = _counts };
+
+    private static void UpgradeAll(SimWorld world, Duration pause)
+    {
+        for (int server = 0; server < world.ServerCount; server++)
+        {
+            world.UpgradeStateMachine(server);
+            world.RunFor(pause);
+        }
+    }
+
+    private static void WriteAndCatchUp(SimWorld world)
+    {
+        Write(world, seconds: 1);
+        world.StopWorkload();
+        world.RunFor(Duration.Seconds(1));
+    }
+
     private static void Write(SimWorld world, int seconds)
     {
         world.WaitForHealth(static health => health.FailureTolerance == 1);
@@ -208,6 +292,50 @@ public sealed partial class StoryChecksTests
     private sealed class Forgetful : Sum
     {
         protected override void Load(ReadOnlyMemory<byte> state) => State = 0;
+    }
+
+    // It has no checksum, and its commands have no results.
+    private sealed class Counter : SimpleStateMachine
+    {
+        public const byte Count = 1;
+        public const byte Nothing = 2;
+        public const byte Unknown = 3;
+
+        private int _count;
+
+        public int Version { get; init; }
+
+        public int Requires { get; init; }
+
+        public byte Format { get; init; }
+
+        public bool Refuses { get; init; }
+
+        public override int CodeVersion => Version;
+
+        public override int RequiredVersion(ReadOnlyMemory<byte> command) => Requires;
+
+        public override void ValidateCommand(ReadOnlyMemory<byte> command)
+        {
+            if (Refuses)
+            {
+                throw new InvalidDataException("the command is retired");
+            }
+        }
+
+        public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => _count++;
+
+        public override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) => result.Write(query.Span[0] switch
+        {
+            Count => BitConverter.GetBytes(_count),
+            Nothing => [],
+            _ => throw new InvalidDataException("unknown query"),
+        });
+
+        protected override void Save(IBufferWriter<byte> state) => state.Write([Format, .. BitConverter.GetBytes(_count)]);
+
+        protected override void Load(ReadOnlyMemory<byte> state) =>
+            _count = state.Span[0] <= Format ? BitConverter.ToInt32(state.Span[1..]) : throw new InvalidDataException("too new");
     }
 
     private sealed class FailsAtFinish : ISimCaller

@@ -22,6 +22,7 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     private readonly List<LogIndex> _indexes = [];
     private readonly List<ObservedQuery> _queries = [];
     private MachineReplica? _replica;
+    private bool _hasNewerApplied;
 
     // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _checkpointReplica;
@@ -30,6 +31,9 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
 
     /// <summary>Whether any results were compared.</summary>
     public bool HasChecked { get; private set; }
+
+    /// <summary>Whether the older version has applied an entry after the newer one has applied any.</summary>
+    public bool HaveVersionsOverlapped { get; private set; }
 
     /// <summary>The entries that were applied, each with the first server's result.</summary>
     public IReadOnlyList<AppliedResult> Log => _log;
@@ -43,6 +47,8 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     /// <summary>Handles an entry that a server has applied.</summary>
     public void HandleApplied(in AppliedResult applied)
     {
+        _hasNewerApplied |= applied.IsUpgraded;
+        HaveVersionsOverlapped |= _hasNewerApplied && !applied.IsUpgraded;
         if (applied.Entry.Index > Last)
         {
             _log.Add(applied);
@@ -120,15 +126,18 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     /// <param name="servers">The running servers.</param>
     /// <param name="queries">The queries by which states are compared.</param>
     /// <param name="extraCommands">Commands that only the replicas apply, after the log.</param>
+    /// <param name="comparesVersions">Whether the two versions of an upgrade must be able to run side by side.</param>
     public void RunFinalCheck(
-        IEnumerable<ServerReplica> servers, IReadOnlyList<byte[]> queries, IEnumerable<byte[]> extraCommands)
+        IEnumerable<ServerReplica> servers, IReadOnlyList<byte[]> queries, IEnumerable<byte[]> extraCommands,
+        bool comparesVersions = true)
     {
         if (_log.Count == 0)
         {
             return;
         }
 
-        VersionComparison.Run(replicas, _log);
+        ReplicaFactory versions = comparesVersions ? replicas : replicas with { Older = null };
+        VersionComparison.Run(versions, _log);
 
         // This replica has never been queried before. If earlier queries have changed the others, their results differ.
         MachineReplica replica = replicas.Create();
@@ -150,10 +159,18 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
         }
 
         FinalState end = new([.. queries.Select(query => (query, replica.Query(query)))], new(replica.Machine));
-        foreach (ReplicaKind kind in RestoredReplica.KindsFor(replicas, replica.Machine))
+        foreach (ReplicaKind kind in RestoredReplica.KindsFor(versions, replica.Machine))
         {
             HasChecked |= new RestoredReplica(replicas, kind, Formatter).Replay(log, observed, end);
         }
+    }
+
+    /// <summary>Whether a checksum or a query tells a server's state from an empty one, as after a lossy restore.</summary>
+    public bool ShowsState(ServerReplica server, IEnumerable<byte[]> queries)
+    {
+        MachineReplica empty = replicas.Create();
+        return server.Machine.GetStateChecksum() is not null
+            || queries.Any(query => !Same(server.Query(query), empty.Query(query)));
     }
 
     /// <summary>Formats a query result.</summary>

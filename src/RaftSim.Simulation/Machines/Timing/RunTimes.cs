@@ -22,8 +22,9 @@ public sealed class RunTimes
 
     /// <summary>
     /// The longest unavailability: a period without a commit while a client was waiting for a command. In a story, it begins with
-    /// a valid command or a session's opening, and while a workload writes steadily, only a commit ends it. One that has not
-    /// ended counts up to now. It is zero without writers, and includes the first election if they start before it.
+    /// a valid command or a session's opening, and while a workload writes steadily, only a commit ends it: after a refusal,
+    /// only that of a command. One that has not ended counts up to now. It is zero without writers, and includes the first
+    /// election if they start before it.
     /// </summary>
     public Duration Standstill { get; private set; }
 

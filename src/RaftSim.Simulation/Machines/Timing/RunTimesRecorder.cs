@@ -22,6 +22,10 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     private bool _hasFailedWriter;
     private readonly Queue<SimRequest> _storyWrites = new();
 
+    // Whether a steady writer's valid command was refused, as for its RequiredVersion, and none was acknowledged since. Other
+    // entries, such as those of sessions, commit meanwhile.
+    private bool _areCommandsRefused;
+
     /// <inheritdoc/>
     public string Name => "times";
 
@@ -50,9 +54,10 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     public void UpdateWait(bool hasCommitted = false)
     {
         _storyStandstill = StoryStandstill;
+        _areCommandsRefused &= HasSteadyWriters && world.Runner.Injector is null;
         Duration since = hasCommitted ? world.Now : _storyWaitSince ?? world.Now;
         bool isWaiting = world.Runner.Injector is null ? IsStoryWaiting(hasCommitted) : FirstPending() is not null;
-        _storyWaitSince = !_isEnded && (isWaiting || HaveClientsNoServer) ? since : null;
+        _storyWaitSince = !_isEnded && (isWaiting || _areCommandsRefused || HaveClientsNoServer) ? since : null;
     }
 
     /// <inheritdoc/>
@@ -107,7 +112,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             RecordUnavailability();
             _committed = world.Committed;
             _waitingSince = FirstPending() is null ? null : world.Now;
-            UpdateWait(hasCommitted: true);
+            UpdateWait(hasCommitted: !_areCommandsRefused);
             RecordFailover(observation);
         }
     }
@@ -115,7 +120,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <inheritdoc/>
     public void Requested(int server, ServerRequest request)
     {
-        if (world.Runner.Injector is null && IsValidWrite(request))
+        if (IsValidStoryWrite(server, request))
         {
             _storyWrites.Enqueue(world.Requests[^1]);
             UpdateWait();
@@ -141,7 +146,11 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     {
         if (observation.Request is ProposeRequest or OpenSessionRequest)
         {
-            UpdateWait();
+            bool endsRefusals = _areCommandsRefused && observation is { Request: ProposeRequest, Reply: CommandReply };
+            bool isRefusal = observation.Reply is ErrorReply { Reason: ReasonCode.CommandRefused }
+                && IsValidStoryWrite(observation.Server, observation.Request);
+            _areCommandsRefused = isRefusal || (_areCommandsRefused && !endsRefusals);
+            UpdateWait(hasCommitted: endsRefusals);
         }
 
         if (_isEnded || observation.Request is not ProposeRequest)
@@ -185,9 +194,15 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         }
     }
 
-    private bool IsValidWrite(ServerRequest request) => request is ProposeRequest propose
-        ? KnownCommands.RejectionReason(world.Versions.Validator, propose.Payload) is null
-        : request is OpenSessionRequest;
+    // The newest version may have retired a command that a server's older one accepts.
+    private bool IsValidStoryWrite(int server, ServerRequest request)
+    {
+        return world.Runner.Injector is null
+            && (request is OpenSessionRequest || Accepts(world.Versions.Validator) || Accepts(world.At(server).Apply?.Machine));
+
+        bool Accepts(IStateMachine? machine) => machine is not null && request is ProposeRequest propose
+            && KnownCommands.RejectionReason(machine, propose.Payload) is null;
+    }
 
     private bool IsStoryWaiting(bool hasCommitted)
     {

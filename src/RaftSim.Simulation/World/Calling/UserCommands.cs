@@ -92,17 +92,17 @@ internal sealed class UserCommands(SimWorld world)
             ?? Enumerable.Range(0, SampleQueriesMax).Select(i => MakeQuery(FirstQuerySeed + (ulong)i)).OfType<byte[]>(),
     ];
 
-    /// <summary>Compares those of the servers that run with reference replicas, after the faults.</summary>
-    public void CompareReplicas(IEnumerable<SimServer> compared)
-    {
-        ServerReplica[] servers = [.. compared.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
-        byte[][] queries = SampleQueries();
+    /// <summary>Returns the commands that only reference replicas apply, after the log.</summary>
+    public IEnumerable<byte[]> SampleCommands() =>
+        Enumerable.Range(0, HasCustomCommands ? ExtraCommands : 0).Select(i => MakeCommand(FirstCommandSeed + (ulong)i));
 
-        // A story whose workload only reads may have a placeholder for its commands.
-        bool hasWritten = world.Runner.Injector is not null || world.Runner.Driver.HasWrites;
-        IEnumerable<int> extra = Enumerable.Range(0, HasCustomCommands && hasWritten ? ExtraCommands : 0);
+    /// <summary>Compares the running servers with reference replicas, after the faults.</summary>
+    public void CompareReplicas()
+    {
+        ServerReplica[] servers = [.. world.Servers.Select(static server => server.Apply?.AsReplica()).OfType<ServerReplica>()];
+        byte[][] queries = SampleQueries();
         ResultDeterminism results = world.Checkers.Results!;
-        results.RunFinalCheck(servers, queries, extra.Select(i => MakeCommand(FirstCommandSeed + (ulong)i)));
+        results.RunFinalCheck(servers, queries, SampleCommands());
         bool expectsResults = HasCustomCommands && queries.Length > 0 && results.Log.Count > 0;
         if (expectsResults && Array.Find(servers, server => server.Applied >= results.Last) is { } current
             && Array.TrueForAll(queries, query => current.Query(query).Result is null))

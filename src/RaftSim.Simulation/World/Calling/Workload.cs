@@ -126,6 +126,7 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     // One for each workload with writes that a story has started.
     private readonly List<Action> _commandChecks = [];
+    private int _firstRequest;
     private Workload _workload = Workload.None;
     private RequestBursts _bursts = new(world.Seed, isOn: false);
     private Func<ISimCaller>? _clientFactory;
@@ -142,8 +143,8 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     public bool HasRunSteadyWrites { get; private set; }
 
-    /// <summary>Whether the workload that was started last has writes.</summary>
-    public bool HasWrites => _workload.HasWrites;
+    /// <summary>Whether the newest state machine must accept the commands of the workload that was started last.</summary>
+    public bool HasCurrentCommands { get; private set; }
 
     /// <summary>Whether any workload's custom clients have implemented <see cref="ISimCaller.Finish"/>.</summary>
     public bool HasFinish { get; private set; }
@@ -176,7 +177,10 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Starts the world's current workload, in place of one that is running.</summary>
     public void Begin(bool isForStory)
     {
+        AllowRetiredCommands();
         _workload = world.Runner.Workload;
+        _firstRequest = world.Requests.Count;
+        HasCurrentCommands = _workload.HasWrites;
         _bursts = new(world.Seed, _workload.HasBursts);
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
@@ -216,6 +220,7 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     public void Stop()
     {
+        AllowRetiredCommands();
         IsRunning = false;
         world.Checkers.Times.UpdateWait();
         _clients.ForEach(static client => client.Abandon());
@@ -226,6 +231,10 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     /// <summary>Requires that the state machine accepts commands of every workload that a story has started.</summary>
     public void RequireValidCommands() => _commandChecks.ForEach(static check => check());
+
+    /// <summary>Whether a client's write was acknowledged, among the requests from a number on.</summary>
+    public bool HasWrittenSince(int request) =>
+        world.Requests.Skip(request).Any(static sent => sent is { IsFromClient: true, Reply: CommandReply });
 
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
     public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
@@ -332,6 +341,18 @@ internal sealed class WorkloadDriver(SimWorld world)
         }
 
         return new ProposeRequest(Payload(draw, _count));
+    }
+
+    // A newer version may refuse the commands of a workload that has written, and has ended before the upgrade.
+    private void AllowRetiredCommands()
+    {
+        bool isBeforeUpgrade = world.Options.UpgradedStateMachine is not null
+            && !Array.Exists(world.Servers, static server => server.Code.HasRunNew);
+        if (IsRunning && IsForStory && HasCurrentCommands && isBeforeUpgrade && HasWrittenSince(_firstRequest))
+        {
+            _commandChecks.RemoveAt(_commandChecks.Count - 1);
+            HasCurrentCommands = false;
+        }
     }
 
     private byte[] Payload(Draw draw, ulong number)
