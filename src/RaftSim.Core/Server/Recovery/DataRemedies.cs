@@ -13,8 +13,8 @@ internal static class DataRemedies
 
     /// <summary>The steps for a server that cannot use its data. They continue a sentence.</summary>
     public const string ForUnusableData = $"start {StoppedVoters}. If the other servers have a leader, move this server's data "
-        + $"directory away, and start it with {JoinInPlaceOfPeers}. Only if a majority of the voters has permanently lost its "
-        + "data, recover the intact server with the longest log: see 'raftsim help storage recover'. Only if no server is "
+        + $"directory away, and start it with {JoinInPlaceOfPeers}. Only if at least half of the voters have permanently lost "
+        + "their data, recover the intact server with the longest log: see 'raftsim help storage recover'. Only if no server is "
         + "intact, restore a backup into a new cluster";
 
     /// <summary>Returns the steps for servers of two clusters, which are the same on both.</summary>

@@ -117,7 +117,7 @@ internal sealed class SnapshotInstaller(
         _onDiskIndex = checkpoint?.Last.Index ?? LogIndex.Zero;
         if (result.Error.Length > 0)
         {
-            shutdown.Fail($"the state on disk cannot be opened: {result.Error}");
+            shutdown.Fail($"the state on disk cannot be opened: {result.Error.TrimEnd('.')}. Fix the cause, or {Remedy}");
         }
         else if (checkpoint is not null && checkpoint.Disk != self.Disk)
         {
