@@ -20,7 +20,7 @@ internal static class DataRemedies
     /// <summary>Returns the steps for servers of two clusters, which are the same on both.</summary>
     public static string ForTwoClusters(ServerAddress one, ServerAddress other) =>
         $"The writes of two clusters cannot be merged. Start {StoppedVoters}. {InspectBoth(one, other)} Then choose one, and "
-        + "recover it if its majority is permanently lost. Stop the servers of the other, move their data directories away, and "
+        + "recover it if its quorum is permanently lost. Stop the servers of the other, move their data directories away, and "
         + $"start them with {JoinInPlaceOfPeers}. To keep both, take each out of the other's Join and Peers.";
 
     /// <summary>Returns the steps for two copies of a data directory, which are the same on both.</summary>
