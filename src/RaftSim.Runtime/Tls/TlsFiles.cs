@@ -45,7 +45,8 @@ internal sealed class TlsFiles
     {
         TlsFiles files = new(options);
         string[] paths = [options.CaFile, options.CertFile, options.KeyFile];
-        return string.Join('\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, SmallFile.ReadAllText) : ""));
+        return string.Join(
+            '\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, SizeLimitedFile.ReadAllText) : ""));
     }
 
     private void ReadAll(TlsOptions options, string region)

@@ -30,7 +30,7 @@ internal sealed class TlsPemFile
     /// <summary>Reads a file.</summary>
     public TlsPemFile(string path)
     {
-        byte[] bytes = SmallFile.ReadAllBytes(path);
+        byte[] bytes = SizeLimitedFile.ReadAllBytes(path);
 
         // PEM is ASCII. Without the zeros of UTF-16, every encoding has the same bytes for it, also in files that were joined.
         string text = Encoding.Latin1.GetString(bytes).Replace("\0", "", StringComparison.Ordinal);

@@ -4,7 +4,6 @@ using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Campaigns;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
-using RaftSim.Runtime;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
 
@@ -193,7 +192,7 @@ public static class SimulateCommand
 
     private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
     {
-        string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, SmallFile.ReadAllText);
+        string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, File.ReadAllText);
         if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? parseError))
         {
             throw new UsageException($"--scenario {file}: {ScenarioSource.Describe(parseError!)}");

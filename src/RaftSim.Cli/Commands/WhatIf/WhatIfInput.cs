@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Syntax;
-using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
@@ -64,7 +63,7 @@ internal sealed record WhatIfInput(string Source, string Text)
             : OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.Exists);
         if (isFile)
         {
-            return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, SmallFile.ReadAllText));
+            return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
         }
 
         if (WhatIfExamples.Names.Contains(nameOrPath, StringComparer.Ordinal))

@@ -74,7 +74,7 @@ internal sealed partial class AccessFile(SettingValues values, Terminal terminal
     // Reads the file as text, so that a byte order mark selects the encoding.
     private Contents Read() => OptionFile.WithPath(_settingName, _file!, terminal.CurrentDirectory, static path =>
     {
-        Contents contents = JsonSerializer.Deserialize<Contents>(SmallFile.ReadAllText(path), _json) ?? new(null, null);
+        Contents contents = JsonSerializer.Deserialize<Contents>(SizeLimitedFile.ReadAllText(path), _json) ?? new(null, null);
         Token[] tokens = contents.Tokens ?? [];
         bool hasNullInTokens = tokens.Any(static token => token is null || token.Policies?.Contains(null) is true);
         if (hasNullInTokens || contents.Policies?.ContainsValue(null!) is true)

@@ -40,7 +40,7 @@ internal sealed class SettingsFile(string file, SettingSource source, SettingWar
         }
 
         // An empty or malformed file may be truncated, so its text does not show which settings are missing.
-        string text = OptionFile.WithPath("the settings file", file, directory, SmallFile.ReadAllText);
+        string text = OptionFile.WithPath("the settings file", file, directory, SizeLimitedFile.ReadAllText);
         if (IsLenient && string.IsNullOrWhiteSpace(text))
         {
             Warn($"{file} is empty and is ignored", BootstrapInput.OtherServers);

@@ -36,7 +36,7 @@ internal static class UnreadSettingsFiles
     {
         try
         {
-            return BootstrapKeys.OfUnreadFile(SmallFile.ReadAllText(path), section);
+            return BootstrapKeys.OfUnreadFile(SizeLimitedFile.ReadAllText(path), section);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

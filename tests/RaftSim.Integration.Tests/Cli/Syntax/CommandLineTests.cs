@@ -32,7 +32,6 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("appsettings.Production.json", "cluster --ephemeral --base-port 0")]
     [InlineData("acl.json", "cluster --ephemeral --base-port 0 --acl-file acl.json")]
     [InlineData("ca.pem", "server members -address https://127.0.0.1:1 -ca-cert ca.pem")]
-    [InlineData("outage.txt", "what-if outage.txt")]
     public async Task A_huge_file_is_refused_by_name(string file, string command)
     {
         using TempDirectory directory = new();
@@ -41,6 +40,21 @@ public sealed class CommandLineTests : IDisposable
         string line = await InProcess.FailAsync(directory.Path, null, command.Split(' '));
 
         Assert.Contains($"{file}: the file has 16777217 bytes, but must have at most 16 MiB", line, StringComparison.Ordinal);
+    }
+
+    // A scenario may list every decision of a long run.
+    [Theory]
+    [InlineData("what-if outage.txt")]
+    [InlineData("simulate --scenario outage.txt")]
+    public async Task A_huge_scenario_is_read_to_its_end(string command)
+    {
+        using TempDirectory directory = new();
+        await File.WriteAllTextAsync(Path.Combine(directory.Path, "outage.txt"), $"# {new string('-', 16 << 20)}\nnonsense\n");
+
+        (int exit, _, string error) = await InProcess.RunAsync(directory.Path, null, command.Split(' '));
+
+        Assert.NotEqual(0, exit);
+        Assert.Contains("nonsense", error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -5,7 +5,7 @@ namespace RaftSim.Client.Tls;
 #endif
 
 /// <summary>Reads a file of settings. A huge file in its place is refused, because it would exhaust the memory.</summary>
-internal static class SmallFile
+internal static class SizeLimitedFile
 {
     private const int MebibytesMax = 16;
 
