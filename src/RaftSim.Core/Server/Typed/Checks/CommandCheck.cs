@@ -40,7 +40,8 @@ internal sealed class CommandCheck
             byte[] copy = Write(_serializer.ReadRequest<T>(bytes));
 
             // A lazy sequence may have had other items when it was written for sending.
-            return copy.AsSpan().SequenceEqual(bytes) ? null : JsonComparison.OfCommands.Compare(given, copy, shape);
+            bool isEqual = copy.AsSpan().SequenceEqual(given) || copy.AsSpan().SequenceEqual(bytes);
+            return isEqual ? null : JsonComparison.OfCommands.Compare(given, copy, shape);
         }
         catch (UndeclaredTypeException e)
         {
