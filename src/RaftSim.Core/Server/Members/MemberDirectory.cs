@@ -75,8 +75,8 @@ internal sealed class MemberDirectory
     public Member? SenderOf(in Envelope envelope) => Table.Find(envelope.From, envelope.FromDisk, envelope.FromAddress);
 
     /// <summary>
-    /// Finds a configured server at its effective address. If it is silent there, finds it wherever it was last heard from.
-    /// Returns <see langword="null"/> if it never was.
+    /// Finds a configured server wherever it was last heard from, but not a clone that runs beside it. Returns
+    /// <see langword="null"/> if it was never heard from.
     /// </summary>
     public Member? Find(in ConfiguredServer server) => Table.FindOriginal(server.Id, server.Disk, AddressOf(server));
 

@@ -155,12 +155,15 @@ public sealed class MemberTable
     }
 
     /// <summary>
-    /// Like <see cref="Find(ServerId, DiskId)"/>, but prefers the member at an address to its clones, unless it is silent.
+    /// Like <see cref="Find(ServerId, DiskId)"/>, but prefers the member at an address to a clone that runs beside it.
     /// </summary>
     internal Member? FindOriginal(ServerId id, DiskId disk, ServerAddress address)
     {
         Member? latest = Find(id, disk);
-        return Find(id, disk, address) is { } original && latest!.HeardAt - original.HeardAt <= SilenceMax ? original : latest;
+        Member? original = Find(id, disk, address);
+        bool areBothRunning = original is not null && original.HeardAt >= latest!.StableSince
+            && latest.HeardAt - original.HeardAt <= SilenceMax;
+        return areBothRunning ? original : latest;
     }
 
     /// <summary>
