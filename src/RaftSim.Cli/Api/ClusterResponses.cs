@@ -70,8 +70,8 @@ internal sealed record ClusterResponses
     public string? MissingPermission { get; init; }
 
     /// <summary>Whether the queried server refuses the process at a server's address.</summary>
-    public bool Refuses(ServerLabel server) =>
-        Reasons.Any(reason => reason["Kind"].Text is "stranger" && server.HasAddress(reason["Address"].Text));
+    public bool Refuses(ServerLabel server) => (Members?.Reasons ?? [])
+        .Any(reason => reason["Kind"].Text is "split" or "stranger" && server.HasAddress(reason["Address"].Text));
 
     /// <summary>Returns a server's part of <see cref="Explanation"/>, which may be missing.</summary>
     public JsonFields ExplanationOf(string id) => Explanation?["Servers"].Items

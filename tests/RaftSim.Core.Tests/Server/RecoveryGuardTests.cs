@@ -68,7 +68,7 @@ public sealed class RecoveryGuardTests
         rig.Discovery.Recovery.ReportIfLostLeader(
             PartsRig.From(2, PartsRig.Cluster) with { Message = ServerMessage.Of(Raft.SingleServer.Heartbeat(2, term)) });
 
-        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Stranger));
+        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Split));
     }
 
     // A server without a leader may be a survivor that has yet to receive the recovery.
@@ -88,7 +88,7 @@ public sealed class RecoveryGuardTests
         Announcement inquiry = (Announcement)envelope.Message.Body! with { InquiringCluster = PartsRig.Cluster };
         rig.Hear(envelope with { Cluster = default, Message = ServerMessage.Of(inquiry) });
 
-        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Stranger));
+        Assert.Equal(isReported, HasReason(rig, MembershipReasonKind.Split));
     }
 
     [Fact]

@@ -19,7 +19,7 @@ internal sealed class ClusterStatus
         {
             ("", _) => Verdict.NoLeader,
             (_, true) => Verdict.Degraded,
-            _ when responses.OwnReasonKind is "copy" or "refused" => Verdict.Degraded,
+            _ when responses.OwnReasonKind is "copy" or "refused" or "split" => Verdict.Degraded,
             _ => HasHealthReport ? Verdict.Healthy : Verdict.Unknown,
         };
     }
@@ -81,6 +81,8 @@ internal sealed class ClusterStatus
             $"Degraded: {QueriedServer} has a running copy, and their writes may differ",
         Verdict.Degraded when Responses.OwnReasonKind is "refused" =>
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
+        Verdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
+            "Degraded: the cluster has split at a recovery, and the writes of its sides may differ",
         Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
         Verdict.NoLeader => $"No leader: {NoLeaderReason}",

@@ -12,6 +12,9 @@ internal enum MembershipReasonKind
     /// <summary>A server that this one has asked refuses it, or cannot form a cluster with it.</summary>
     Refused,
 
+    /// <summary>A recovered server and the servers that have missed its recovery run as two clusters.</summary>
+    Split,
+
     /// <summary>A server that this one has asked is silent, or cannot admit it yet.</summary>
     Waiting,
 

@@ -13,7 +13,7 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
 
     private readonly SortedDictionary<(MembershipReasonKind, ServerAddress, ReasonCode), Evidence> _evidence = [];
 
-    /// <summary>Whether this server follows a leader or leads other voters, so that only strangers have reasons.</summary>
+    /// <summary>Whether this server follows a leader or leads other voters, so that it is not outside its cluster.</summary>
     public bool IsInCluster => !self.Raft.Leader.IsNone && !self.LeadsAlone;
 
     /// <summary>Lists the current reasons, most urgent first.</summary>
@@ -80,7 +80,7 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
     private bool IsCurrent(Evidence evidence, MonoTime now) =>
         self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout && evidence.Reason.Kind switch
         {
-            Stranger => true,
+            Split or Stranger => true,
             Removed => self.Raft.Leader.IsNone,
             _ => !IsInCluster,
         };

@@ -87,7 +87,7 @@ internal sealed class RecoveryGuard(
     private void ReportSplit(in Envelope envelope, string text)
     {
         events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, text, envelope.From);
-        reasons.Record(MembershipReasonKind.Stranger, envelope.FromAddress, ReasonCode.OtherCluster, text);
+        reasons.Record(MembershipReasonKind.Split, envelope.FromAddress, ReasonCode.OtherCluster, text);
     }
 
     // A recovered log has all the earlier entries that its cluster will ever have, so no leader is needed for this.

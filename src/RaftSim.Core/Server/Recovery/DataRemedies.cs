@@ -31,11 +31,12 @@ internal static class DataRemedies
 
     /// <summary>Returns the steps for a server whose committed entries a recovery has replaced. They need no leader.</summary>
     public static string ForReplacedEntries(ServerAddress server) =>
-        $"Keep the server at {server} stopped, and keep its data directory. To save its writes, run 'raftsim storage recover' on "
-        + "a copy with only an unused address in --peers, start the copy alone there, and run 'raftsim operator snapshot save "
+        $"Stop the server at {server} if it runs, and keep its data directory. To save its writes, run 'raftsim storage recover' "
+        + "on a copy with only an unused address in --peers, start the copy alone there, and run 'raftsim operator snapshot save "
         + $"FILE'. To rejoin without them, move the directory away, and start the server with {JoinInPlaceOfPeers}. If the "
-        + "others have no leader without it, or you want its data in place of theirs, stop all servers. Then recover the one "
-        + "that you choose, with only itself in --peers, and let the others rejoin in that way.";
+        + "others have no leader without it, or you want its data in place of theirs, stop all servers, and save the writes of "
+        + "both sides in that way. Then recover the one that you choose, with only itself in --peers, and let the others rejoin "
+        + "without their writes.";
 
     // A restarted server applies the end of its log only once a leader has confirmed it.
     private static string InspectBoth(ServerAddress one, ServerAddress other) =>

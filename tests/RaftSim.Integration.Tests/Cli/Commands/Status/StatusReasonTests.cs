@@ -3,6 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -218,6 +219,32 @@ public sealed class StatusReasonTests : IDisposable
         await WaitForStatusAsync(first, exit, reason);
         await WaitForStatusAsync(second, exit, reason);
         Assert.Equal((Writes + 1, Writes), (await SavedSumAsync(first), await TestBed.SumAsync(recovered)));
+    }
+
+    // The old side has removed the recovered server, so only that server's inquiries show the split.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Neither_side_of_a_split_is_healthy(string engine)
+    {
+        FaultyNetwork network = new();
+        await GrowToThreeAndStopAsync(engine);
+        await RecoverAsync("s3");
+        await using ServerHost recovered = await StartAsync(engine, "s3", join: "s1:1", configure: ConnectThroughNetwork);
+        network.Partition(recovered.Address);
+        await TestBed.AddAsync(recovered, 1);
+        await using ServerHost first = await StartAsync(engine, "s1", configure: ConnectThroughNetwork);
+        await using ServerHost second = await StartAsync(engine, "s2", configure: ConnectThroughNetwork);
+        await TestBed.RemoveAsync(first, new RemoveServerRequest(null, "s3:1"));
+        await new[] { first, second }.StabilizeAsync(voters: 2);
+
+        network.Heal();
+
+        await WaitForStatusAsync(first, 2, "has split at a recovery", "s3 at s3:1 has the log of a recovery");
+        await WaitForStatusAsync(recovered, 2, "leads a second cluster");
+        await RequireSameRemedyAsync(first, recovered, "Look at the data at s1:1 and s3:1, and save each");
+
+        void ConnectThroughNetwork(RaftServerOptions options) =>
+            options.Transport = received => network.Wrap(options.Address, _hub.Connect(options.Address, received));
     }
 
     [Theory]
