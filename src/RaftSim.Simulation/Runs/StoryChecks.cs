@@ -13,6 +13,8 @@ internal sealed class StoryChecks(SimWorld world)
 {
     private const string Replicas = "replicas";
 
+    private readonly List<StoryWorkload> _workloads = [];
+
     /// <summary>The first loss of a disk that left no majority; <see langword="null"/> for none.</summary>
     public string? LostMajority { get; private set; }
 
@@ -24,6 +26,13 @@ internal sealed class StoryChecks(SimWorld world)
         {
             LostMajority = $"{SeedRun.LostDisks}, when s{server.Number} was wiped at {world.Now.Rounded()}";
         }
+    }
+
+    /// <summary>Must be called when the story starts a workload.</summary>
+    public void RecordWorkload(StoryWorkload workload)
+    {
+        _workloads.LastOrDefault()?.End();
+        _workloads.Add(workload);
     }
 
     /// <summary>Runs the checks, unless the story has called <see cref="SimWorld.Run"/>, which has its own.</summary>
@@ -42,7 +51,7 @@ internal sealed class StoryChecks(SimWorld world)
             return;
         }
 
-        world.RunChecked(world.Runner.Driver.RequireValidCommands);
+        _workloads.ForEach(workload => world.RunChecked(workload.RequireValidCommands));
         if (world.Checkers.Results is { } results)
         {
             world.RunChecked(() => CompareReplicas(results));
@@ -54,13 +63,18 @@ internal sealed class StoryChecks(SimWorld world)
     private void ListUnchecked()
     {
         WorkloadDriver driver = world.Runner.Driver;
-        ListIf(driver.HasRunForStory && !driver.HasWrittenSince(0), "writes", "no write of the workload was acknowledged");
+        List<StoryWorkload> writers = _workloads.FindAll(static workload => workload.HasSent);
+        bool haveWritten = writers.Count > 0 && writers.TrueForAll(static writer => writer.HasWritten);
+        bool hasRunSteady = _workloads.Exists(static workload => workload.IsSteady);
+        bool hasRunSparse = writers.Exists(static writer => !writer.IsSteady);
+        ListIf(driver.HasRunForStory && !haveWritten, "writes", "no write of the workload was acknowledged");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
         foreach (Requirement requirement in world.Runner.Requirements)
         {
             bool isStandstill = requirement.Measure == RunMeasure.Standstill;
-            ListIf(isStandstill && !driver.HasRunSteadyWrites, $"{requirement}", "no workload with steady writes ran");
+            ListIf(isStandstill && !hasRunSteady, $"{requirement}", "no workload with steady writes ran");
+            ListIf(isStandstill && hasRunSteady && hasRunSparse, $"{requirement}", "a workload wrote less than once a second");
             ListIf(
                 !isStandstill && world.Checkers.Times.OpenStandstill > requirement.Limit, $"{requirement}",
                 "the story ends in a longer standstill");
@@ -75,6 +89,12 @@ internal sealed class StoryChecks(SimWorld world)
             return;
         }
 
+        if (HasCompactedRetiredCommands(results))
+        {
+            world.Runner.CanCheck(Replicas, "the newer version refuses commands that only the older one has applied");
+            return;
+        }
+
         SimServer[] members = Array.FindAll(world.Servers, server => world.IsPresent(server.Number));
         SimServer[] compared = Array.FindAll(members, server => server.Apply?.LastApplied >= results.Last && !IsOlder(server));
         ListIf(compared.Length < members.Length, "some replicas", "their servers are down, behind or on the older version");
@@ -82,7 +102,8 @@ internal sealed class StoryChecks(SimWorld world)
         byte[][] queries = world.Commands.SampleQueries();
 
         // A workload that only reads may have a placeholder for its commands.
-        IEnumerable<byte[]> commands = world.Runner.Driver.HasCurrentCommands ? world.Commands.SampleCommands() : [];
+        Func<ulong, byte[]>? source = _workloads.FindLast(static workload => workload.HasWritten)?.CustomSource;
+        IEnumerable<byte[]> commands = UserCommands.SampleCommands(source).Where(command => NewestAccepts(command));
 
         // An upgrade that stops all servers may change formats in one direction.
         results.RunFinalCheck(servers, queries, commands, comparesVersions: results.HaveVersionsOverlapped);
@@ -97,6 +118,14 @@ internal sealed class StoryChecks(SimWorld world)
                 "there is no checksum, and no query tells them from an empty state");
         }
     }
+
+    // The reference replicas replay the whole log, but no server of the newer version has had to.
+    private bool HasCompactedRetiredCommands(ResultDeterminism results) => world.Options.UpgradedStateMachine is not null
+        && results.Log.TakeWhile(applied => applied.Entry.Index != results.FirstAppliedByNewer)
+            .Any(applied => applied.IsCommand && !NewestAccepts(applied.Entry.CommandFor(world.Versions.Validator)));
+
+    private bool NewestAccepts(ReadOnlyMemory<byte> command) =>
+        KnownCommands.RejectionReason(world.Versions.Validator, command) is null;
 
     private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
 

@@ -14,6 +14,7 @@ public sealed partial class StoryChecksTests
 
     private static readonly Workload _additions = Workload.Of(static random => [(byte)('1' + random.Below(9))]);
     private static readonly Workload _counts = Workload.Of(static _ => [1], static _ => [Counter.Count]);
+    private static readonly Workload _newCommands = Workload.Of(static _ => [Counter.NewCommand]);
 
     [Fact]
     public void A_workload_whose_commands_are_all_refused_fails() => AssertEachSeedFails(
@@ -178,9 +179,9 @@ public sealed partial class StoryChecksTests
 
     [Fact]
     public void The_commits_of_sessions_do_not_end_a_standstill_of_refused_commands() => Run(
-        Upgrade(static () => new Counter { Version = 1, Requires = 1 }) with
+        Upgrade(static () => new Counter { Version = 1 }) with
         {
-            Workload = _additions with { SessionsPerMille = 500 },
+            Workload = _newCommands with { SessionsPerMille = 500 },
         },
         static world =>
         {
@@ -241,6 +242,64 @@ public sealed partial class StoryChecksTests
         });
     }
 
+    [Fact]
+    public void A_newer_version_need_not_replay_retired_commands_that_are_compacted() => AssertUnchecked(
+        "replicas, because the newer version refuses",
+        Upgrade(static () => new Counter { Version = 1, Refuses = true }) with
+        {
+            Configure = static (_, options) => options with { SnapshotEntries = 5 },
+        },
+        static world =>
+        {
+            WriteAndCatchUp(world);
+            UpgradeAll(world, pause: Duration.Seconds(5));
+        });
+
+    [Fact]
+    public void A_workload_that_is_replaced_before_it_sends_needs_no_valid_command() => Assert.Empty(
+        Run(new() { StateMachine = static () => new Sum() }, static world =>
+        {
+            world.AwaitLeader();
+            world.StartWorkload();
+            WriteAndCatchUp(world.WithWorkload(_additions));
+        }).Unchecked);
+
+    [Fact]
+    public void Neither_an_earlier_workload_nor_a_job_hides_refused_commands() => AssertUnchecked(
+        "writes, because no write of the workload",
+        Upgrade(static () => new Counter { Version = 1 }) with { LeaderJob = static _ => [1] },
+        static world =>
+        {
+            WriteAndCatchUp(world);
+            Write(world.WithWorkload(_newCommands), seconds: 10);
+            Assert.InRange(world.Result.Times.Standstill, Duration.Seconds(9), Duration.Seconds(10));
+        });
+
+    [Fact]
+    public void Stopping_the_clients_does_not_hide_a_final_outage() => AssertUnchecked("commands max", new(), static world =>
+    {
+        world.WithRequirements(new Requirement(RunMeasure.Commands, 100, Duration.Seconds(1)));
+        Write(world, seconds: 1);
+        world.Kill(0);
+        world.Kill(1);
+        world.RunFor(Duration.Seconds(3));
+        world.StopWorkload();
+        world.RunFor(Duration.Seconds(30));
+    });
+
+    [Theory]
+    [InlineData(950, 0)]
+    [InlineData(1_000, 100)]
+    public void Frequent_writes_among_many_reads_are_steady(int reads, int sessions) => Run(
+        new() { Workload = new() { Gap = Duration.Milliseconds(10), ReadsPerMille = reads, SessionsPerMille = sessions } },
+        static world =>
+        {
+            Write(world, seconds: 1);
+            Array.ForEach([0, 1, 2], world.Kill);
+            world.RunFor(Duration.Seconds(20));
+            Assert.InRange(world.Result.Times.Standstill, Duration.Seconds(20), Duration.Seconds(21));
+        });
+
     private static SimOptions Upgrade(Func<IStateMachine> newer) =>
         new() { StateMachine = static () => new Counter(), UpgradedStateMachine = newer, Workload = _counts };
 
@@ -297,6 +356,9 @@ public sealed partial class StoryChecksTests
     // It has no checksum, and its commands have no results.
     private sealed class Counter : SimpleStateMachine
     {
+        public const byte NewCommand = 2;
+
+        // Queries.
         public const byte Count = 1;
         public const byte Nothing = 2;
         public const byte Unknown = 3;
@@ -305,15 +367,13 @@ public sealed partial class StoryChecksTests
 
         public int Version { get; init; }
 
-        public int Requires { get; init; }
-
         public byte Format { get; init; }
 
         public bool Refuses { get; init; }
 
         public override int CodeVersion => Version;
 
-        public override int RequiredVersion(ReadOnlyMemory<byte> command) => Requires;
+        public override int RequiredVersion(ReadOnlyMemory<byte> command) => command.Span[0] == NewCommand ? Version : 0;
 
         public override void ValidateCommand(ReadOnlyMemory<byte> command)
         {

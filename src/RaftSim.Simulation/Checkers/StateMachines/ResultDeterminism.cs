@@ -22,7 +22,6 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     private readonly List<LogIndex> _indexes = [];
     private readonly List<ObservedQuery> _queries = [];
     private MachineReplica? _replica;
-    private bool _hasNewerApplied;
 
     // A replica for the earlier indexes (checkpoints) at which servers open their on-disk states.
     private MachineReplica? _checkpointReplica;
@@ -31,6 +30,9 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
 
     /// <summary>Whether any results were compared.</summary>
     public bool HasChecked { get; private set; }
+
+    /// <summary>The entry with which the newer version has begun; <see langword="null"/> if it has applied none.</summary>
+    public LogIndex? FirstAppliedByNewer { get; private set; }
 
     /// <summary>Whether the older version has applied an entry after the newer one has applied any.</summary>
     public bool HaveVersionsOverlapped { get; private set; }
@@ -47,8 +49,12 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     /// <summary>Handles an entry that a server has applied.</summary>
     public void HandleApplied(in AppliedResult applied)
     {
-        _hasNewerApplied |= applied.IsUpgraded;
-        HaveVersionsOverlapped |= _hasNewerApplied && !applied.IsUpgraded;
+        if (applied.IsUpgraded)
+        {
+            FirstAppliedByNewer ??= applied.Entry.Index;
+        }
+
+        HaveVersionsOverlapped |= FirstAppliedByNewer is not null && !applied.IsUpgraded;
         if (applied.Entry.Index > Last)
         {
             _log.Add(applied);

@@ -32,15 +32,20 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     /// <summary>The times measured so far.</summary>
     public RunTimes Times { get; } = new();
 
-    /// <summary>How long a story's current unavailability has lasted.</summary>
-    public Duration OpenStandstill => world.Now - (_storyWaitSince ?? world.Now);
+    /// <summary>A story's longest unavailability since the last commit, even if its clients have stopped.</summary>
+    public Duration OpenStandstill
+    {
+        get => _storyWaitSince is { } since && world.Now - since > field ? world.Now - since : field;
+        private set;
+    }
 
     private (Duration Length, Duration Start) StoryStandstill =>
         _storyWaitSince is { } since && world.Now - since > _storyStandstill.Length
             ? (world.Now - since, since)
             : _storyStandstill;
 
-    private bool HasSteadyWriters => world.Runner is { Driver.IsRunning: true, Workload.HasSteadyWrites: true };
+    private bool HasSteadyWriters => world.Runner.Driver.IsRunning
+        && (world.Runner.Injector is null ? world.Runner.Workload.IsSteadyInStory : world.Runner.Workload.HasSteadyWrites);
 
     // These clients want to write, but can send no request.
     private bool HaveClientsNoServer => HasSteadyWriters && !Array.Exists(world.Servers, static server => server.IsUp);
@@ -54,6 +59,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     public void UpdateWait(bool hasCommitted = false)
     {
         _storyStandstill = StoryStandstill;
+        OpenStandstill = hasCommitted ? Duration.Zero : OpenStandstill;
         _areCommandsRefused &= HasSteadyWriters && world.Runner.Injector is null;
         Duration since = hasCommitted ? world.Now : _storyWaitSince ?? world.Now;
         bool isWaiting = world.Runner.Injector is null ? IsStoryWaiting(hasCommitted) : FirstPending() is not null;
@@ -146,9 +152,10 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
     {
         if (observation.Request is ProposeRequest or OpenSessionRequest)
         {
-            bool endsRefusals = _areCommandsRefused && observation is { Request: ProposeRequest, Reply: CommandReply };
+            bool endsRefusals = _areCommandsRefused && observation is { Request: ProposeRequest, Reply: CommandReply }
+                && IsFromClient(observation.Request);
             bool isRefusal = observation.Reply is ErrorReply { Reason: ReasonCode.CommandRefused }
-                && IsValidStoryWrite(observation.Server, observation.Request);
+                && IsValidStoryWrite(observation.Server, observation.Request) && IsFromClient(observation.Request);
             _areCommandsRefused = isRefusal || (_areCommandsRefused && !endsRefusals);
             UpdateWait(hasCommitted: endsRefusals);
         }
@@ -194,6 +201,9 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         }
     }
 
+    private bool IsFromClient(ServerRequest request) =>
+        world.Requests.Last(sent => ReferenceEquals(sent.Request, request)).IsFromClient;
+
     // The newest version may have retired a command that a server's older one accepts.
     private bool IsValidStoryWrite(int server, ServerRequest request)
     {
@@ -210,7 +220,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         {
             _storyWrites.Dequeue();
             bool endedBeforeCommit = oldest.AnsweredAt < _storyWaitSince;
-            _hasFailedWriter |= oldest.Reply is null or ErrorReply && !endedBeforeCommit;
+            _hasFailedWriter |= oldest is { IsFromClient: true, Reply: null or ErrorReply } && !endedBeforeCommit;
         }
 
         _hasFailedWriter &= HasSteadyWriters && !hasCommitted;

@@ -30,10 +30,14 @@ public sealed record Workload
     /// <summary>A workload without requests.</summary>
     public static Workload None { get; } = new() { Gap = Duration.Zero };
 
-    internal bool HasWrites => Gap > Duration.Zero && ReadsPerMille < 1_000;
-
     /// <summary>Whether the workload sends a steady stream of writes.</summary>
     internal bool HasSteadyWrites => Gap > Duration.Zero && Gap <= Duration.Seconds(1) && ReadsPerMille <= 900;
+
+    /// <summary>Like <see cref="HasSteadyWrites"/>, but a write per second is also enough among any number of reads.</summary>
+    internal bool IsSteadyInStory => HasSteadyWrites || (Gap > Duration.Zero && Gap <= Duration.Milliseconds(WritesPerMille));
+
+    // Sessions only write.
+    private int WritesPerMille => 1_000 - ((1_000 - SessionsPerMille) * ReadsPerMille / 1_000);
 
     /// <summary>Whether requests sometimes arrive in bursts, and are coalesced into batches and shared reads.</summary>
     internal bool HasBursts { get; init; }
@@ -123,10 +127,6 @@ internal sealed class WorkloadDriver(SimWorld world)
     private readonly Lookup<ServerRequest, SharedReaders> _sharedReads = new();
     private readonly WatchClient[] _watchers = [new(world), new(world)];
     private readonly RareRequests _rare = new(world);
-
-    // One for each workload with writes that a story has started.
-    private readonly List<Action> _commandChecks = [];
-    private int _firstRequest;
     private Workload _workload = Workload.None;
     private RequestBursts _bursts = new(world.Seed, isOn: false);
     private Func<ISimCaller>? _clientFactory;
@@ -140,11 +140,6 @@ internal sealed class WorkloadDriver(SimWorld world)
     public bool IsForStory { get; private set; }
 
     public bool HasRunForStory { get; private set; }
-
-    public bool HasRunSteadyWrites { get; private set; }
-
-    /// <summary>Whether the newest state machine must accept the commands of the workload that was started last.</summary>
-    public bool HasCurrentCommands { get; private set; }
 
     /// <summary>Whether any workload's custom clients have implemented <see cref="ISimCaller.Finish"/>.</summary>
     public bool HasFinish { get; private set; }
@@ -177,14 +172,10 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Starts the world's current workload, in place of one that is running.</summary>
     public void Begin(bool isForStory)
     {
-        AllowRetiredCommands();
         _workload = world.Runner.Workload;
-        _firstRequest = world.Requests.Count;
-        HasCurrentCommands = _workload.HasWrites;
         _bursts = new(world.Seed, _workload.HasBursts);
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
-        HasRunSteadyWrites |= _workload.HasSteadyWrites;
         IsRunning = true;
         world.Checkers.Times.UpdateWait();
         while (_clients.Count < _workload.SessionClients)
@@ -192,12 +183,9 @@ internal sealed class WorkloadDriver(SimWorld world)
             _clients.Add(new SessionClient(world));
         }
 
-        if (isForStory && _workload.HasWrites)
+        if (isForStory)
         {
-            Func<ulong, byte[]>? custom = world.Commands.CommandSource;
-            string remedy = custom is null ? $", so give the workload its commands with {nameof(Workload)}.Of" : "";
-            Func<ulong, byte[]> source = custom ?? (number => Payload(_draw.At(number), number));
-            _commandChecks.Add(() => world.Commands.FirstValid(source, 0, remedy));
+            world.Runner.Story.RecordWorkload(new(world, number => Payload(_draw.At(number), number)));
         }
 
         // Custom clients keep what they remember.
@@ -220,7 +208,6 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     public void Stop()
     {
-        AllowRetiredCommands();
         IsRunning = false;
         world.Checkers.Times.UpdateWait();
         _clients.ForEach(static client => client.Abandon());
@@ -228,13 +215,6 @@ internal sealed class WorkloadDriver(SimWorld world)
 
     /// <summary>Returns whether a scheduled request is still wanted. A later start schedules another in its place.</summary>
     public bool IsDue(int slot) => IsRunning && _workload.Gap > Duration.Zero && slot == unchecked((int)_count);
-
-    /// <summary>Requires that the state machine accepts commands of every workload that a story has started.</summary>
-    public void RequireValidCommands() => _commandChecks.ForEach(static check => check());
-
-    /// <summary>Whether a client's write was acknowledged, among the requests from a number on.</summary>
-    public bool HasWrittenSince(int request) =>
-        world.Requests.Skip(request).Any(static sent => sent is { IsFromClient: true, Reply: CommandReply });
 
     /// <summary>Runs the post-fault checks of the custom clients.</summary>
     public void Finish() => world.Commands.RunClientCode(() => _customClient?.Finish(world));
@@ -341,18 +321,6 @@ internal sealed class WorkloadDriver(SimWorld world)
         }
 
         return new ProposeRequest(Payload(draw, _count));
-    }
-
-    // A newer version may refuse the commands of a workload that has written, and has ended before the upgrade.
-    private void AllowRetiredCommands()
-    {
-        bool isBeforeUpgrade = world.Options.UpgradedStateMachine is not null
-            && !Array.Exists(world.Servers, static server => server.Code.HasRunNew);
-        if (IsRunning && IsForStory && HasCurrentCommands && isBeforeUpgrade && HasWrittenSince(_firstRequest))
-        {
-            _commandChecks.RemoveAt(_commandChecks.Count - 1);
-            HasCurrentCommands = false;
-        }
     }
 
     private byte[] Payload(Draw draw, ulong number)
