@@ -1,4 +1,3 @@
-using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Timing;
