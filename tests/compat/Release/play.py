@@ -124,6 +124,11 @@ class Build(RaftSimCluster):
     def send(self, server, method, path, body=None, headers=None, **named):
         return super().send(server, method, path, body, {"X-Nomad-Token": MANAGEMENT} | (headers or {}), **named)
 
+    def _is_settled(self) -> bool:
+        """The health report can predate a command that has removed a server."""
+        configuration = self.read(self.servers[0], "/v1/operator/raft/configuration") or {"Servers": []}
+        return sum(server["Voter"] for server in configuration["Servers"]) == len(self.servers) and super()._is_settled()
+
     def tokens(self):
         yield "no token", ""
         for name, rules in POLICIES.items():
