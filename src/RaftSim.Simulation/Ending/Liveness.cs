@@ -119,10 +119,16 @@ internal sealed class Liveness(SimWorld world)
         }
 
         ConfiguredServer[] members = world.Status(leader).Configuration.Servers.ToArray();
-        return !members.Any(member => Is(member, server)) && members.Any(member => !Servers.Any(one => Is(member, one)));
+        bool hasLostMember = members.Any(member => !Servers.Any(one => Is(member, one)));
+        return !members.Any(member => Is(member, server)) && (hasLostMember || HasMissedRemoval(server, leader));
 
         bool Is(ConfiguredServer member, int one) => member.Disk == world.DiskOf(one) && member.Address == world.AddressOf(one);
     }
+
+    // Such a server acts on a request to join only after the failure timeout. A leader admits it unasked only as an initial peer.
+    private bool HasMissedRemoval(int server, int leader) =>
+        world.Status(server).Configuration.Contains(world.Status(server).Self)
+        && !world.At(leader).Options.Peers.Any(peer => peer.Address == world.AddressOf(server));
 
     private void RequireVoters(string message)
     {
