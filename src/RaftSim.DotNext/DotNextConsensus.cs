@@ -471,9 +471,12 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
             ProtocolLevel = _protocolLevel,
             SentAt = _now,
         };
+
+        // A server that an undelivered recovery has removed would take this one for its leader, or stop campaigning.
+        Configuration recipients = Node?.Log.Membership.RecoveredAfter(Commit)?.Configuration ?? Configuration;
         foreach (ConfiguredServer server in Configuration.Servers)
         {
-            if (server.Id != _start.Id)
+            if (server.Id != _start.Id && recipients.Contains(server.Id))
             {
                 MemberAdvertisement? members =
                     _leadership is null && Node is { } node ? MemberAdvertisement.Of(node, _peers.LevelOf(server.Disk)) : null;

@@ -52,6 +52,12 @@ internal sealed class LoggedMembership(LogPosition snapshot)
         return 0;
     }
 
+    /// <summary>Returns the last configuration if a recovery has written it after an index; otherwise null.</summary>
+    public NamedConfiguration? RecoveredAfter(LogIndex index) =>
+        LastConfiguration(_entries, long.MaxValue) is { IsRecovered: true } last && last.Index > (long)index.Value
+            ? last.Configuration
+            : null;
+
     /// <summary>Returns the entry at an index; <see langword="null"/> if there is none.</summary>
     public MembershipEntry? At(long index) => Array.Find(_entries, entry => entry.Index == index);
 

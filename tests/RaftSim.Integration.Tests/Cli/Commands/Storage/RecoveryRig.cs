@@ -79,6 +79,15 @@ internal sealed class RecoveryRig : IAsyncDisposable
     /// <summary>Returns how many messages the recovered server has received from a server.</summary>
     public int MessagesFrom(ServerHost server) => _messagesToRecovered.GetValueOrDefault(server.Address);
 
+    /// <summary>Listens at the address of a stopped server. Returns how many Raft messages have arrived there.</summary>
+    public Func<int> CountRaftMessagesTo(string name)
+    {
+        int count = 0;
+        _cluster.Hub.Connect(
+            AddressOf(name), envelope => Interlocked.Add(ref count, envelope.Message.Kind == ServerMessageKind.Raft ? 1 : 0));
+        return () => Volatile.Read(ref count);
+    }
+
     /// <summary>Returns whether a server takes snapshots.</summary>
     public bool Compacts(string name) =>
         _compacted == Compacted.All || _compacted == (name is Recovered ? Compacted.Recovered : Compacted.Others);

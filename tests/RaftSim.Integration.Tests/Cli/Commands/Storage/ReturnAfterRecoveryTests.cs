@@ -189,6 +189,24 @@ public sealed class ReturnAfterRecoveryTests
         await RequireMemberAsync(rig, recovered, survivor);
     }
 
+    // A removed server would take the sender for its leader, or stop campaigning. Three survivors commit the recovery together.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task An_uncommitted_recovery_sends_no_Raft_message_to_a_removed_server(string engine)
+    {
+        await using RecoveryRig rig = new(engine, Compacted.None);
+        ServerHost[] servers = await rig.FormAsync(6);
+        await Task.WhenAll(servers.Select(static server => server.KillAsync())).DefaultTimeout();
+        await rig.RecoverAsync(RecoveryRig.Recovered, "s2", "s3");
+        Func<int> toSurvivor = rig.CountRaftMessagesTo("s2");
+        Func<int> toRemoved = rig.CountRaftMessagesTo("s4");
+
+        await rig.StartWithOldCommandAsync(RecoveryRig.Recovered);
+
+        await Wait.UntilAsync(() => toSurvivor() >= 3);
+        Assert.Equal(0, toRemoved());
+    }
+
     // The recovered log has all entries of this server, which stopped before the majority was lost.
     [Theory]
     [InlineData(Engines.Builtin, Compacted.All, ReturnsAs.Peer, true)]
