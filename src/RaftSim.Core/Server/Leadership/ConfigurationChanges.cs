@@ -14,7 +14,7 @@ internal sealed class ConfigurationChanges(ThisServer self, Reporter events, Mem
     public ProposeOutcome Propose(in ConfigurationChange change, MonoTime now, bool isRequested = false)
     {
         bool isReplica = change.Kind == ConfigurationChangeKind.AddNonVoter
-            && members.Table.FindLatest(change.Server)?.Announcement is { } announced
+            && members.Table.Find(change.Server, change.Disk, change.Address)?.Announcement is { } announced
             && ServerTraits.IsReadReplica(announced.Meta);
 
         // The settings may have changed since the latest autopilot state, and with them the effective server versions.

@@ -66,20 +66,19 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
 
     private static bool IsReplaced(Observation left, Observation[] all) => Array.Exists(all, other => Replaces(other, left));
 
-    // While a server is alive at its configured address, a clone elsewhere does not describe it.
+    // A process at another address may be a clone. It describes a server only while it runs, and the configured one does not.
     private Member? FindProcess(ServerId id, Configuration configuration, Observation? reported, MonoTime now)
     {
-        if (configuration.TryFind(id, out ConfiguredServer server))
+        Member latest = members.FindLatest(id)!;
+        if (!configuration.TryFind(id, out ConfiguredServer server))
         {
-            Member? original = members.FindLatest(server.Address) is { } occupant && occupant.Id == id ? occupant : null;
-            bool isReportedThere = reported is { IsAlive: true } && reported.Member.Address.IsSameAs(server.Address);
-            if (isReportedThere || (original is not null && IsRecent(original.HeardAt, now)))
-            {
-                return original;
-            }
+            return latest;
         }
 
-        return members.FindLatest(id);
+        Member? original = members.FindLatest(server.Address) is { } occupant && occupant.Id == id ? occupant : null;
+        bool isReportedThere = reported is { IsAlive: true } && reported.Member.Address.IsSameAs(server.Address);
+        bool isAliveThere = isReportedThere || (original is not null && IsRecent(original.HeardAt, now));
+        return isAliveThere || !IsRecent(latest.HeardAt, now) ? original : latest;
     }
 
     // The newer description wins, unless it is not based on an announcement. A follower may never hear from a server again, and

@@ -96,8 +96,10 @@ internal sealed class StatusReports(
         };
     }
 
-    /// <summary>Whether a server's disk was full when it last reported.</summary>
-    public bool IsDiskFull(ServerId id) => id == self.Id ? log.IsDiskFull : members.Table.FindLatest(id)?.IsDiskFull == true;
+    /// <summary>Whether the disk of this server, or of a configured one, was full when it last reported.</summary>
+    public bool IsDiskFull(ServerId id) => id == self.Id
+        ? log.IsDiskFull
+        : self.Raft.Configuration.TryFind(id, out ConfiguredServer server) && members.Find(server)?.IsDiskFull == true;
 
     /// <summary>Returns the no-leader error, with the causes that this server can observe.</summary>
     public ErrorReply ExplainNoLeader(MonoTime now)

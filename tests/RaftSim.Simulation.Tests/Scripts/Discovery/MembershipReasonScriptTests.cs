@@ -339,22 +339,47 @@ public sealed class MembershipReasonScriptTests
     [Seeds]
     public void A_clone_does_not_replace_its_running_original_in_any_member_list(ulong seed)
     {
-        Form(seed, _members);
-        _cluster.Expect(ReasonCode.CopiedFolder);
-        _cluster.Expect(ReasonCode.FormerSelfAnswers);
-        _cluster.Expect(ReasonCode.Rejected);
-        int leader = World.Leader!.Value;
-        _cluster.CopyDirectory(_members.First(server => server != leader), Outsider);
-        StartJoining(Outsider, leader);
+        (int leader, _) = FormWithClone(seed);
 
         for (Duration end = World.Now + (Expiry * 2); World.Now < end; World.RunFor(_cluster.Interval / 20))
         {
-            AssertEach(_members, server => Assert.Equal(
-                _members.Select(World.AddressOf),
-                _cluster.Ask<AgentReply>(server, new GetAgentRequest()).Members.Select(static one => one.Address).Order()));
+            AssertEach(_members, RequireMembersAtTheirAddresses);
         }
 
         Require(leader, Stranger, Outsider, $"the one at {World.AddressOf(Outsider)} is rejected");
+    }
+
+    // Otherwise status would tell the operator to start the clone.
+    [Theory]
+    [Seeds]
+    public void A_stopped_clone_does_not_replace_its_stopped_original(ulong seed)
+    {
+        (int leader, int original) = FormWithClone(seed);
+        World.RunFor(Expiry);
+
+        Array.ForEach([leader, original], World.Kill);
+        World.RunFor(_cluster.Interval * 2);
+        World.Kill(Outsider);
+        World.RunFor(Expiry * 2);
+
+        RequireMembersAtTheirAddresses(_members.Single(World.IsUp));
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_clone_does_not_hide_the_full_disk_of_its_original(ulong seed)
+    {
+        (int leader, int original) = FormWithClone(seed);
+        _cluster.AlterStats(original, static reply => reply with { IsDiskFull = true });
+        World.RunFor(Expiry);
+
+        // The clone is the process that was heard last only until the original's next response.
+        for (Duration end = World.Now + (_cluster.Interval * 2); World.Now < end; World.RunFor(Duration.Milliseconds(2)))
+        {
+            Assert.Contains(
+                _cluster.Explain(leader).Servers,
+                static server => server.HealthReason.EndsWith("its disk is full", StringComparison.Ordinal));
+        }
     }
 
     private static ServerOptions AsReplica(ServerOptions options) => options with
@@ -369,6 +394,24 @@ public sealed class MembershipReasonScriptTests
         _cluster.Await(() => founders.All(server => _cluster.IsMember(server, 0)), Expiry, "no cluster forms");
         World.RunFor(_cluster.Interval * 2);
     }
+
+    // The outsider runs on a copy of a follower's data directory.
+    private (int Leader, int Original) FormWithClone(ulong seed)
+    {
+        Form(seed, _members);
+        _cluster.Expect(ReasonCode.CopiedFolder);
+        _cluster.Expect(ReasonCode.FormerSelfAnswers);
+        _cluster.Expect(ReasonCode.Rejected);
+        int leader = World.Leader!.Value;
+        int original = _members.First(server => server != leader);
+        _cluster.CopyDirectory(original, Outsider);
+        StartJoining(Outsider, leader);
+        return (leader, original);
+    }
+
+    private void RequireMembersAtTheirAddresses(int server) => Assert.Equal(
+        _members.Select(World.AddressOf),
+        _cluster.Ask<AgentReply>(server, new GetAgentRequest()).Members.Select(static one => one.Address).Order());
 
     // Server 0 is the sole voter.
     private void FormWithReplica(ulong seed)
