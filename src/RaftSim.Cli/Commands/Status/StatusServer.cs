@@ -11,7 +11,7 @@ namespace RaftSim.Cli.Commands.Status;
 /// </param>
 internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
 {
-    /// <summary>Its name, or its address if it has no unique name. Commands accept both.</summary>
+    /// <summary>Its name, or its address if it has none or shares it with a server elsewhere. Commands accept both.</summary>
     public string Name { get; init; } = "";
 
     /// <summary>Its version; empty if it is not known.</summary>

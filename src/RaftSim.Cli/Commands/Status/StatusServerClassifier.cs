@@ -27,15 +27,18 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         ServerLabel[] labels = [.. all.Select(static server => server.Label)];
         return
         [
-            .. all.Select(server => server with
-                {
-                    Name = ServerSelector.HasUniqueName(server.Label, labels) ? server.Label.Name : server.Label.Address,
-                })
+            .. all.Select(server => server with { Name = NameOf(server.Label, labels) })
                 .OrderByDescending(static server => (server.IsDown, server.IsFailing, !server.IsPeer, server.Role is "leader"))
                 .ThenBy(static server => server.Name.TrimEnd("0123456789".ToCharArray()), StringComparer.Ordinal)
                 .ThenBy(static server => server.Name.Length).ThenBy(static server => server.Name, StringComparer.Ordinal),
         ];
     }
+
+    // An address cannot tell a wiped server from its predecessor, so both keep their name.
+    private static string NameOf(ServerLabel server, ServerLabel[] all) =>
+        ServerSelector.HasUniqueName(server, all.Where(other => other == server || !other.HasAddress(server.Address)))
+            ? server.Name
+            : server.Address;
 
     private static bool IsPeer(ClusterMember member, ObservedPeer[] peers) =>
         peers.Any(peer => peer.Member == member || peer.Label.Id.Equals(member.Tag("id"), StringComparison.Ordinal));

@@ -17,6 +17,10 @@ internal static class DataRemedies
         + "their data, recover the intact server with the longest log: see 'raftsim help storage recover'. Only if no server is "
         + "intact, restore a backup into a new cluster";
 
+    /// <summary>The steps that save all writes of a stopped server, and need no leader. They continue a sentence.</summary>
+    public const string SaveFromCopy = "run 'raftsim storage recover' on a copy with only an unused address in --peers, start "
+        + "the copy alone there, and run 'raftsim operator snapshot save FILE'";
+
     /// <summary>Returns the steps for servers of two clusters, which are the same on both.</summary>
     public static string ForTwoClusters(ServerAddress one, ServerAddress other) =>
         $"The writes of two clusters cannot be merged. Start {StoppedVoters}. {InspectBoth(one, other)} Then choose one, and "
@@ -31,9 +35,8 @@ internal static class DataRemedies
 
     /// <summary>Returns the steps for a server whose committed entries a recovery has replaced. They need no leader.</summary>
     public static string ForReplacedEntries(ServerAddress server) =>
-        $"Stop the server at {server} if it runs, and keep its data directory. To save its writes, run 'raftsim storage recover' "
-        + "on a copy with only an unused address in --peers, start the copy alone there, and run 'raftsim operator snapshot save "
-        + $"FILE'. To rejoin without them, move the directory away, and start the server with {JoinInPlaceOfPeers}. If the "
+        $"Stop the server at {server} if it runs, and keep its data directory. To save its writes, {SaveFromCopy}. "
+        + $"To rejoin without them, move the directory away, and start the server with {JoinInPlaceOfPeers}. If the "
         + "others have no leader without it, or you want its data in place of theirs, stop all servers, and save the writes of "
         + "both sides in that way. Then recover the one that you choose, with only itself in --peers, and let the others rejoin "
         + "without their writes.";
@@ -41,6 +44,6 @@ internal static class DataRemedies
     // A restarted server applies the end of its log only once a leader has confirmed it.
     private static string InspectBoth(ServerAddress one, ServerAddress other) =>
         $"Look at the data at {string.Join(" and ", new SortedSet<ServerAddress> { one, other })}, and save each with "
-        + "'raftsim operator snapshot save -stale FILE'. Without a leader, a server may not show all its data: stop it, and "
-        + "check its last entry with 'raftsim storage inspect'.";
+        + "'raftsim operator snapshot save -stale FILE'. Without a leader, a server may not show or save all its data: stop "
+        + $"it, and check its last entry with 'raftsim storage inspect'. To save it all, {SaveFromCopy}.";
 }

@@ -90,7 +90,11 @@ internal sealed class SnapshotExports(
     {
         if (applier.Submitted == LogIndex.Zero)
         {
-            clients.Complete(pending, new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has no state to save yet"));
+            string remedy = self.HasEmptyLog
+                ? ""
+                : $": no leader has confirmed its log. If that lasts, stop the server, {DataRemedies.SaveFromCopy}";
+            clients.Complete(
+                pending, new ErrorReply(ServerErrorKind.Refused, $"{self.Options.Name} has no state to save yet{remedy}"));
             return;
         }
 

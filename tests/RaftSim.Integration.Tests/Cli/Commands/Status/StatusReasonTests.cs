@@ -194,7 +194,8 @@ public sealed class StatusReasonTests : IDisposable
         await using (ServerHost empty = await StartAsync(engine, "s2", join: "s1:1"))
         {
             await WaitForStatusAsync(
-                first, 3, "s2 at s2:1 runs with an empty data directory", "has removed it: s3. ", "restart it with that");
+                first, 3, "s2 at s2:1 runs with an empty data directory", "has removed it: s3. ", "restart it with that",
+                "s2 voter");
         }
 
         await using ServerHost second =
@@ -267,6 +268,26 @@ public sealed class StatusReasonTests : IDisposable
 
         static void ListAll(RaftServerOptions options) =>
             Array.ForEach(_three, name => options.Peers.Add(new(name, new($"{name}:1"))));
+    }
+
+    // The built-in engine does not store its commit index, so a restarted server applies its log only under a leader.
+    [Fact]
+    public async Task A_save_without_a_leader_names_the_way_to_save_the_log()
+    {
+        await GrowToThreeAndStopAsync(Engines.Builtin);
+        await using (ServerHost alone = await StartAsync(Engines.Builtin, "s3", join: "s1:1"))
+        {
+            Assert.Matches(
+                "s3 has no state to save yet: no leader has confirmed its log.*'raftsim storage recover' on a copy",
+                (await TestBed.ReplyAsync<ErrorReply>(alone, new SaveSnapshotRequest(Stale: true))).Text);
+        }
+
+        Copy("s3", "copy");
+        await RecoverAsync("copy");
+        await using ServerHost copy = await StartAsync(Engines.Builtin, "copy");
+
+        Assert.Equal(Writes, await TestBed.SumAsync(copy));
+        Assert.Equal(Writes, await SavedSumAsync(copy));
     }
 
     private static async Task RequireSameRemedyAsync(ServerHost one, ServerHost other, string part)
