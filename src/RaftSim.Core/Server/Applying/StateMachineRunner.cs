@@ -143,7 +143,10 @@ public sealed class StateMachineRunner(SessionMachine machine, Func<Exception, b
             && op.Kind is SnapshotOpKind.Persist or SnapshotOpKind.CommitRestore)
         {
             // No queued operation may run after this, because it could persist the state that the failure left behind.
-            throw new InvariantException($"the state machine failed to store its state of index {op.Through}: {e.Message}", e);
+            throw new InvariantException(
+                $"the state machine failed to store its state of index {op.Through}: {e.Message.TrimEnd('.')}. Fix the cause, "
+                + "and start the server again with its data",
+                e);
         }
         catch (Exception e) when (IsFailure(e))
         {

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Builder;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
@@ -99,6 +100,8 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     [Theory]
     [InlineData(Engines.Builtin, "missing")]
     [InlineData(Engines.DotNext, "outdated")]
+    [InlineData(Engines.Builtin, "unsupported")]
+    [LongData(Engines.DotNext, "unsupported")]
     [LongData(Engines.Builtin, "foreign")]
     [LongData(Engines.Builtin, "corrupt")]
     [LongData(Engines.DotNext, "foreign")]
@@ -109,10 +112,32 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
         await _cluster.StopAllAsync();
         await RequireRefusedStateAsync(fault);
 
-        await RequireSumAsync(2 * Writes, await RejoinAsync(await StartOthersAsync()));
+        ServerHost[] others = await StartOthersAsync();
+        UseMachineFor(fault);
+        await RequireSumAsync(2 * Writes, await RejoinAsync(others));
 
+        _machine = static () => new FileSum();
         File.Move(At("good"), StateOf("away"), overwrite: true);
         Assert.Equal(2 * Writes, await SumOfMovedDirectoryAsync());
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task If_no_server_is_intact_a_new_cluster_gets_the_writes_of_a_backup(string engine)
+    {
+        await RunSnapshotCommandAsync("save", (await FormWithLaggingThirdAsync(engine, isOnDisk: true))[0]);
+        await _cluster.StopAllAsync();
+        foreach (string name in (string[])["s1", "s2", "s3"])
+        {
+            await File.WriteAllBytesAsync(StateOf(name), (await File.ReadAllBytesAsync(StateOf(name)))[..^1]);
+            Assert.Matches(PutBack + Steps, await FailToStartAsync(name));
+            Directory.Move(At(name), At($"{name}-away"));
+        }
+
+        ServerHost[] servers = [await StartAsync("s1"), .. await StartOthersAsync()];
+        await RunSnapshotCommandAsync("restore", await servers.StabilizeAsync());
+
+        await RequireSumAsync(2 * Writes, servers);
     }
 
     [Theory]
@@ -213,9 +238,19 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
             await File.WriteAllBytesAsync(StateOf("s1"), state);
         }
 
-        _machine = () => fault == "unsupported" ? new SumMachine() : new FileSum();
+        UseMachineFor(fault);
         Assert.Matches(advice + Steps, await FailToStartAsync("s1"));
         _machine = static () => new FileSum();
+    }
+
+    private void UseMachineFor(string fault) => _machine = () => fault == "unsupported" ? new SumMachine() : new FileSum();
+
+    // An election can fail either command, and both are safe to repeat.
+    private async Task RunSnapshotCommandAsync(string verb, ServerHost server)
+    {
+        await using WebApplication api = await TestWeb.ServeAsync(server);
+        string[] arguments = ["operator", "snapshot", verb, "-address", api.Urls.Single(), "backup.snap"];
+        await Wait.UntilAsync(() => InProcess.RunAsync(_directory.Path, null, arguments), static run => run.Exit == 0, verb);
     }
 
     // A skip needs all members, so s1 is cut off and removed first. Returns the others, and the error of s1 once it is back.

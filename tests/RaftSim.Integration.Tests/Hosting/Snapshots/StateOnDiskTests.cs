@@ -325,7 +325,9 @@ public sealed class StateOnDiskTests : IAsyncLifetime, IDisposable
         Machine.Fails = true;
         await PersistAsync(server);
         await Wait.UntilAsync(() => !server.IsRunning);
-        Assert.Matches(@"the state machine failed to store its state of index \d+: no space", server.Failure!.Message);
+        Assert.Matches(
+            @"the state machine failed to store its state of index \d+: no space\. Fix the cause, and start the server again",
+            server.Failure!.Message);
         Assert.Equal(0, Machine.Captures);
         await StartAgainAsync(server);
         Assert.Equal(1, await TestBed.SumAsync(server));
