@@ -1,6 +1,7 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Timing;
+using static RaftSim.Simulation.WriteOutcome;
 
 namespace RaftSim.Simulation;
 
@@ -62,11 +63,15 @@ internal sealed class StoryChecks(SimWorld world)
     private void ListUnchecked()
     {
         WorkloadDriver driver = world.Runner.Driver;
-        List<StoryWorkload> writers = _workloads.FindAll(static workload => workload.HasSent);
-        bool haveWritten = writers.Count > 0 && writers.TrueForAll(static writer => writer.HasWritten);
+        List<StoryWorkload> writers =
+            _workloads.FindAll(static workload => workload is not { Generated: NoneSent, Custom: NoneSent });
+        bool lacksWrites = writers.Count == 0 || writers.Exists(static writer => writer.Generated == NoneAcknowledged);
         bool hasRunSteady = _workloads.Exists(static workload => workload.IsSteady);
         bool hasRunSparse = writers.Exists(static writer => !writer.IsSteady);
-        ListIf(driver.HasRunForStory && !haveWritten, "writes", "no write of the workload was acknowledged");
+        ListIf(driver.HasRunForStory && lacksWrites, "writes", "no write of the workload was acknowledged");
+        ListIf(
+            writers.Exists(static writer => writer.Custom == NoneAcknowledged), $"the writes of the {nameof(ISimCaller)}",
+            "none was acknowledged");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
         foreach (Requirement requirement in world.Runner.Requirements)
@@ -101,7 +106,7 @@ internal sealed class StoryChecks(SimWorld world)
         byte[][] queries = world.Commands.SampleQueries();
 
         // A workload that only reads may have a placeholder for its commands.
-        Func<ulong, byte[]>? source = _workloads.FindLast(static workload => workload.HasWritten)?.CustomSource;
+        Func<ulong, byte[]>? source = _workloads.FindLast(static one => one.Generated == SomeAcknowledged)?.CustomSource;
         IEnumerable<byte[]> commands = UserCommands.SampleCommands(source).Where(command => NewestAccepts(command));
 
         // An upgrade that stops all servers may change formats in one direction.
@@ -123,8 +128,7 @@ internal sealed class StoryChecks(SimWorld world)
         && results.Log.TakeWhile(applied => applied.Entry.Index != results.FirstAppliedByNewer)
             .Any(applied => applied.IsCommand && !NewestAccepts(applied.Entry.CommandFor(world.Versions.Validator)));
 
-    private bool NewestAccepts(ReadOnlyMemory<byte> command) =>
-        KnownCommands.RejectionReason(world.Versions.Validator, command) is null;
+    private bool NewestAccepts(ReadOnlyMemory<byte> command) => KnownCommands.Accepts(world.Versions.Validator, command);
 
     private bool IsOlder(SimServer server) => world.Options.UpgradedStateMachine is not null && !server.Code.RunsNew;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json.Serialization;
 using RaftSim.Raft;
 using RaftSim.Server;
@@ -152,6 +153,31 @@ public sealed partial class StoryChecksTests
         "ISimCaller.Finish",
         new() { Workload = _additions with { Caller = static () => new FailsAtFinish() } },
         static world => Write(world, seconds: 1));
+
+    [Fact]
+    public void A_custom_client_whose_commands_are_all_refused_is_listed() => AssertUnchecked(
+        "the writes of the ISimCaller, because none was acknowledged",
+        new() { StateMachine = static () => new Sum(), Workload = _additions with { Caller = static () => new Sends("x") } },
+        WriteAndCatchUp);
+
+    [Fact]
+    public void A_custom_client_does_not_hide_the_refused_commands_of_its_workload() => AssertUnchecked(
+        "writes, because no write of the workload",
+        Upgrade(static () => new Counter { Version = 1 }) with
+        {
+            Workload = _newCommands with { Caller = static () => new Sends("1") },
+        },
+        WriteAndCatchUp);
+
+    [Fact]
+    public void A_workload_in_which_only_a_custom_client_writes_needs_no_valid_command() => Assert.Empty(
+        Run(
+            new()
+            {
+                StateMachine = static () => new Sum(),
+                Workload = new() { Command = static _ => [], ReadsPerMille = 1_000, Caller = static () => new Sends("1") },
+            },
+            WriteAndCatchUp).Unchecked);
 
     [Fact]
     public void A_failure_after_too_many_lost_disks_begins_with_them()
@@ -403,6 +429,11 @@ public sealed partial class StoryChecksTests
         public void Act(SimWorld world, int server, Prng random) { }
 
         public void Finish(SimWorld world) => throw new ViolationException("finish", "on purpose");
+    }
+
+    private sealed class Sends(string command) : ISimCaller
+    {
+        public void Act(SimWorld world, int server, Prng random) => world.Propose(server, Encoding.UTF8.GetBytes(command));
     }
 
     private sealed class EndsOnce : IChecker

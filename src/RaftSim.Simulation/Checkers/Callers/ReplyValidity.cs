@@ -275,7 +275,7 @@ internal sealed class ReplyValidity : IChecker
     {
         QueryRequest => _world.HasUserMachine,
         ProposeRequest propose => _world.HasUserMachine
-            || KnownCommands.RejectionReason(_world.Versions.Validator, propose.Payload) is not null
+            || !KnownCommands.Accepts(_world.Versions.Validator, propose.Payload)
             || _world.Options.UpgradedStateMachine is not null,
         _ => false,
     };

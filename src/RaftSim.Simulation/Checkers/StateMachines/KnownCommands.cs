@@ -10,6 +10,9 @@ internal static class KnownCommands
     /// <summary>The name of the checker.</summary>
     public const string Name = "known-commands";
 
+    /// <summary>Whether a state machine's validation accepts a command.</summary>
+    public static bool Accepts(IStateMachine machine, ReadOnlyMemory<byte> command) => RejectionReason(machine, command) is null;
+
     /// <summary>Returns why a state machine rejects a command; <see langword="null"/> if it does not.</summary>
     public static string? RejectionReason(IStateMachine machine, ReadOnlyMemory<byte> command)
     {
@@ -29,8 +32,7 @@ internal static class KnownCommands
     /// an old version that accepts commands which it does not know.
     /// </summary>
     public static ServerRequest WithRequiredVersion(ServerRequest request, IStateMachine older, IStateMachine newest) =>
-        request is ProposeRequest propose && RejectionReason(older, propose.Payload) is null
-        && RejectionReason(newest, propose.Payload) is null
+        request is ProposeRequest propose && Accepts(older, propose.Payload) && Accepts(newest, propose.Payload)
             ? propose with { RequiredVersion = newest.RequiredVersion(propose.Payload) }
             : request;
 
@@ -56,7 +58,7 @@ internal static class KnownCommands
 
     private static string? MissingVersion(IStateMachine machine, IStateMachine newest, ReadOnlyMemory<byte> command)
     {
-        if (newest.CodeVersion <= machine.CodeVersion || RejectionReason(newest, command) is not null)
+        if (newest.CodeVersion <= machine.CodeVersion || !Accepts(newest, command))
         {
             return null;
         }

@@ -174,9 +174,13 @@ internal sealed class ResultDeterminism(ReplicaFactory replicas, Func<bool> isEn
     /// <summary>Whether a checksum or a query tells a server's state from an empty one, as after a lossy restore.</summary>
     public bool ShowsState(ServerReplica server, IEnumerable<byte[]> queries)
     {
+        if (server.Machine.GetStateChecksum() is not null)
+        {
+            return true;
+        }
+
         MachineReplica empty = replicas.Create();
-        return server.Machine.GetStateChecksum() is not null
-            || queries.Any(query => !Same(server.Query(query), empty.Query(query)));
+        return queries.Any(query => !Same(server.Query(query), empty.Query(query)));
     }
 
     /// <summary>Formats a query result.</summary>

@@ -210,8 +210,8 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
         return world.Runner.Injector is null
             && (request is OpenSessionRequest || Accepts(world.Versions.Validator) || Accepts(world.At(server).Apply?.Machine));
 
-        bool Accepts(IStateMachine? machine) => machine is not null && request is ProposeRequest propose
-            && KnownCommands.RejectionReason(machine, propose.Payload) is null;
+        bool Accepts(IStateMachine? machine) =>
+            machine is not null && request is ProposeRequest propose && KnownCommands.Accepts(machine, propose.Payload);
     }
 
     private bool IsStoryWaiting(bool hasCommitted)

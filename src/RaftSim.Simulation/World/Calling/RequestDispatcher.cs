@@ -67,7 +67,7 @@ internal sealed class RequestDispatcher(SimWorld world)
 
         SimRequest sent = new((ulong)_requests.Count, server, target.Incarnation, request, world.Now)
         {
-            OnReply = onReply, IsFromClient = world.Loop.IsRunning,
+            OnReply = onReply, IsFromClient = world.Loop.IsRunning, IsFromCustomClient = world.Runner.Driver.IsInCustomClient,
         };
         _requests.Add(sent);
         world.Record?.RecordRequest(sent);

@@ -43,6 +43,9 @@ public sealed class SimRequest
     /// <summary>Whether a simulated client has sent it, rather than the test's own code.</summary>
     internal bool IsFromClient { get; set; }
 
+    /// <summary>Whether that client is the workload's <see cref="ISimCaller"/>.</summary>
+    internal bool IsFromCustomClient { get; init; }
+
     /// <summary>The client's callback. It receives the reply, or an error if the server has stopped.</summary>
     internal Action<ServerReply>? OnReply { get; init; }
 }

@@ -144,6 +144,9 @@ internal sealed class WorkloadDriver(SimWorld world)
     /// <summary>Whether any workload's custom clients have implemented <see cref="ISimCaller.Finish"/>.</summary>
     public bool HasFinish { get; private set; }
 
+    /// <summary>Whether <see cref="ISimCaller.Act"/> is running.</summary>
+    public bool IsInCustomClient { get; private set; }
+
     private bool IsBetweenPeaks => _workload.HasLoadPeaks && _count % RequestsPerLoadCycle >= RequestsPerLoadPeak;
 
     private Duration Gap => (_isLowLoad || IsBetweenPeaks) && _workload.Gap < _lowLoadGap ? _lowLoadGap : _workload.Gap;
@@ -278,8 +281,12 @@ internal sealed class WorkloadDriver(SimWorld world)
         readers.Read(draw.At(ClientPart), server);
     }
 
-    private void RunCustomClient(ISimCaller custom, int server, Draw draw) =>
+    private void RunCustomClient(ISimCaller custom, int server, Draw draw)
+    {
+        IsInCustomClient = true;
         world.Commands.RunClientCode(() => custom.Act(world, server, new Prng(draw.At(CustomClientPart).Key)));
+        IsInCustomClient = false;
+    }
 
     private void Schedule()
     {
