@@ -1,7 +1,6 @@
 using RaftSim.Simulation.Checkers;
 using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Timing;
-using static RaftSim.Simulation.WriteOutcome;
 
 namespace RaftSim.Simulation;
 
@@ -18,6 +17,9 @@ internal sealed class StoryChecks(SimWorld world)
     /// <summary>The first loss of a disk that left no majority; <see langword="null"/> for none.</summary>
     public string? LostMajority { get; private set; }
 
+    /// <summary>The workload that the story has started last; <see langword="null"/> for none, and after a run's start.</summary>
+    public StoryWorkload? Workload => world.Runner.Injector is null ? _workloads.LastOrDefault() : null;
+
     /// <summary>Must be called when a server has lost its disk. Later, the servers may have formed another cluster.</summary>
     public void RecordLostDisk(SimServer server)
     {
@@ -29,11 +31,7 @@ internal sealed class StoryChecks(SimWorld world)
     }
 
     /// <summary>Must be called when the story starts a workload.</summary>
-    public void RecordWorkload(StoryWorkload workload)
-    {
-        _workloads.LastOrDefault()?.End();
-        _workloads.Add(workload);
-    }
+    public void RecordWorkload(StoryWorkload workload) => _workloads.Add(workload);
 
     /// <summary>Runs the checks, unless the story has called <see cref="SimWorld.Run"/>, which has its own.</summary>
     public void Run()
@@ -63,15 +61,14 @@ internal sealed class StoryChecks(SimWorld world)
     private void ListUnchecked()
     {
         WorkloadDriver driver = world.Runner.Driver;
-        List<StoryWorkload> writers =
-            _workloads.FindAll(static workload => workload is not { Generated: NoneSent, Custom: NoneSent });
-        bool lacksWrites = writers.Count == 0 || writers.Exists(static writer => writer.Generated == NoneAcknowledged);
+        List<StoryWorkload> writers = _workloads.FindAll(static workload => workload.IsWriter);
+        bool lacksWrites = writers.Count == 0 || writers.Exists(static writer => writer.HasWrittenInVain);
         bool hasRunSteady = _workloads.Exists(static workload => workload.IsSteady);
         bool hasRunSparse = writers.Exists(static writer => !writer.IsSteady);
         ListIf(driver.HasRunForStory && lacksWrites, "writes", "no write of the workload was acknowledged");
         ListIf(
-            writers.Exists(static writer => writer.Custom == NoneAcknowledged), $"the writes of the {nameof(ISimCaller)}",
-            "none was acknowledged");
+            _workloads.Exists(static workload => workload.HasCustomClientFailed), $"the {nameof(ISimCaller)}",
+            "none of its valid writes has succeeded, or without writes, none of its reads");
         ListIf(LostMajority is not null, "acknowledged writes", SeedRun.LostDisks);
         ListIf(driver.HasFinish, $"{nameof(ISimCaller)}.{nameof(ISimCaller.Finish)}", "only Run calls it");
         foreach (Requirement requirement in world.Runner.Requirements)
@@ -93,6 +90,12 @@ internal sealed class StoryChecks(SimWorld world)
             return;
         }
 
+        if (results.FirstAppliedByNewer is null && Array.TrueForAll(world.Servers, IsOlder))
+        {
+            world.Runner.CanCheck(Replicas, "only the older version has run");
+            return;
+        }
+
         if (HasCompactedRetiredCommands(results))
         {
             world.Runner.CanCheck(Replicas, "the newer version refuses commands that only the older one has applied");
@@ -106,7 +109,7 @@ internal sealed class StoryChecks(SimWorld world)
         byte[][] queries = world.Commands.SampleQueries();
 
         // A workload that only reads may have a placeholder for its commands.
-        Func<ulong, byte[]>? source = _workloads.FindLast(static one => one.Generated == SomeAcknowledged)?.CustomSource;
+        Func<ulong, byte[]>? source = _workloads.FindLast(static workload => workload.HasWritten)?.CustomSource;
         IEnumerable<byte[]> commands = UserCommands.SampleCommands(source).Where(command => NewestAccepts(command));
 
         // An upgrade that stops all servers may change formats in one direction.

@@ -156,7 +156,7 @@ public sealed partial class StoryChecksTests
 
     [Fact]
     public void A_custom_client_whose_commands_are_all_refused_is_listed() => AssertUnchecked(
-        "the writes of the ISimCaller, because none was acknowledged",
+        "the ISimCaller, because",
         new() { StateMachine = static () => new Sum(), Workload = _additions with { Caller = static () => new Sends("x") } },
         WriteAndCatchUp);
 
@@ -171,13 +171,70 @@ public sealed partial class StoryChecksTests
 
     [Fact]
     public void A_workload_in_which_only_a_custom_client_writes_needs_no_valid_command() => Assert.Empty(
+        Run(new() { StateMachine = static () => new Sum(), Workload = Only(static () => new Sends("1")) }, WriteAndCatchUp)
+            .Unchecked);
+
+    [Fact]
+    public void A_custom_client_whose_commands_an_upgrade_retires_is_listed() => AssertUnchecked(
+        "the ISimCaller, because",
+        Upgrade(static () => new Counter { Version = 1, Refuses = true }) with { Workload = Only(static () => new Sends("1")) },
+        static world =>
+        {
+            Write(world, seconds: 1);
+            UpgradeAll(world, pause: Duration.Seconds(5));
+        });
+
+    [Theory]
+    [InlineData(Counter.Count, false)]
+    [InlineData(Counter.Unknown, true)]
+    public void A_custom_client_that_only_reads_is_listed_if_all_its_reads_fail(byte query, bool isListed) => Assert.Equal(
+        isListed ? [(ulong)Seeds] : [],
         Run(
-            new()
-            {
-                StateMachine = static () => new Sum(),
-                Workload = new() { Command = static _ => [], ReadsPerMille = 1_000, Caller = static () => new Sends("1") },
-            },
-            WriteAndCatchUp).Unchecked);
+            new() { StateMachine = static () => new Counter(), Workload = _counts with { Caller = () => new Reads(query) } },
+            WriteAndCatchUp).Unchecked.Values);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_custom_client_has_a_whole_standstill_if_it_writes(bool writes) => Run(
+        new() { StateMachine = static () => new Counter(), Workload = Only(() => writes ? new Sends("1") : new Reads(1)) },
+        world =>
+        {
+            Write(world, seconds: 1);
+            Array.ForEach([0, 1, 2], world.Kill);
+            world.RunFor(Duration.Seconds(20));
+            Assert.Equal(writes ? 20 : 0, world.Result.Times.Standstill.Nanos / Duration.Seconds(1).Nanos);
+        });
+
+    [Theory]
+    [InlineData(1_000, 2)]
+    [InlineData(0, 3)]
+    public void A_later_workload_that_gets_no_command_sent_is_listed(int sessions, int killed) =>
+        AssertUnchecked("writes, because no write of the workload", new(), world =>
+        {
+            WriteAndCatchUp(world);
+            Array.ForEach([.. Enumerable.Range(0, killed)], world.Kill);
+            world.WithWorkload(new() { SessionsPerMille = sessions }).StartWorkload();
+            world.RunFor(Duration.Seconds(2));
+        });
+
+    [Fact]
+    public void An_idle_workload_owns_neither_late_retries_nor_the_commands_of_the_story() => Assert.DoesNotContain(
+        Run(new() { StateMachine = static () => new Sum() }, static world =>
+        {
+            Write(world.WithWorkload(_additions with { SessionsPerMille = 1_000 }), seconds: 2);
+            world.Kill(world.Leader!.Value);
+            world.RunFor(Duration.Milliseconds(200));
+            world.WithWorkload(Workload.None).RunFor(Duration.Seconds(10));
+            SimRequest? sent = null;
+            int leader = world.AwaitLeader();
+            world.RunUntil(() => (sent ??= world.Propose(leader, "1"u8.ToArray())).IsOver, Duration.Seconds(10));
+        }).Unchecked.Keys,
+        static listed => listed.StartsWith("writes", StringComparison.Ordinal));
+
+    [Fact]
+    public void A_version_that_no_server_has_run_is_not_compared() => AssertUnchecked(
+        "replicas, because only the older version", Upgrade(static () => new Sum()), WriteAndCatchUp);
 
     [Fact]
     public void A_failure_after_too_many_lost_disks_begins_with_them()
@@ -329,6 +386,10 @@ public sealed partial class StoryChecksTests
     private static SimOptions Upgrade(Func<IStateMachine> newer) =>
         new() { StateMachine = static () => new Counter(), UpgradedStateMachine = newer, Workload = _counts };
 
+    // The command is a placeholder, which a custom client requires.
+    private static Workload Only(Func<ISimCaller> client) =>
+        new() { Command = static _ => [], ReadsPerMille = 1_000, Caller = client };
+
     private static void UpgradeAll(SimWorld world, Duration pause)
     {
         for (int server = 0; server < world.ServerCount; server++)
@@ -434,6 +495,12 @@ public sealed partial class StoryChecksTests
     private sealed class Sends(string command) : ISimCaller
     {
         public void Act(SimWorld world, int server, Prng random) => world.Propose(server, Encoding.UTF8.GetBytes(command));
+    }
+
+    private sealed class Reads(byte query) : ISimCaller
+    {
+        public void Act(SimWorld world, int server, Prng random) =>
+            world.Request(server, new QueryRequest(new[] { query }, Stale: false));
     }
 
     private sealed class EndsOnce : IChecker

@@ -45,7 +45,7 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             : _storyStandstill;
 
     private bool HasSteadyWriters => world.Runner.Driver.IsRunning
-        && (world.Runner.Injector is null ? world.Runner.Workload.IsSteadyInStory : world.Runner.Workload.HasSteadyWrites);
+        && (world.Runner.Injector is null ? world.Runner.Story.Workload?.IsSteady == true : world.Runner.Workload.HasSteadyWrites);
 
     // These clients want to write, but can send no request.
     private bool HaveClientsNoServer => HasSteadyWriters && !Array.Exists(world.Servers, static server => server.IsUp);

@@ -22,7 +22,8 @@ internal sealed class RequestDispatcher(SimWorld world)
     public Func<string, string>? RewriteText { get; set; }
 
     /// <inheritdoc cref="SimWorld.Request"/>
-    public SimRequest Request(int server, ServerRequest request) => Send(server, request, mayBatch: false, onReply: null);
+    public SimRequest Request(int server, ServerRequest request) => Send(
+        server, request, world.Runner.Driver.IsInCustomClient ? RequestSender.CustomClient : RequestSender.Other, onReply: null);
 
     /// <inheritdoc cref="SimWorld.Propose"/>
     public SimRequest Propose(int server, ReadOnlyMemory<byte> payload) => Request(server, new ProposeRequest(payload));
@@ -43,9 +44,7 @@ internal sealed class RequestDispatcher(SimWorld world)
     {
         if (world.IsUp(server))
         {
-            return Send(
-                server, world.Commands.Translate(server, request, mayBeMalformed: true), world.Runner.Workload.HasBursts,
-                    onReply);
+            return Send(server, world.Commands.Translate(server, request, mayBeMalformed: true), RequestSender.Workload, onReply);
         }
 
         world.Clients.After(Duration.Zero, () => onReply?.Invoke(HostReplies.Unavailable($"server {server} is down")));
@@ -56,7 +55,7 @@ internal sealed class RequestDispatcher(SimWorld world)
     public void RequestLeadershipSession(int server, ILeadershipSessionHolder holder) =>
         world.Loop.Submit(world.At(server), ServerInput.TenureWanted(holder));
 
-    private SimRequest Send(int server, ServerRequest request, bool mayBatch, Action<ServerReply>? onReply)
+    private SimRequest Send(int server, ServerRequest request, RequestSender sender, Action<ServerReply>? onReply)
     {
         ArgumentNullException.ThrowIfNull(request);
         SimServer target = world.ServerOf(server);
@@ -67,9 +66,10 @@ internal sealed class RequestDispatcher(SimWorld world)
 
         SimRequest sent = new((ulong)_requests.Count, server, target.Incarnation, request, world.Now)
         {
-            OnReply = onReply, IsFromClient = world.Loop.IsRunning, IsFromCustomClient = world.Runner.Driver.IsInCustomClient,
+            OnReply = onReply, Sender = sender,
         };
         _requests.Add(sent);
+        world.Runner.Story.Workload?.RecordRequest(sent);
         world.Record?.RecordRequest(sent);
         target.PendingRequests.Add(sent);
         if (world.Trace is not null || world.Filter.Cause is not null)
@@ -92,6 +92,7 @@ internal sealed class RequestDispatcher(SimWorld world)
                 check(server, request);
             }
 
+            bool mayBatch = sender == RequestSender.Workload && world.Runner.Workload.HasBursts;
             world.Clients.Hosts[target.Number].Call(sent, mayBatch);
         });
         return sent;

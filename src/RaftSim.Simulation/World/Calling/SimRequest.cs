@@ -2,6 +2,19 @@ using RaftSim.Server;
 
 namespace RaftSim.Simulation;
 
+/// <summary>Who has sent a <see cref="SimRequest"/>.</summary>
+internal enum RequestSender
+{
+    /// <summary>The test's own code, a job, a fault or a checker.</summary>
+    Other,
+
+    /// <summary>A client that sends the workload's generated requests.</summary>
+    Workload,
+
+    /// <summary>The workload's <see cref="ISimCaller"/>.</summary>
+    CustomClient,
+}
+
 /// <summary>A request to a server, and its outcome.</summary>
 public sealed class SimRequest
 {
@@ -40,11 +53,11 @@ public sealed class SimRequest
 
     internal int Incarnation { get; }
 
-    /// <summary>Whether a simulated client has sent it, rather than the test's own code.</summary>
-    internal bool IsFromClient { get; set; }
+    /// <summary>Who has sent it.</summary>
+    internal RequestSender Sender { get; init; }
 
-    /// <summary>Whether that client is the workload's <see cref="ISimCaller"/>.</summary>
-    internal bool IsFromCustomClient { get; init; }
+    /// <summary>Whether any client of a workload has sent it.</summary>
+    internal bool IsFromClient => Sender != RequestSender.Other;
 
     /// <summary>The client's callback. It receives the reply, or an error if the server has stopped.</summary>
     internal Action<ServerReply>? OnReply { get; init; }

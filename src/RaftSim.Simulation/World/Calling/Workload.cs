@@ -180,15 +180,15 @@ internal sealed class WorkloadDriver(SimWorld world)
         IsForStory = isForStory;
         HasRunForStory |= isForStory;
         IsRunning = true;
+        if (isForStory)
+        {
+            world.Runner.Story.RecordWorkload(new(world, number => Payload(_draw.At(number), number)));
+        }
+
         world.Checkers.Times.UpdateWait();
         while (_clients.Count < _workload.SessionClients)
         {
             _clients.Add(new SessionClient(world));
-        }
-
-        if (isForStory)
-        {
-            world.Runner.Story.RecordWorkload(new(world, number => Payload(_draw.At(number), number)));
         }
 
         // Custom clients keep what they remember.
@@ -227,18 +227,22 @@ internal sealed class WorkloadDriver(SimWorld world)
         Draw draw = _draw.At(_count);
         Draw kind = _bursts.KindOf(_count) ?? draw;
         int? chosen = ChooseServer(_bursts.Of(_count) ?? draw);
-        if (world.Runner.Backend?.Recorder is { } recorder && !kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille))
+        bool isRead = kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille);
+        bool hasSession = kind.PerMille(WorkloadKey.HasSession, _workload.SessionsPerMille);
+        ISimCaller? custom = draw.PerMille(WorkloadKey.IsCustomClient, 500) ? _customClient : null;
+        world.Runner.Story.Workload?.RecordStep(isCustom: custom is not null, isWrite: hasSession || !isRead);
+        if (world.Runner.Backend?.Recorder is { } recorder && !isRead)
         {
             recorder.OnWriteSent(chosen);
         }
 
         if (chosen is int server && world.Filter.TryBegin(Decision.Request(_count)))
         {
-            if (_customClient is { } custom && draw.PerMille(WorkloadKey.IsCustomClient, 500))
+            if (custom is not null)
             {
                 RunCustomClient(custom, server, draw);
             }
-            else if (kind.PerMille(WorkloadKey.HasSession, _workload.SessionsPerMille))
+            else if (hasSession)
             {
                 SessionClient client = _clients[kind.Below(WorkloadKey.Client, _workload.SessionClients)];
                 client.Act(draw.At(ClientPart), server, () => Payload(draw, _count));

@@ -114,7 +114,7 @@ internal sealed class SimJobs
         run.IsActive = run.Commands < CommandsPerRun;
         if (CommandFor(token) is { Length: > 0 } command)
         {
-            Action<int, byte[]> send = Send ?? ((through, payload) => _world.Propose(through, payload).IsFromClient = false);
+            Action<int, byte[]> send = Send ?? ((through, payload) => _world.Propose(through, payload));
             send(server, command);
         }
     }
