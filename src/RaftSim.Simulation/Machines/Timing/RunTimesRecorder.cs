@@ -44,8 +44,8 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             ? (world.Now - since, since)
             : _storyStandstill;
 
-    private bool HasSteadyWriters => world.Runner.Driver.IsRunning
-        && (world.Runner.Injector is null ? world.Runner.Story.Workload?.IsSteady == true : world.Runner.Workload.HasSteadyWrites);
+    private bool HasSteadyWriters =>
+        world.Runner.Driver.IsRunning && (world.Runner.Story.Workload?.IsSteady ?? world.Runner.Workload.HasSteadyWrites);
 
     // These clients want to write, but can send no request.
     private bool HaveClientsNoServer => HasSteadyWriters && !Array.Exists(world.Servers, static server => server.IsUp);
