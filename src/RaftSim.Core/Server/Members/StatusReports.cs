@@ -33,7 +33,7 @@ internal sealed class StatusReports(
     {
         RaftStatus status = self.Raft.Status;
         List<RaftConfigurationServer> servers = [];
-        foreach (ConfiguredServer server in status.Configuration.Servers)
+        foreach (ConfiguredServer server in ListConfiguredServers())
         {
             int protocol = server.Id == self.Id
                 ? AutopilotView.RaftProtocol
@@ -107,7 +107,7 @@ internal sealed class StatusReports(
         // Without a leader, every server announces itself to all others, so each should have been heard from recently.
         Duration timeout = self.Options.AnnounceInterval * 3;
         List<string> unresponsive = [];
-        foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
+        foreach (ConfiguredServer server in ListConfiguredServers())
         {
             bool isHeard = members.Find(server) is { } member && self.Listening.Elapsed(member.HeardAt, now) <= timeout;
             if (server.Suffrage == Suffrage.Voter && server.Id != self.Id && !isHeard)
@@ -138,6 +138,11 @@ internal sealed class StatusReports(
             ? ClientRequests.NoLeader
             : ClientRequests.NoLeader with { Text = ErrorPrefix.NoLeaderWithCauses + string.Join("; ", causes) };
     }
+
+    // An engine may list the servers that a recovery has removed until a leader commits it. An operator must not start those.
+    private IEnumerable<ConfiguredServer> ListConfiguredServers() => self.Raft.Leader.IsNone
+        ? self.Raft.Configuration.Members.Where(server => !self.Raft.IsRemovedInRecoveredLog(server.Id))
+        : self.Raft.Configuration.Members;
 
     private string NodeNameAt(ServerAddress address)
     {

@@ -192,7 +192,7 @@ public sealed class ReturnAfterRecoveryTests
     // A removed server would take the sender for its leader, or stop campaigning. Three survivors commit the recovery together.
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task An_uncommitted_recovery_sends_no_Raft_message_to_a_removed_server(string engine)
+    public async Task A_server_that_an_uncommitted_recovery_has_removed_is_neither_sent_to_nor_listed(string engine)
     {
         await using RecoveryRig rig = new(engine, Compacted.None);
         ServerHost[] servers = await rig.FormAsync(6);
@@ -201,10 +201,14 @@ public sealed class ReturnAfterRecoveryTests
         Func<int> toSurvivor = rig.CountRaftMessagesTo("s2");
         Func<int> toRemoved = rig.CountRaftMessagesTo("s4");
 
-        await rig.StartWithOldCommandAsync(RecoveryRig.Recovered);
+        ServerHost recovered = await rig.StartWithOldCommandAsync(RecoveryRig.Recovered);
 
         await Wait.UntilAsync(() => toSurvivor() >= 3);
         Assert.Equal(0, toRemoved());
+        RaftConfigurationReply listed = await recovered.GetRaftConfigurationAsync(stale: true);
+        Assert.Equal(["s1:1", "s2:1", "s3:1"], listed.Servers.Select(static server => server.Address.Value).Order());
+        ErrorReply error = await TestBed.ReplyAsync<ErrorReply>(recovered, new GetRaftConfigurationRequest(Stale: false));
+        Assert.DoesNotContain("s4:1", error.Text, StringComparison.Ordinal);
     }
 
     // The recovered log has all entries of this server, which stopped before the majority was lost.
