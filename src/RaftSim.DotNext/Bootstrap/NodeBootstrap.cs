@@ -144,12 +144,13 @@ internal sealed class NodeBootstrap
 
     /// <summary>
     /// Starts the node once log replay has determined its name. Restarts it if the server was removed and re-added under
-    /// another name.
+    /// another name, or if a removal may have broken its campaign.
     /// </summary>
     public void StartIfReady(DotNextNode node, LogIndex delivered, bool mayCampaign)
     {
         string name = _committed.LocalName ?? NamedConfiguration.NewName(_services.Address, _start.Disk);
-        if (IsReadyToStart(delivered) || (node.IsStarted && !string.Equals(node.Name, name, StringComparison.Ordinal)))
+        bool isRenamed = !string.Equals(node.Name, name, StringComparison.Ordinal);
+        if (IsReadyToStart(delivered) || (node.IsStarted && (isRenamed || node.NeedsReplacement)))
         {
             StartRole role = mayCampaign ? StartRole.Member : StartRole.StandBy;
             node.Start(name, IsFirstLeader ? StartRole.FirstLeader : role);

@@ -112,6 +112,9 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
+    /// <inheritdoc cref="TermAwareCluster.NeedsReplacement"/>
+    public bool NeedsReplacement => Volatile.Read(ref _cluster) is { NeedsReplacement: true };
+
     /// <summary>Cancelled unless the node leads, whether or not it has committed an entry.</summary>
     public CancellationToken ElectedToken =>
         Volatile.Read(ref _cluster) is { Leader.IsRemote: false, Standby: false } cluster && Log.ElectedTerm == Term
@@ -180,7 +183,8 @@ internal sealed class DotNextNode : IAsyncDisposable
         {
             return false;
         }
-        bool leads = !cluster.LeadershipToken.IsCancellationRequested && Log.ElectedTerm == term && Term == term;
+
+        bool leads = cluster.CheckLeadership() && Log.ElectedTerm == term && Term == term;
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
         return leads && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
@@ -333,6 +337,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             _options.ElectionTimeout.ToTimeSpan() * factor,
             () => new(configuration) { AuditTrail = Trail, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
+        cluster.MemberRemoved += (_, removal) => cluster.RecordRemoval(removal.Member);
 
         // The node is stored before it starts, because it may become leader before that call returns.
         Volatile.Write(ref _cluster, cluster);

@@ -5,6 +5,7 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// Creates loggers that lower DotNext's messages below critical to debug level. DotNext logs a warning on every heartbeat to an
 /// unresponsive member, which the server already reports once. A message with a broken invariant becomes critical.
+/// A failure after which the node is replaced is lowered, too.
 /// </summary>
 internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
 {
@@ -35,7 +36,12 @@ internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactor
             Exception? exception,
             Func<TState, Exception?, string> formatter)
         {
-            LogLevel level = IsBrokenInvariant(exception) ? LogLevel.Critical : Lowered(logLevel);
+            LogLevel level = exception switch
+            {
+                _ when IsBrokenInvariant(exception) => LogLevel.Critical,
+                _ when TermAwareCluster.IsFromDisposedMember(exception) => LogLevel.Debug,
+                _ => Lowered(logLevel),
+            };
             if (logger.IsEnabled(level))
             {
                 logger.Log(level, eventId, state, exception, formatter);

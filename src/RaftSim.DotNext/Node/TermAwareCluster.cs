@@ -12,12 +12,46 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     // Enough to come within about 2 % of any timeout.
     private const int Draws = 50;
 
+    private volatile bool _needsReplacement;
+
+    /// <summary>
+    /// Whether a campaign may have sent a request to a removed member, which DotNext disposes concurrently. A pre-vote then makes
+    /// the node fail, and a vote leaves it a candidate that never times out.
+    /// </summary>
+    public bool NeedsReplacement => _needsReplacement;
+
+    /// <summary>Whether an exception comes from a request to a disposed member.</summary>
+    public static bool IsFromDisposedMember(Exception? exception) => exception?.GetBaseException() is ObjectDisposedException;
+
     /// <summary>
     /// Creates a node with about this election timeout. DotNext picks each node's timeout at random, so this creates several
     /// and keeps the closest. The others are never started, and hold no resources.
     /// </summary>
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
+
+    /// <summary>Whether this node leads, and has committed an entry. Throws if it has failed for good.</summary>
+    public bool CheckLeadership()
+    {
+        try
+        {
+            return !LeadershipToken.IsCancellationRequested;
+        }
+        catch (Exception e) when (IsFromDisposedMember(e))
+        {
+            _needsReplacement = true;
+            return false;
+        }
+    }
+
+    /// <summary>Must be called when DotNext removes a member.</summary>
+    public void RecordRemoval(RaftClusterMember member)
+    {
+        if (member.IsRemote && Leader is null && !Standby)
+        {
+            _needsReplacement = true;
+        }
+    }
 
     /// <summary>
     /// Begins a round of replication if this node leads, as for a follower that asks with an old commit index. Unlike
