@@ -107,7 +107,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node knows a leader that has not timed out.</summary>
     /// <remarks>DotNext never forgets a leader that has been silent since the node entered standby.</remarks>
     public bool HasLeader => Volatile.Read(ref _cluster) is { Leader: not null } cluster
-        && !(cluster.Standby && cluster.ConsensusToken.IsCancellationRequested);
+        && !(cluster.Standby && cluster.ConsensusOrCancelled.IsCancellationRequested);
 
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
@@ -118,7 +118,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Cancelled unless the node leads, whether or not it has committed an entry.</summary>
     public CancellationToken ElectedToken =>
         Volatile.Read(ref _cluster) is { Leader.IsRemote: false, Standby: false } cluster && Log.ElectedTerm == Term
-            ? cluster.ConsensusToken
+            ? cluster.ConsensusOrCancelled
             : new(canceled: true);
 
     /// <summary>Whether a write has been in progress for an election timeout, because the disk hangs or is full.</summary>
@@ -184,7 +184,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             return false;
         }
 
-        bool leads = cluster.CheckLeadership() && Log.ElectedTerm == term && Term == term;
+        bool leads = cluster.HasLeadership && Log.ElectedTerm == term && Term == term;
 
         // The first leader starts alone, and must append nothing until it has loaded the other members.
         return leads && (Log.LastEntryIndex > 0 || cluster.Members.Count == Members.List.Members.Count);
@@ -337,6 +337,7 @@ internal sealed class DotNextNode : IAsyncDisposable
             _options.ElectionTimeout.ToTimeSpan() * factor,
             () => new(configuration) { AuditTrail = Trail, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
+        cluster.LeaderChanged += (_, leader) => cluster.RecordLeader(leader);
         cluster.MemberRemoved += (_, removal) => cluster.RecordRemoval(removal.Member);
 
         // The node is stored before it starts, because it may become leader before that call returns.

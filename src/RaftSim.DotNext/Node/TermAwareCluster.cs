@@ -12,13 +12,20 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     // Enough to come within about 2 % of any timeout.
     private const int Draws = 50;
 
-    private volatile bool _needsReplacement;
+    private volatile bool _hasFailedPreVote;
+    private volatile bool _mayBeStuckCandidate;
 
     /// <summary>
     /// Whether a campaign may have sent a request to a removed member, which DotNext disposes concurrently. A pre-vote then makes
     /// the node fail, and a vote leaves it a candidate that never times out.
     /// </summary>
-    public bool NeedsReplacement => _needsReplacement;
+    public bool NeedsReplacement => _hasFailedPreVote || _mayBeStuckCandidate;
+
+    /// <summary>Whether this node leads, and has committed an entry. Throws if it has failed for good.</summary>
+    public bool HasLeadership => !ReadToken(static node => node.LeadershipToken).IsCancellationRequested;
+
+    /// <summary>DotNext's <c>ConsensusToken</c>, which is cancelled if a pre-vote has failed, instead of throwing.</summary>
+    public CancellationToken ConsensusOrCancelled => ReadToken(static node => node.ConsensusToken);
 
     /// <summary>Whether an exception comes from a request to a disposed member.</summary>
     public static bool IsFromDisposedMember(Exception? exception) => exception?.GetBaseException() is ObjectDisposedException;
@@ -30,17 +37,12 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
 
-    /// <summary>Whether this node leads, and has committed an entry. Throws if it has failed for good.</summary>
-    public bool CheckLeadership()
+    /// <summary>Must be called when the leader changes. A leader has ended any campaign.</summary>
+    public void RecordLeader(RaftClusterMember? leader)
     {
-        try
+        if (leader is not null)
         {
-            return !LeadershipToken.IsCancellationRequested;
-        }
-        catch (Exception e) when (IsFromDisposedMember(e))
-        {
-            _needsReplacement = true;
-            return false;
+            _mayBeStuckCandidate = false;
         }
     }
 
@@ -49,7 +51,7 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     {
         if (member.IsRemote && Leader is null && !Standby)
         {
-            _needsReplacement = true;
+            _mayBeStuckCandidate = true;
         }
     }
 
@@ -97,5 +99,18 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
         // DotNext takes vote requests only from members. It refuses this one for its state version, after the term update.
         ClusterMemberId member = ClusterMemberId.FromEndPoint(Members.First().EndPoint);
         await VoteAsync(member, term, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
+    }
+
+    private CancellationToken ReadToken(Func<TermAwareCluster, CancellationToken> read)
+    {
+        try
+        {
+            return read(this);
+        }
+        catch (Exception e) when (IsFromDisposedMember(e))
+        {
+            _hasFailedPreVote = true;
+            return new(canceled: true);
+        }
     }
 }

@@ -19,13 +19,15 @@ public sealed class InterruptedCampaignTests
     private readonly ConcurrentDictionary<string, DotNextNode> _nodes = [];
 
     [Fact]
-    public async Task A_pre_vote_that_meets_a_disposed_member_does_not_stop_the_server()
+    public async Task A_pre_vote_that_meets_a_disposed_member_replaces_the_node()
     {
         await using LocalCluster cluster = await StartAsync();
         (_, LocalServer[] followers) = await cluster.StabilizeAsync();
+        RaftCluster first = ClusterOf(followers[0])!;
 
         await FailAsync(followers[0], new ObjectDisposedException(nameof(RaftClusterMember)));
 
+        await Wait.UntilAsync(() => ClusterOf(followers[0]) is { } next && next != first);
         await TestBed.AddAsync(followers[0], times: 1);
         Assert.Equal(1, await followers[0].CommittedSumAsync());
     }
