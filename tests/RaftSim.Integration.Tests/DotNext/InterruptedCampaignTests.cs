@@ -4,7 +4,6 @@ using DotNext.Net.Cluster.Consensus.Raft;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
