@@ -32,6 +32,15 @@ public sealed class MembershipScheduleTests
     public Task A_removal_through_a_paused_server_completes(MembershipChange change, int paused) => _setup.ToTest().RunAsync(
         new(2, seed: 1, [FaultStep.Pause(paused, 300), MembershipSteps.Change(change, 1, 0, Interruption.None)]));
 
+    [Fact]
+    public Task A_server_that_is_readmitted_before_its_removal_is_acknowledged_keeps_running() => _setup.ToTest().RunAsync(
+        new(2, seed: 940370,
+        [
+            MembershipSteps.Change(MembershipChange.Remove, 0, 0, Interruption.CrashBeforeCommit),
+            MembershipSteps.Change(MembershipChange.Remove, 0, 1, Interruption.IsolateAfterCommit),
+            FaultStep.HealMajority(1, 0),
+        ]));
+
     /// <summary>Returns schedules in which most steps change the membership.</summary>
     internal static FaultScheduleGenerator Changes(int stepsMax) => new()
     {

@@ -1,4 +1,5 @@
 using RaftSim.Autopilot;
+using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
@@ -12,10 +13,10 @@ public enum MembershipChange
     /// <summary>A server that has left returns, or a new one joins.</summary>
     Join,
 
-    /// <summary>A server leaves, and stays away if that is acknowledged.</summary>
+    /// <summary>A server leaves, and stays away if that is acknowledged before it is readmitted.</summary>
     Leave,
 
-    /// <summary>An operator removes a server, and stops it if that is acknowledged.</summary>
+    /// <summary>An operator removes a server, and stops it if that is acknowledged before it is readmitted.</summary>
     Remove,
 
     /// <summary>A read replica restarts as an ordinary server, so that autopilot promotes it.</summary>
@@ -81,6 +82,7 @@ internal static class MembershipSteps
         // Only a tick ends a pause, and this step awaits the response without ticks.
         await context.Run.WaitUntilAsync(() => request is null || !context.Run.IsPaused(receiver), int.MaxValue);
         TaskCompletionSource<int> changing = Watch(context, interruption);
+        LogIndex[] admissions = AdmissionsOf(context, server);
         Task<ServerReply?>? removal = request is null ? null : context.SendAsync(receiver, request);
         await (change switch
         {
@@ -103,8 +105,38 @@ internal static class MembershipSteps
             await InterruptAsync(context, await changing.Task, interruption);
         }
 
-        await (removal is null ? Task.CompletedTask : context.Run.RemoveAsync(server, removal));
+        if (removal is not null)
+        {
+            await context.Run.RemoveAsync(server, UnlessReadmittedAsync(context, server, removal, admissions));
+        }
     }
+
+    // The leader readmits an initial peer that keeps running, so a late acknowledgement may find the server a voter again.
+    // Returns null in that case, as for an unknown outcome. The server is stopped first, because then no later admission can
+    // lead to its promotion.
+    private static async Task<ServerReply?> UnlessReadmittedAsync(
+        StepContext context, int server, Task<ServerReply?> removal, LogIndex[] earlierAdmissions)
+    {
+        ServerReply? response = await removal;
+        if (response is DoneReply)
+        {
+            await context.Run.CrashAsync(server);
+            if (AdmissionsOf(context, server).Except(earlierAdmissions).Any())
+            {
+                await context.Run.StartAsync(server);
+                return null;
+            }
+        }
+
+        return response;
+    }
+
+    // The indexes at which a server was added, according to the configuration of each server.
+    private static LogIndex[] AdmissionsOf(StepContext context, int server) =>
+    [
+        .. context.All.Select(other => context.Cluster.StateOf(other).Configuration)
+            .Select(configuration => context.Cluster.StateOf(server).EntryIn(configuration)?.AddedAt).OfType<LogIndex>(),
+    ];
 
     // A reused address may stand for another server.
     private static RemoveServerRequest RemovalOf(ClusterDriver cluster, int server) => cluster.OthersAtAddressOf(server).Any()
