@@ -112,8 +112,8 @@ internal sealed class DotNextNode : IAsyncDisposable
     /// <summary>Whether the node is in standby. DotNext also puts it there after a failed attempt to lead.</summary>
     public bool IsStandby => Volatile.Read(ref _cluster) is { Standby: true };
 
-    /// <inheritdoc cref="TermAwareCluster.NeedsReplacement"/>
-    public bool NeedsReplacement => Volatile.Read(ref _cluster) is { NeedsReplacement: true };
+    /// <inheritdoc cref="CampaignMonitor.NeedsReplacement"/>
+    public bool NeedsReplacement => Volatile.Read(ref _cluster) is { Campaign.NeedsReplacement: true };
 
     /// <summary>Cancelled unless the node leads, whether or not it has committed an entry.</summary>
     public CancellationToken ElectedToken =>
@@ -337,8 +337,9 @@ internal sealed class DotNextNode : IAsyncDisposable
             _options.ElectionTimeout.ToTimeSpan() * factor,
             () => new(configuration) { AuditTrail = Trail, FailureDetectorFactory = (_, member) => Track(member)! });
         cluster.LeaderChanged += (_, _) => _services.Wake();
-        cluster.LeaderChanged += (_, leader) => cluster.RecordLeader(leader);
-        cluster.MemberRemoved += (_, removal) => cluster.RecordRemoval(removal.Member);
+        cluster.LeaderChanged += (_, leader) => cluster.Campaign.RecordLeader(leader);
+        cluster.MemberRemoved += (_, removal) =>
+            cluster.Campaign.RecordRemoval(mayBeCandidate: removal.Member.IsRemote && cluster.Leader is null && !cluster.Standby);
 
         // The node is stored before it starts, because it may become leader before that call returns.
         Volatile.Write(ref _cluster, cluster);

@@ -5,7 +5,7 @@ namespace RaftSim.DotNext;
 /// <summary>
 /// Creates loggers that lower DotNext's messages below critical to debug level. DotNext logs a warning on every heartbeat to an
 /// unresponsive member, which the server already reports once. A message with a broken invariant becomes critical.
-/// A failure after which the node is replaced is lowered, too.
+/// A failure by a disposed object is lowered, too: the server either replaces the node, or stops and reports it.
 /// </summary>
 internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactory
 {
@@ -39,7 +39,7 @@ internal sealed class QuietLoggerFactory(ILoggerFactory loggers) : ILoggerFactor
             LogLevel level = exception switch
             {
                 _ when IsBrokenInvariant(exception) => LogLevel.Critical,
-                _ when TermAwareCluster.IsFromDisposedMember(exception) => LogLevel.Debug,
+                _ when CampaignMonitor.MayBeFromDisposedMember(exception) => LogLevel.Debug,
                 _ => Lowered(logLevel),
             };
             if (logger.IsEnabled(level))

@@ -12,23 +12,14 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     // Enough to come within about 2 % of any timeout.
     private const int Draws = 50;
 
-    private volatile bool _hasFailedPreVote;
-    private volatile bool _mayBeStuckCandidate;
-
-    /// <summary>
-    /// Whether a campaign may have sent a request to a removed member, which DotNext disposes concurrently. A pre-vote then makes
-    /// the node fail, and a vote leaves it a candidate that never times out.
-    /// </summary>
-    public bool NeedsReplacement => _hasFailedPreVote || _mayBeStuckCandidate;
+    /// <summary>Detects a campaign that a removal has broken.</summary>
+    public CampaignMonitor Campaign { get; } = new();
 
     /// <summary>Whether this node leads, and has committed an entry. Throws if it has failed for good.</summary>
-    public bool HasLeadership => !ReadToken(static node => node.LeadershipToken).IsCancellationRequested;
+    public bool HasLeadership => !Campaign.ReadToken(this, static node => node.LeadershipToken).IsCancellationRequested;
 
     /// <summary>DotNext's <c>ConsensusToken</c>, which is cancelled if a pre-vote has failed, instead of throwing.</summary>
-    public CancellationToken ConsensusOrCancelled => ReadToken(static node => node.ConsensusToken);
-
-    /// <summary>Whether an exception comes from a request to a disposed member.</summary>
-    public static bool IsFromDisposedMember(Exception? exception) => exception?.GetBaseException() is ObjectDisposedException;
+    public CancellationToken ConsensusOrCancelled => Campaign.ReadToken(this, static node => node.ConsensusToken);
 
     /// <summary>
     /// Creates a node with about this election timeout. DotNext picks each node's timeout at random, so this creates several
@@ -36,24 +27,6 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
     /// </summary>
     public static TermAwareCluster WithTimeoutNear(TimeSpan timeout, Func<TermAwareCluster> create) =>
         Enumerable.Range(0, Draws).Select(_ => create()).MinBy(node => (node.ElectionTimeout - timeout).Duration())!;
-
-    /// <summary>Must be called when the leader changes. A leader has ended any campaign.</summary>
-    public void RecordLeader(RaftClusterMember? leader)
-    {
-        if (leader is not null)
-        {
-            _mayBeStuckCandidate = false;
-        }
-    }
-
-    /// <summary>Must be called when DotNext removes a member.</summary>
-    public void RecordRemoval(RaftClusterMember member)
-    {
-        if (member.IsRemote && Leader is null && !Standby)
-        {
-            _mayBeStuckCandidate = true;
-        }
-    }
 
     /// <summary>
     /// Begins a round of replication if this node leads, as for a follower that asks with an old commit index. Unlike
@@ -99,18 +72,5 @@ internal sealed class TermAwareCluster(RaftCluster.NodeConfiguration configurati
         // DotNext takes vote requests only from members. It refuses this one for its state version, after the term update.
         ClusterMemberId member = ClusterMemberId.FromEndPoint(Members.First().EndPoint);
         await VoteAsync(member, term, 0, 0, stateVersion: int.MaxValue, token).ConfigureAwait(false);
-    }
-
-    private CancellationToken ReadToken(Func<TermAwareCluster, CancellationToken> read)
-    {
-        try
-        {
-            return read(this);
-        }
-        catch (Exception e) when (IsFromDisposedMember(e))
-        {
-            _hasFailedPreVote = true;
-            return new(canceled: true);
-        }
     }
 }

@@ -24,6 +24,7 @@ public sealed class InterruptedCampaignTests
         (_, LocalServer[] followers) = await cluster.StabilizeAsync();
         RaftCluster first = ClusterOf(followers[0])!;
 
+        RemoveMember(first);
         await FailAsync(followers[0], new ObjectDisposedException(nameof(RaftClusterMember)));
 
         await Wait.UntilAsync(() => ClusterOf(followers[0]) is { } next && next != first);
@@ -32,15 +33,39 @@ public sealed class InterruptedCampaignTests
     }
 
     [Fact]
-    public async Task Any_other_failure_of_a_campaign_stops_the_server()
+    public async Task Another_failure_after_a_removal_stops_the_server()
     {
         await using LocalCluster cluster = await StartAsync();
         (_, LocalServer[] followers) = await cluster.StabilizeAsync();
 
-        await FailAsync(followers[0], new InvalidOperationException("on purpose"));
+        RemoveMember(ClusterOf(followers[0])!);
 
-        await Wait.UntilAsync(() => !followers[0].IsRunning);
-        Assert.Equal("on purpose", followers[0].Failure!.GetBaseException().Message);
+        await RequireStopAsync(followers[0], new InvalidOperationException("on purpose"));
+    }
+
+    [Fact]
+    public async Task A_disposed_object_without_a_removal_stops_the_server()
+    {
+        await using LocalCluster cluster = await StartAsync();
+        (_, LocalServer[] followers) = await cluster.StabilizeAsync();
+
+        await RequireStopAsync(followers[0], new ObjectDisposedException("on purpose"));
+    }
+
+    // The node may have won the election, and its replacement would depose it.
+    [Fact]
+    public async Task A_node_that_has_found_a_leader_since_a_removal_is_kept()
+    {
+        await using LocalCluster cluster = await StartAsync();
+        (LocalServer leader, _) = await cluster.StabilizeAsync();
+        CampaignMonitor monitor = new();
+        monitor.RecordRemoval(mayBeCandidate: true);
+
+        monitor.RecordLeader(null);
+        Assert.True(monitor.NeedsReplacement);
+
+        monitor.RecordLeader(ClusterOf(leader)!.Members.First());
+        Assert.False(monitor.NeedsReplacement);
     }
 
     [Fact]
@@ -52,7 +77,7 @@ public sealed class InterruptedCampaignTests
         RaftCluster first = ClusterOf(followers[0])!;
         await Wait.UntilAsync(() => first.Leader is null);
 
-        Call(first, "OnMemberRemoved", first.Members.First(static member => member.IsRemote));
+        RemoveMember(first);
 
         await Wait.UntilAsync(() => ClusterOf(followers[0]) is { } next && next != first);
         await leader.StartAsync().DefaultTimeout();
@@ -62,6 +87,17 @@ public sealed class InterruptedCampaignTests
 
     private static object? Call(RaftCluster cluster, string method, object argument) =>
         typeof(RaftCluster<RaftClusterMember>).GetMethod(method, Hidden)!.Invoke(cluster, [argument]);
+
+    private static void RemoveMember(RaftCluster cluster) =>
+        Call(cluster, "OnMemberRemoved", cluster.Members.First(static member => member.IsRemote));
+
+    private async Task RequireStopAsync(LocalServer server, Exception failure)
+    {
+        await FailAsync(server, failure);
+
+        await Wait.UntilAsync(() => !server.IsRunning);
+        Assert.Same(failure, server.Failure!.GetBaseException());
+    }
 
     private Task FailAsync(LocalServer server, Exception failure) =>
         ((ValueTask)Call(ClusterOf(server)!, "MoveToZombieState", failure)!).AsTask().DefaultTimeout();
