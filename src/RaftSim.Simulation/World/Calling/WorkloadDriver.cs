@@ -146,7 +146,7 @@ internal sealed class WorkloadDriver(SimWorld world)
             }
             else
             {
-                Call(server, CreateRequest(kind, draw), draw);
+                Call(server, isRead ? CreateRead(kind) : new ProposeRequest(Payload(draw, _count)), draw);
             }
 
             if (world.Checkers.Watches is { HasEvents: true } && world.IsUp(server))
@@ -212,23 +212,18 @@ internal sealed class WorkloadDriver(SimWorld world)
         return null;
     }
 
-    private ServerRequest CreateRequest(Draw kind, Draw draw)
+    private ServerRequest CreateRead(Draw kind)
     {
-        if (kind.PerMille(WorkloadKey.IsRead, _workload.ReadsPerMille))
+        bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
+        byte[] payload = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
+        return kind.Below(WorkloadKey.Read, 6) switch
         {
-            bool stale = kind.PerMille(WorkloadKey.IsStale, 300);
-            byte[] payload = new byte[sizeof(ulong)];
-            BinaryPrimitives.WriteUInt64LittleEndian(payload, _count);
-            return kind.Below(WorkloadKey.Read, 6) switch
-            {
-                0 => new GetRaftConfigurationRequest(stale),
-                1 => new GetAutopilotConfigRequest(stale),
-                2 => new GetAutopilotHealthRequest(),
-                _ => new QueryRequest(payload, stale),
-            };
-        }
-
-        return new ProposeRequest(Payload(draw, _count));
+            0 => new GetRaftConfigurationRequest(stale),
+            1 => new GetAutopilotConfigRequest(stale),
+            2 => new GetAutopilotHealthRequest(),
+            _ => new QueryRequest(payload, stale),
+        };
     }
 
     private byte[] Payload(Draw draw, ulong number)
