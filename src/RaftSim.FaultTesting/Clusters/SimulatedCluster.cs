@@ -15,6 +15,8 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
     private SimWorld? _world;
     private int _added;
 
+    public SimDiskOptions Disk { get; init; } = new();
+
     public SimWorld World => _world ?? throw new InvalidOperationException("the cluster was not started");
 
     public override bool IsSimulated => true;
@@ -36,6 +38,7 @@ internal class SimulatedCluster(ClusterSetup setup) : ClusterDriver(setup)
             UpgradedStateMachine = Setup.CreateUpgraded,
             LeaderJob = Setup.HasLeaderJob ? Setup.JobCommandFor : null,
             SampleQueries = SampleQueries,
+            Disk = Disk,
             Newcomers = Setup.Capacity - Setup.Schedule.Servers,
             NewcomersJoin = true,
             CheckersOf = _ => [new EventForwarder(this)],

@@ -3,6 +3,7 @@ using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Simulation;
 using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Faults;
@@ -19,6 +20,10 @@ internal sealed class StopScenarioRun : IAsyncDisposable
     // The time of each command is drawn from zero upwards, and must not end within a scenario.
     private static readonly Duration _hungApplyMean = Duration.Seconds(100_000_000);
 
+    // The check measures single syncs, so a slow disk must be slow in each of them, as on real nodes.
+    private static readonly SimDiskOptions _steadyDisk =
+        new() { SyncMin = Duration.Microseconds(500), SyncMax = Duration.Microseconds(500) };
+
     private readonly ConcurrentDictionary<IStateMachine, Gate> _hung = new();
     private readonly StopScenario _scenario;
     private readonly ClusterDriver _cluster;
@@ -29,7 +34,7 @@ internal sealed class StopScenarioRun : IAsyncDisposable
         _scenario = scenario;
         ClusterSetup setup = new(new(scenario.Servers, scenario.Seed, []), CreateStateMachine, Configure);
         _cluster = target is Simulator
-            ? new SimulatedCluster(setup)
+            ? new SimulatedCluster(setup) { Disk = _steadyDisk }
             : new RealCluster(setup, TestTransports.Loopback, Engines.Of(target));
         Schedule = new(_cluster);
     }
