@@ -10,13 +10,12 @@ public sealed class SafeToStopPropertyTests
 {
     private int _stops;
 
-    // Votes can split several times.
     [Fact]
     public async Task Writes_continue_after_every_safe_stop_in_the_simulator()
     {
         int count = Repeats.Of(quick: 300, full: 5_000);
 
-        await WritesContinue(StopScenarioRun.Simulator, electionTimeouts: 10).CheckAsync(count);
+        await WritesContinue(StopScenarioRun.Simulator, SimulatedElectionTimeouts).CheckAsync(count);
 
         Assert.InRange(_stops, count / 4, count);
     }
@@ -26,12 +25,17 @@ public sealed class SafeToStopPropertyTests
     [ClassData(typeof(Engines))]
     public async Task Writes_continue_after_every_safe_stop_on_real_nodes(string engine)
     {
-        await WritesContinue(engine, electionTimeouts: 50).CheckAsync(Repeats.Of(quick: 9, full: 90));
+        await WritesContinue(engine, electionTimeouts: static _ => 50).CheckAsync(Repeats.Of(quick: 9, full: 90));
 
         Assert.NotEqual(0, _stops);
     }
 
-    private Property WritesContinue(string target, int electionTimeouts) => Prop.ForAll(
+    // Votes can split several times, and often do if a link or a disk is almost too slow for the check. With a round trip of 0.75
+    // election timeouts, a fifth of the failovers take more than 10, and each further 3 halve that share.
+    private static int SimulatedElectionTimeouts(StopScenario scenario) =>
+        scenario.Faults.Any(static fault => fault.IsToleratedDelay()) ? 50 : 10;
+
+    private Property WritesContinue(string target, Func<StopScenario, int> electionTimeouts) => Prop.ForAll(
         Arb.From(StopScenario.Generator, static scenario => scenario.Shrink()),
         scenario => StopScenarioRun.RunAsync(target, scenario, async run =>
         {
@@ -41,7 +45,8 @@ public sealed class SafeToStopPropertyTests
                 {
                     Interlocked.Increment(ref _stops);
                     await run.StopAsync(question.Stopping);
-                    Assert.True(await run.WritesWithinAsync(electionTimeouts), $"{question}: {verdict}, but no write succeeds");
+                    bool writes = await run.WritesWithinAsync(electionTimeouts(scenario));
+                    Assert.True(writes, $"{question}: {verdict}, but no write succeeds");
                     return;
                 }
             }

@@ -18,7 +18,19 @@ public enum LastingFaultKind
 }
 
 /// <summary>A fault of a server, or of its link to a peer.</summary>
-internal sealed record LastingFault(LastingFaultKind Kind, int Server, int Peer = 0, int Milliseconds = 0);
+internal sealed record LastingFault(LastingFaultKind Kind, int Server, int Peer = 0, int Milliseconds = 0)
+{
+    // The check's limit for a round trip and a sync: 0.8 election timeouts.
+    private const int ToleratedMilliseconds = 320;
+
+    /// <summary>Whether it slows a link or a disk so little that the stop check may still count on it.</summary>
+    public bool IsToleratedDelay() => Kind switch
+    {
+        LastingFaultKind.SlowLink => 2 * Milliseconds <= ToleratedMilliseconds,
+        LastingFaultKind.SlowDisk => Milliseconds <= ToleratedMilliseconds,
+        _ => false,
+    };
+}
 
 /// <summary>A question to one server: may these servers stop?</summary>
 internal sealed record StopQuestion(int Asked, params int[] Stopping)
