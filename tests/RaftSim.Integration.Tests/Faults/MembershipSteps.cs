@@ -1,5 +1,4 @@
 using RaftSim.Autopilot;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
