@@ -12,7 +12,7 @@ public enum MembershipChange
     /// <summary>A server that has left returns, or a new one joins.</summary>
     Join,
 
-    /// <summary>A server leaves, and stays away if that is acknowledged before it is readmitted.</summary>
+    /// <summary>A server leaves, and stays away if that is acknowledged.</summary>
     Leave,
 
     /// <summary>An operator removes a server, and stops it if that is acknowledged before it is readmitted.</summary>
@@ -82,6 +82,7 @@ internal static class MembershipSteps
         await context.Run.WaitUntilAsync(() => request is null || !context.Run.IsPaused(receiver), int.MaxValue);
         TaskCompletionSource<int> changing = Watch(context, interruption);
         LogIndex[] admissions = AdmissionsOf(context, server);
+        ServerHost? incarnation = context.Cluster.Nodes.Servers[server].Host;
         Task<ServerReply?>? removal = request is null ? null : context.SendAsync(receiver, request);
         await (change switch
         {
@@ -106,7 +107,10 @@ internal static class MembershipSteps
 
         if (removal is not null)
         {
-            await context.Run.RemoveAsync(server, UnlessReadmittedAsync(context, server, removal, admissions));
+            // A server that leaves must never stop as a voter. After a restart, it no longer leaves.
+            bool mayReturn = change == MembershipChange.Remove || context.Cluster.Nodes.Servers[server].Host != incarnation;
+            await context.Run.RemoveAsync(
+                server, mayReturn ? UnlessReadmittedAsync(context, server, removal, admissions) : removal);
         }
     }
 

@@ -1,5 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Simulation.Tests.Scripts;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
@@ -125,6 +126,66 @@ public sealed class JoiningTests
         world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Ask<DoneReply>(leaving, new LeaveRequest());
         world.Await(() => !world.IsUp(leaving), "the process ends");
+    }
+
+    // Otherwise the late reply would stop a voter, and with it the cluster of two.
+    [Theory]
+    [Seeds]
+    public void A_server_that_is_readmitted_while_it_leaves_is_removed_again(ulong seed)
+    {
+        SimWorld world = new(seed, servers: 2, new SimOptions
+        {
+            Configure = static (_, options) => options with
+            {
+                AutopilotReconcileInterval = Duration.Seconds(1),
+                InitialAutopilot = options.InitialAutopilot with { ServerStabilizationTime = Duration.Seconds(1) },
+            },
+        });
+        int leader = world.AwaitLeader();
+        int leaving = world.Next(leader);
+        world.RunFor(Duration.Seconds(5));
+        bool isDelayed = false;
+        world.Network.Rule = (from, _, sent) =>
+        {
+            isDelayed |= from == leaving && sent.Message.Body is Announcement;
+            return sent.Message.Body is Announcement ? Verdict.Delay(Duration.Milliseconds(200)) : Verdict.Keep;
+        };
+        world.Await(() => isDelayed, "an announcement");
+        world.Network.Rule = static (_, _, sent) => sent.Message.Body is ForwardedReply ? Verdict.Drop : Verdict.Keep;
+
+        SimRequest leave = world.Request(leaving, new LeaveRequest());
+        world.Await(() => world.Members() == 1, "its removal");
+        world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
+        world.Network.Rule = static (_, _, _) => Verdict.Keep;
+
+        world.Await(() => !world.IsUp(leaving), "the process ends");
+        Assert.IsType<DoneReply>(leave.Reply);
+        Assert.Equal(1, world.Members());
+        world.Commit(leader, "still here");
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_server_that_learns_of_its_admission_while_it_leaves_is_removed(ulong seed)
+    {
+        SimWorld world = new(seed);
+        int leader = world.AwaitLeader();
+        int leaving = world.Next(leader);
+        world.RunFor(Duration.Seconds(5));
+        ServerId id = world.Node(leaving).Id;
+        world.Crash(leaving);
+        world.Ask<DoneReply>(leader, new RemoveServerRequest(id.Value, null));
+        world.Network.Rule = (_, to, sent) =>
+            to == leaving && sent.Message.Kind == ServerMessageKind.Raft ? Verdict.Drop : Verdict.Keep;
+        world.Restart(leaving);
+        world.Await(() => world.Members() == 3, "its admission");
+
+        SimRequest leave = world.Request(leaving, new LeaveRequest());
+        world.Network.Rule = static (_, _, _) => Verdict.Keep;
+
+        world.Await(() => !world.IsUp(leaving), "the process ends");
+        Assert.IsType<DoneReply>(leave.Reply);
+        Assert.Equal(2, world.Members());
     }
 
     [Fact]

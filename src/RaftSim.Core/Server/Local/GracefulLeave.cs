@@ -1,4 +1,12 @@
+using RaftSim.Raft;
+
 namespace RaftSim.Server;
+
+/// <summary>One request of a server for its own removal.</summary>
+/// <param name="Removal">The request to send to the leader.</param>
+/// <param name="AddedAt">The index of the server's admission, as far as it knew when the attempt began.</param>
+/// <param name="IsRetry">Whether an earlier attempt has removed the server.</param>
+internal sealed record LeaveAttempt(RemoveServerRequest Removal, LogIndex AddedAt, bool IsRetry);
 
 /// <summary>Tracks whether this server is leaving its cluster permanently.</summary>
 internal sealed class GracefulLeave(ThisServer self, Reporter events)
@@ -9,17 +17,26 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
     /// <summary>Whether the leader has removed the server, so that it stops.</summary>
     public bool IsDone { get; private set; }
 
-    /// <summary>Starts leaving, and returns the removal request to send to the leader.</summary>
-    public RemoveServerRequest Begin()
+    private LogIndex AddedAt =>
+        self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer entry) ? entry.AddedAt : LogIndex.Zero;
+
+    /// <summary>Starts leaving.</summary>
+    public LeaveAttempt Begin(bool isRetry)
     {
         IsInProgress = true;
-        return new RemoveServerRequest(self.Id.Value, null);
+        return new(new(self.Id.Value, null), AddedAt, isRetry);
     }
 
-    /// <summary>Maps the leader's reply to the client's reply. An earlier request may have removed the server already.</summary>
+    /// <summary>
+    /// Whether a reply reports a removal that a later admission may have undone, so that the server must ask again. A delayed
+    /// announcement causes such an admission, and the server may be a voter again when a delayed reply arrives.
+    /// </summary>
+    public bool IsOutdated(LeaveAttempt attempt, ServerReply reply) => ReportsRemoval(reply) && AddedAt > attempt.AddedAt;
+
+    /// <summary>Maps the leader's reply to the client's reply.</summary>
     public ServerReply Complete(ServerReply reply)
     {
-        if (reply is not (DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound }))
+        if (!ReportsRemoval(reply))
         {
             // If the server was in fact removed, it rejoins. So it is never left running without a cluster.
             IsInProgress = false;
@@ -31,4 +48,7 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
             $"{self.Options.Name} has left the cluster {self.Cluster} permanently and is stopping");
         return new DoneReply();
     }
+
+    // An earlier request may have removed the server already.
+    private static bool ReportsRemoval(ServerReply reply) => reply is DoneReply or ErrorReply { Kind: ServerErrorKind.NotFound };
 }

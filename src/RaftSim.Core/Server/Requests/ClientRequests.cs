@@ -25,13 +25,14 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
     public void Complete(PendingRequest pending, ServerReply reply)
     {
         Pending.Remove(pending);
-        if (pending.IsLeave)
+        if (pending.Leave is not null)
         {
             reply = leave.Complete(reply);
         }
 
         bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
-        Reply(pending, pending.MayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
+        bool mayBeApplied = pending.MayBeApplied || pending.Leave is { IsRetry: true };
+        Reply(pending, mayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
     }
 
     /// <summary>Replies to a request that is not pending, locally or through the server that forwarded it.</summary>

@@ -88,8 +88,8 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>For a join request: the progress so far.</summary>
     public JoinAttempt? Join { get; set; }
 
-    /// <summary>Whether this server is removing itself to leave permanently.</summary>
-    public bool IsLeave { get; init; }
+    /// <summary>Set if this server is removing itself to leave permanently.</summary>
+    public LeaveAttempt? Leave { get; init; }
 
     /// <summary>
     /// Whether an earlier attempt may have succeeded. The reply must then not claim that the request had no effect.

@@ -36,17 +36,8 @@ internal sealed class RequestRouter(
             return;
         }
 
-        PendingRequest pending = new(identities.NextCommand(self.Id), request is LeaveRequest ? leave.Begin() : request)
-        {
-            RequestId = requestId,
-            IsLeave = request is LeaveRequest,
-            ReceivedAt = now,
-            Deadline = now + self.Options.RequestTimeout,
-        };
-        Invariant.Require(clients.Pending.TryAdd(pending));
-        self.Options.OnRequestAccepted?.Invoke(requestId, pending.Command);
-        Advance(pending, now);
-        ScheduleCheck(now);
+        LeaveAttempt? attempt = request is LeaveRequest ? leave.Begin(isRetry: false) : null;
+        Begin(requestId, attempt?.Removal ?? request, attempt, now + self.Options.RequestTimeout, now);
     }
 
     /// <summary>Accepts a request that another server has sent to this one as its leader.</summary>
@@ -103,6 +94,21 @@ internal sealed class RequestRouter(
         }
     }
 
+    private void Begin(ulong requestId, ServerRequest request, LeaveAttempt? attempt, MonoTime deadline, MonoTime now)
+    {
+        PendingRequest pending = new(identities.NextCommand(self.Id), request)
+        {
+            RequestId = requestId,
+            Leave = attempt,
+            ReceivedAt = now,
+            Deadline = deadline,
+        };
+        Invariant.Require(clients.Pending.TryAdd(pending));
+        self.Options.OnRequestAccepted?.Invoke(requestId, pending.Command);
+        Advance(pending, now);
+        ScheduleCheck(now);
+    }
+
     private void HandleReply(PendingRequest pending, ForwardedReply message, MonoTime now)
     {
         // For a write that is accepted only once, the leader's reply is authoritative, even after a snapshot was installed.
@@ -122,6 +128,11 @@ internal sealed class RequestRouter(
                 // Despite this error, a duplicate of the message may still be accepted, so only a result completes the request.
                 // The leader may be overloaded, so the retry waits as long as if there had been no reply.
                 pending.MayBeApplied = true;
+                break;
+            case { } reply when pending is { Leave: { } attempt, RequestId: { } requestId } && leave.IsOutdated(attempt, reply):
+                clients.Pending.Remove(pending);
+                LeaveAttempt retry = leave.Begin(isRetry: true);
+                Begin(requestId, retry.Removal, retry, pending.Deadline, now);
                 break;
             case ErrorReply error:
                 clients.Complete(pending, error with { Forwarded = true });
