@@ -27,7 +27,10 @@ internal sealed class CampaignMonitor
         }
     }
 
-    /// <summary>Must be called when DotNext removes a member, which it does before it disposes that member.</summary>
+    /// <summary>
+    /// Must be called when DotNext removes a member, which it does before it disposes that member. That includes the local one,
+    /// whose removal precedes the disposal of all members when the node stops.
+    /// </summary>
     public void RecordRemoval(bool mayBeCandidate)
     {
         _hasLostMember = true;
