@@ -33,7 +33,7 @@ public sealed class SafeToStopPropertyTests
     // Votes can split several times, and often do if a link or a disk is almost too slow for the check. With a round trip of 0.75
     // election timeouts, a fifth of the failovers take more than 10, and each further 3 halve that share.
     private static int SimulatedElectionTimeouts(StopScenario scenario) =>
-        scenario.Faults.Any(static fault => fault.IsToleratedDelay()) ? 50 : 10;
+        scenario.Faults.Any(static fault => fault.IsNearLimit()) ? 50 : 10;
 
     private Property WritesContinue(string target, Func<StopScenario, int> electionTimeouts) => Prop.ForAll(
         Arb.From(StopScenario.Generator, static scenario => scenario.Shrink()),

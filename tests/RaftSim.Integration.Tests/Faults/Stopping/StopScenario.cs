@@ -20,14 +20,11 @@ public enum LastingFaultKind
 /// <summary>A fault of a server, or of its link to a peer.</summary>
 internal sealed record LastingFault(LastingFaultKind Kind, int Server, int Peer = 0, int Milliseconds = 0)
 {
-    // The check's limit for a round trip and a sync: 0.8 election timeouts.
-    private const int ToleratedMilliseconds = 320;
-
-    /// <summary>Whether it slows a link or a disk so little that the stop check may still count on it.</summary>
-    public bool IsToleratedDelay() => Kind switch
+    /// <summary>Whether it adds 0.3 to 0.8 election timeouts to a round trip or a sync. The check allows 0.8.</summary>
+    public bool IsNearLimit() => Kind switch
     {
-        LastingFaultKind.SlowLink => 2 * Milliseconds <= ToleratedMilliseconds,
-        LastingFaultKind.SlowDisk => Milliseconds <= ToleratedMilliseconds,
+        LastingFaultKind.SlowLink => 2 * Milliseconds is > 120 and <= 320,
+        LastingFaultKind.SlowDisk => Milliseconds is > 120 and <= 320,
         _ => false,
     };
 }

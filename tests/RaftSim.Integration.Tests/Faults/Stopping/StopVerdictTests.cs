@@ -4,7 +4,7 @@ using static RaftSim.Integration.Tests.Faults.StopScenarioRun;
 
 namespace RaftSim.Integration.Tests.Faults;
 
-/// <summary>Tests the stop check and health on real nodes. Each expectation holds whichever server leads.</summary>
+/// <summary>Tests the stop check and health, mostly on real nodes. Each expectation holds whichever server leads.</summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed class StopVerdictTests
 {
@@ -40,6 +40,19 @@ public sealed class StopVerdictTests
             await AwaitVerdictAsync(run, new(Asked: 2, 2), StopVerdictKind.NotYet);
             await AwaitVerdictAsync(run, new(Asked: 2, 1), StopVerdictKind.Safe);
         });
+
+    // The limit is 320 ms. A link's latency counts twice.
+    [Theory]
+    [InlineData(100, 1, true)]
+    [InlineData(0, 150, true)]
+    [InlineData(100, 150, false)]
+    public Task A_round_trip_and_a_sync_count_together(int linkMilliseconds, int syncMilliseconds, bool isSafe)
+    {
+        LastingFault[] faults =
+            [new(LastingFaultKind.SlowLink, 1, 2, linkMilliseconds), new(LastingFaultKind.SlowDisk, 1, 0, syncMilliseconds)];
+        return RunAsync(Simulator, new(3, faults, []) { IsIdle = true }, run =>
+            AwaitVerdictAsync(run, new(Asked: 0, 0), isSafe ? StopVerdictKind.Safe : StopVerdictKind.NotYet));
+    }
 
     // An election may delay the verdict, but must not make the stop safe.
     private static Task AwaitVerdictAsync(StopScenarioRun run, StopQuestion question, StopVerdictKind expected) =>
