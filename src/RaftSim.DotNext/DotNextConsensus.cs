@@ -89,6 +89,9 @@ internal sealed class DotNextConsensus : IConsensus, IPagedConsensus, ISampledCo
     public Configuration SettledConfiguration => _committed.Current.Configuration;
 
     /// <inheritdoc/>
+    Configuration IConsensus.LatestConfiguration => Node?.Log.Membership.Latest?.Configuration ?? Configuration;
+
+    /// <inheritdoc/>
     public bool HasCommittedThisTerm => IsLeader && _leadership.HasCommitted;
 
     /// <inheritdoc/>

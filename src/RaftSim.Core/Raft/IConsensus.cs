@@ -63,6 +63,9 @@ public interface IConsensus
     /// </summary>
     internal bool IsRemovedInRecoveredLog(ServerId server) => false;
 
+    /// <summary>The last configuration in the log, even if the engine does not use it yet.</summary>
+    internal Configuration LatestConfiguration => Configuration;
+
     /// <summary>Whether committed entries are deferred until earlier ones are applied.</summary>
     internal bool HasApplyBacklog => false;
 

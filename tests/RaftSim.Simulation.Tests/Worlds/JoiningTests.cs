@@ -164,6 +164,7 @@ public sealed class JoiningTests
         world.Commit(leader, "still here");
     }
 
+    // It cannot tell that admission from a later one, and knows no leader when the reply arrives.
     [Theory]
     [Seeds]
     public void A_server_that_learns_of_its_admission_while_it_leaves_is_removed(ulong seed)
@@ -181,6 +182,9 @@ public sealed class JoiningTests
         world.Await(() => world.Members() == 3, "its admission");
 
         SimRequest leave = world.Request(leaving, new LeaveRequest());
+        world.Network.Rule = static (_, _, sent) => sent.Message.Body is ForwardedReply ? Verdict.Drop : Verdict.Keep;
+        world.Await(() => world.Members() == 2, "its removal");
+        world.Await(() => world.Status(leaving).Leader.IsNone, "its election timeout");
         world.Network.Rule = static (_, _, _) => Verdict.Keep;
 
         world.Await(() => !world.IsUp(leaving), "the process ends");

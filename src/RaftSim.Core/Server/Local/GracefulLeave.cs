@@ -18,7 +18,7 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
     public bool IsDone { get; private set; }
 
     private LogIndex AddedAt =>
-        self.Raft.Configuration.TryFind(self.Id, out ConfiguredServer entry) ? entry.AddedAt : LogIndex.Zero;
+        self.Raft.LatestConfiguration.TryFind(self.Id, out ConfiguredServer entry) ? entry.AddedAt : LogIndex.Zero;
 
     /// <summary>Starts leaving.</summary>
     public LeaveAttempt Begin(bool isRetry)
@@ -28,10 +28,11 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
     }
 
     /// <summary>
-    /// Whether a reply reports a removal that a later admission may have undone, so that the server must ask again. A delayed
+    /// Whether a reply reports a removal that another admission may have undone, so that the server must not stop. A delayed
     /// announcement causes such an admission, and the server may be a voter again when a delayed reply arrives.
     /// </summary>
-    public bool IsOutdated(LeaveAttempt attempt, ServerReply reply) => ReportsRemoval(reply) && AddedAt > attempt.AddedAt;
+    public bool IsOutdated(LeaveAttempt attempt, ServerReply reply) =>
+        ReportsRemoval(reply) && AddedAt != LogIndex.Zero && AddedAt != attempt.AddedAt;
 
     /// <summary>Maps the leader's reply to the client's reply.</summary>
     public ServerReply Complete(ServerReply reply)

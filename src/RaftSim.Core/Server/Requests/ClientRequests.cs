@@ -25,9 +25,9 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
     public void Complete(PendingRequest pending, ServerReply reply)
     {
         Pending.Remove(pending);
-        if (pending.Leave is not null)
+        if (pending.Leave is { } attempt)
         {
-            reply = leave.Complete(reply);
+            reply = leave.Complete(leave.IsOutdated(attempt, reply) ? OutcomeUnknown : reply);
         }
 
         bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };

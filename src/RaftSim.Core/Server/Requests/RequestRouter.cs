@@ -37,7 +37,8 @@ internal sealed class RequestRouter(
         }
 
         LeaveAttempt? attempt = request is LeaveRequest ? leave.Begin(isRetry: false) : null;
-        Begin(requestId, attempt?.Removal ?? request, attempt, now + self.Options.RequestTimeout, now);
+        Advance(Add(requestId, attempt?.Removal ?? request, attempt, now + self.Options.RequestTimeout, now), now);
+        ScheduleCheck(now);
     }
 
     /// <summary>Accepts a request that another server has sent to this one as its leader.</summary>
@@ -94,7 +95,7 @@ internal sealed class RequestRouter(
         }
     }
 
-    private void Begin(ulong requestId, ServerRequest request, LeaveAttempt? attempt, MonoTime deadline, MonoTime now)
+    private PendingRequest Add(ulong requestId, ServerRequest request, LeaveAttempt? attempt, MonoTime deadline, MonoTime now)
     {
         PendingRequest pending = new(identities.NextCommand(self.Id), request)
         {
@@ -105,7 +106,16 @@ internal sealed class RequestRouter(
         };
         Invariant.Require(clients.Pending.TryAdd(pending));
         self.Options.OnRequestAccepted?.Invoke(requestId, pending.Command);
-        Advance(pending, now);
+        return pending;
+    }
+
+    // A removed server soon knows no leader, so it asks the one that has just replied.
+    private void RetryLeave(PendingRequest previous, MonoTime now)
+    {
+        clients.Pending.Remove(previous);
+        LeaveAttempt attempt = leave.Begin(isRetry: true);
+        PendingRequest retry = Add(previous.RequestId!.Value, attempt.Removal, attempt, previous.Deadline, now);
+        Send(retry, attempt.Removal, previous.SentTo, previous.Term, now);
         ScheduleCheck(now);
     }
 
@@ -129,10 +139,8 @@ internal sealed class RequestRouter(
                 // The leader may be overloaded, so the retry waits as long as if there had been no reply.
                 pending.MayBeApplied = true;
                 break;
-            case { } reply when pending is { Leave: { } attempt, RequestId: { } requestId } && leave.IsOutdated(attempt, reply):
-                clients.Pending.Remove(pending);
-                LeaveAttempt retry = leave.Begin(isRetry: true);
-                Begin(requestId, retry.Removal, retry, pending.Deadline, now);
+            case var reply when pending.Leave is { } attempt && leave.IsOutdated(attempt, reply):
+                RetryLeave(pending, now);
                 break;
             case ErrorReply error:
                 clients.Complete(pending, error with { Forwarded = true });
@@ -315,12 +323,17 @@ internal sealed class RequestRouter(
         else if (!HasRefused(raft.Leader, raft.Term, pending) && !compatibility.IsWaitingForLeader(request)
             && !followerReads.TryBegin(pending, now))
         {
-            ForwardedRequest forwarded = new(pending.Command, FollowerReads.ForLeader(request)) { Term = raft.Term };
-            if (outbox.SendToLeader(raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
-            {
-                clients.Pending.MarkForwarded(pending, raft.Leader, raft.Term, now);
-                pending.Message = forwarded;
-            }
+            Send(pending, FollowerReads.ForLeader(request), raft.Leader, raft.Term, now);
+        }
+    }
+
+    private void Send(PendingRequest pending, ServerRequest request, ServerId leader, Term term, MonoTime now)
+    {
+        ForwardedRequest forwarded = new(pending.Command, request) { Term = term };
+        if (outbox.SendToLeader(leader, Lane.Bulk, ServerMessage.Of(forwarded)))
+        {
+            clients.Pending.MarkForwarded(pending, leader, term, now);
+            pending.Message = forwarded;
         }
     }
 
