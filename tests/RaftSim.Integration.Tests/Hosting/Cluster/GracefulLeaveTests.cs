@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using RaftSim.Raft;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
