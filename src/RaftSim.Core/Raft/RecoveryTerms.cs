@@ -10,6 +10,8 @@ namespace RaftSim.Raft;
 //    stops when a leader's log contradicts them (RaftLog.ContradictsCommitted). RecoveryGuard usually refuses it before that.
 // 3. Such a server serves no consistent read. A follower first needs a committed entry of its leader's term (FollowerReads).
 // 4. A cluster without a recovery is not affected. Only the third rule applies to its terms, and a read index already implies it.
+// 5. A copy of a data directory that is recovered alone changes neither the configuration nor the term of its former cluster. It
+//    needs no other server to lead, so it does not announce itself (ThisServer.IsRecoveredAlone).
 
 /// <summary>Recognizes an offline recovery by its term, which is all that a log or a snapshot keeps of it.</summary>
 internal static class RecoveryTerms

@@ -8,6 +8,7 @@ namespace RaftSim.DotNext;
 // 1. A commit that counts a non-voter. DotNext and MemberReplicators count only members, and never see these responses.
 // 2. A deposed leader that overwrites entries. It sends only committed entries, which every later leader has, too.
 // 3. A non-voter with a higher term, which would reject every message. The leader adopts that term, as for a member.
+//    The term of a recovery is the exception: with it, no voter could be elected again (RecoveryTerms).
 
 /// <summary>Replicates the committed log to one non-voter for one term, because DotNext replicates only to members.</summary>
 internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
@@ -94,7 +95,7 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
         return new() { Term = response.Term, Value = new() { Result = response.Value, LastIndex = end } };
     }
 
-    // Returns null if the server has not responded.
+    // Returns null if the server has not responded, or has the term of a recovery that this leader has missed.
     private async Task<Result<ReplicationStatus>?> TrySendAsync(long next, CancellationToken token)
     {
         try
@@ -102,8 +103,8 @@ internal sealed class NonVoterReplicator : ILogEntryConsumer<IRaftLogEntry, Resu
             _message = (next - 1, Log.TermAt(next - 1), CommitIndex);
             Result<ReplicationStatus> response =
                 await _sender.SendAsync(this, next, _hasFailed ? next - 1 : _message.Commit, token).ConfigureAwait(false);
-            _hasFailed = false;
-            return response;
+            _hasFailed = MemberAdvertisement.SpansRecovery(_term, response.Term);
+            return _hasFailed ? null : response;
         }
         catch (Exception e) when (e is MemberUnavailableException or OperationCanceledException)
         {

@@ -103,6 +103,33 @@ public sealed class RecoveryGuardTests
         Assert.False(HasReason(rig, MembershipReasonKind.Removed));
     }
 
+    [Theory]
+    [InlineData(new int[0], Recovered, false)]
+    [InlineData(new int[0], 3, true)]
+    [InlineData(new[] { 2 }, Recovered, true)]
+    public void Only_a_server_that_is_alone_in_a_recovered_log_does_not_announce_itself(
+        int[] nonVoters, ulong lastTerm, bool announces)
+    {
+        PartsRig rig = new(nonVoters, terms: [2, 2, lastTerm]);
+
+        rig.Discovery.Tick(rig.Now);
+
+        Assert.Equal(announces, rig.Sent.Count > 0);
+    }
+
+    // A refusal would be an announcement, on which the former leader admits the copy.
+    [Fact]
+    public void A_copy_ignores_the_response_to_an_inquiry_from_before_its_restart()
+    {
+        PartsRig rig = new(nonVoters: [], terms: [2, 2, Recovered]);
+        Envelope envelope = From(2, 300, 2);
+        Announcement response = (Announcement)envelope.Message.Body! with { AskedAt = envelope.FromAddress };
+
+        rig.Hear(envelope with { Message = ServerMessage.Of(response) });
+
+        Assert.Empty(rig.Sent);
+    }
+
     private static bool HasReason(PartsRig rig, MembershipReasonKind kind) =>
         rig.Discovery.Reasons.List(rig.Now).Any(reason => reason.Kind == kind);
 

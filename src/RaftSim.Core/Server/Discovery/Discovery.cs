@@ -267,7 +267,7 @@ internal sealed class Discovery
             Misrouted.ProbeSilentServers(now);
         }
 
-        if (status.Role == RaftRole.Leader || _leave.IsInProgress)
+        if (status.Role == RaftRole.Leader || _leave.IsInProgress || _self.IsRecoveredAlone)
         {
             return;
         }

@@ -135,7 +135,10 @@ internal sealed class JoinCoordinator(
     public bool TryHandleInquiryResponse(in Envelope envelope, Announcement response)
     {
         ServerAddress target = response.AskedAt;
-        if (!_hasInquired || target.IsNone || response.Rejection.Length > 0 || joinState.IsJoining
+
+        // A server that is alone in a recovered log asks for nothing else, and may have inquired before its restart.
+        bool mayHaveInquired = (_hasInquired && !joinState.IsJoining) || self.IsRecoveredAlone;
+        if (!mayHaveInquired || target.IsNone || response.Rejection.Length > 0
             || _attempts.Exists(attempt => attempt.Contains(target)))
         {
             return false;

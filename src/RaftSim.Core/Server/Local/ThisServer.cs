@@ -91,6 +91,14 @@ internal sealed class ThisServer(ServerOptions options, IConsensusEngine? engine
     public bool LeadsAlone =>
         Raft.Role == RaftRole.Leader && Raft.Configuration.VoterCount == 1 && Raft.Configuration.IsVoter(Id);
 
+    /// <summary>
+    /// Whether this server is the only one in a recovered log, runs at its address there, and so can elect itself. It may be a
+    /// copy of a data directory, which must send its former cluster nothing but inquiries: see <see cref="RecoveryTerms"/>.
+    /// </summary>
+    public bool IsRecoveredAlone =>
+        RecoveryTerms.FollowsRecovery(Raft.Status.LastTerm) && !RecoveryTerms.SpansRecovery(Raft.Status.LastTerm, Raft.Term)
+        && Raft.LatestConfiguration.Servers is [{ } only] && only.Disk == Disk && only.Address.IsSameAs(Options.Address);
+
     /// <summary>When the consensus engine first started; until then, when the server was created.</summary>
     public MonoTime StartedAt { get; private set; } = createdAt;
 

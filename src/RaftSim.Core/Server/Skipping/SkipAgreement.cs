@@ -56,7 +56,9 @@ internal sealed class SkipAgreement(
     // A separate method, because its closure would otherwise be allocated in every event-loop iteration.
     private bool SeekAgreement(Skip skip, MonoTime now)
     {
-        List<ConfiguredServer> others = [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
+        // While an engine replays a recovered log, its configuration may still be the one from before the recovery.
+        List<ConfiguredServer> others =
+            self.IsRecoveredAlone ? [] : [.. self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id)];
         List<ConfiguredServer> missing = others.FindAll(server => !Agrees(server, skip, now));
         if (skip != _polledSkip || now >= NextDeadline)
         {
