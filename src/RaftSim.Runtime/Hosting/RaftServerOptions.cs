@@ -359,6 +359,9 @@ public sealed class RaftServerOptions
         }
     }
 
+    /// <summary>The default of <see cref="Bind"/>; <see langword="null"/> if the user is known to have set it.</summary>
+    internal IPEndPoint? DefaultBind { get; set; } = new(IPAddress.Loopback, 0);
+
     internal IEnumerable<string> EngineWarnings => _boundEngine?.WarningFor(EngineName) is { } warning ? [warning] : [];
 
     internal string EngineName => Engine?.Name ?? "builtin";

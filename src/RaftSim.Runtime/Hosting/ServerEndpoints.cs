@@ -53,6 +53,32 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
             : null;
     }
 
+    /// <summary>Returns why other servers cannot reach one whose <see cref="RaftServerOptions.Bind"/> has its default.</summary>
+    public static IEnumerable<string> Warnings(RaftServerOptions options)
+    {
+        (IPEndPoint listen, ServerAddress address) = Of(options);
+        if (!UsesTcp(options) || !listen.Equals(options.DefaultBind))
+        {
+            return [];
+        }
+
+        if (TcpAddress.Parse(address) is { } advertised && !IsLoopback(advertised.Host))
+        {
+            return [$"it advertises {address}, but listens only on {listen.Address}, which other machines cannot reach. "
+                + $"Set Bind (--rpc) to an IP address of this machine, with the port {advertised.Port}"];
+        }
+
+        bool joins = options.Join.Count > 0 || options.WaitToJoin;
+        return joins && options.DataFolder is not null && listen.Port == 0
+            ? [$"it listens on {listen.Address} at a port that changes with each start, so the other servers may not find it. "
+                + $"Set Bind (--rpc) and {SettingNames.Address}: {SettingNames.Join} does not give a server its address"]
+            : [];
+    }
+
+    private static bool IsLoopback(string host) => IPAddress.TryParse(host, out IPAddress? ip)
+        ? IPAddress.IsLoopback(ip)
+        : host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
     private static bool HasName(ListedPeer peer, string name) =>
         !string.IsNullOrEmpty(name) && string.Equals(peer.Name, name, StringComparison.Ordinal);
 
@@ -61,7 +87,7 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
     // A host name's addresses may change, and the host itself may not know them. So bind to all interfaces, as ASP.NET Core does.
     private static IPAddress ListenAddressFor(string host)
     {
-        if (host.Equals("localhost", StringComparison.OrdinalIgnoreCase))
+        if (IsLoopback(host))
         {
             return IPAddress.Loopback;
         }

@@ -288,7 +288,8 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
         }
 
         _apply.ReportTypeProblems(problem => ServerLog.TypeProblem(_logger, Name, problem));
-        foreach (string warning in ServerTags.Warnings(_options).Concat(_options.EngineWarnings).Concat(ServiceWarnings))
+        foreach (string warning in ServerTags.Warnings(_options).Concat(_options.EngineWarnings).Concat(ServiceWarnings)
+            .Concat(ServerEndpoints.Warnings(_options)))
         {
             ServerLog.IgnoredSetting(_logger, Name, warning);
         }

@@ -115,8 +115,17 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
             // Name resolution used up the timeout.
             throw new OperationCanceledException(cancellation);
         }
+
+        // Servers usually have the same settings, so this one's listener suggests why the other refuses.
+        bool isRefused = refusals == reasons.Count;
+        if (isRefused && owner.Options.Listen.Address.Equals(IPAddress.Any)
+            && Array.TrueForAll(candidates, static candidate => candidate.AddressFamily == AddressFamily.InterNetworkV6))
+        {
+            reasons.Add("it has only IPv6 addresses, so its Bind (--rpc) must be [::]:PORT, and not 0.0.0.0:PORT");
+        }
+
         string prefix = isCached ? "its name was not resolved, and its previous address failed: " : "";
-        throw new IOException(prefix + string.Join("; ", reasons), refusals == reasons.Count ? refusal : null);
+        throw new IOException(prefix + string.Join("; ", reasons), isRefused ? refusal : null);
     }
 
     private async Task<TransportChannel> ConnectAsync(

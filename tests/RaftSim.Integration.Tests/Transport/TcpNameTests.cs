@@ -68,6 +68,22 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         Assert.Contains("127.0.0.1: no response within 1s; 127.0.0.2: ", line);
     }
 
+    [Theory]
+    [InlineData("0.0.0.0", "::1", true)]
+    [InlineData("0.0.0.0", "::1,127.0.0.1", false)]
+    [InlineData("::", "::1", false)]
+    public async Task A_refusal_at_a_name_with_only_IPv6_addresses_names_the_wildcard_that_accepts_them(
+        string listen, string records, bool isExplained)
+    {
+        await using TcpTransport sender = Start(
+            () => Task.FromResult<IPAddress[]>([.. records.Split(',').Select(IPAddress.Parse)]), IPAddress.Parse(listen));
+
+        Assert.True(sender.TrySend(Pings.To(new($"server.example:{Cli.ChildServer.FreePorts(1)[0]}"))));
+
+        string line = await _logger.LineWithAsync("Cannot reach");
+        Assert.Equal(isExplained, line.Contains("Bind (--rpc) must be [::]:PORT", StringComparison.Ordinal));
+    }
+
     // If resolving a name takes longer than the connection timeout, only the first message is delayed.
     [Fact]
     public async Task Slow_lookup_serves_the_next_attempt()
@@ -93,10 +109,13 @@ public sealed class TcpNameTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(0, lookups.CurrentCount);
     }
 
-    private TcpTransport Start(Func<Task<IPAddress[]>> resolve)
+    private TcpTransport Start(Func<Task<IPAddress[]>> resolve, IPAddress? listen = null)
     {
         TcpTransport transport = new(
-            TcpHarness.Defaults with { ConnectTimeout = ConnectTimeout, Resolve = _ => resolve() },
+            TcpHarness.Defaults with
+            {
+                Listen = new(listen ?? IPAddress.Loopback, 0), ConnectTimeout = ConnectTimeout, Resolve = _ => resolve(),
+            },
             _ => { },
             logger: _logger,
             time: _time);

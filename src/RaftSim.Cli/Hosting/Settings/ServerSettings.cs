@@ -69,6 +69,8 @@ internal static class ServerSettings
             NameInSource = key => KnownSettings.Find(key) is { } setting ? values.NameOf(setting) : key,
         };
 
+        options.DefaultBind = values.TextOrNull(KnownSettings.Rpc) is null ? options.Bind : null;
+
         // With port 0, no previous incarnation had this address, so there is no former cluster to wait for (no formation delay).
         ApplyCommon(values, options, options.Bind.Port == 0 ? KnownSettings.Common : KnownSettings.OfServer, engine);
         ApplyTags(values, options);

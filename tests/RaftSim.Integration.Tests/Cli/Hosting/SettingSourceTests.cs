@@ -248,6 +248,24 @@ public sealed class SettingSourceTests : IDisposable
         await cluster.Out.WaitForAsync("EnableRedundancyZones lets only 2 of the servers vote, one in each zone. MinQuorum 3");
     }
 
+    // With --rpc, a server that listens on loopback is behind a sidecar.
+    [Theory]
+    [InlineData("s1=a.example:4647", null, true)]
+    [InlineData("s1=a.example:4647", "127.0.0.1:4647", false)]
+    [InlineData("s1=localhost:4647", null, false)]
+    public void A_host_name_in_peers_gets_a_warning_only_without_rpc(string peers, string? rpc, bool warns)
+    {
+        Give("option", KnownSettings.Name, "s1");
+        Give("option", KnownSettings.DataDir, "data");
+        Give("option", KnownSettings.Peers, peers);
+        if (rpc is not null)
+        {
+            Give("option", KnownSettings.Rpc, rpc);
+        }
+
+        Assert.Equal(warns, Runtime.ServerEndpoints.Warnings(ServerSettings.OfServer(Read())).Any());
+    }
+
     // Reads the settings as both commands do, without opening a port.
     private void Use(SettingValues values)
     {

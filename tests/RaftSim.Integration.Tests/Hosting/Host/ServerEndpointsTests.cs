@@ -1,4 +1,6 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
+using RaftSim.Integration.Tests.Transport;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -7,6 +9,9 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests where a server listens when only the list of peers says so.</summary>
 public sealed class ServerEndpointsTests
 {
+    private const string RandomPort = "at a port that changes with each start";
+    private const string Loopback = "but listens only on 127.0.0.1";
+
     [Theory]
     [InlineData("s1=10.0.0.1:4647", "", "", "10.0.0.1:4647", "10.0.0.1:4647")]
     [InlineData("s1=[fd00::1]:4647", "", "", "[fd00::1]:4647", "[fd00::1]:4647")]
@@ -52,6 +57,61 @@ public sealed class ServerEndpointsTests
 
         Assert.Equal(new("localhost:4647"), host.Address);
         Assert.IsType<CommandReply>(await host.RequestAsync(new ProposeRequest(default)).DefaultTimeout());
+    }
+
+    [Theory]
+    [InlineData("", "", "", true, RandomPort)]
+    [InlineData("", "", "localhost:4647", true, RandomPort)]
+    [InlineData("", "", "a.example:4647", false, Loopback)]
+    [InlineData("", "", "10.0.0.1:4647", true, Loopback)]
+    [InlineData("", "", "", false, null)]
+    [InlineData("", "", "[::1]:4647", false, null)]
+    [InlineData("", "127.0.0.1:4647", "", true, null)]
+    [InlineData("", "127.0.0.1:4647", "sidecar.example:4647", true, null)]
+    [InlineData("s1=a.example:4647", "", "", true, null)]
+    [InlineData("s1=127.0.0.1:4647", "", "sidecar.example:4647", false, null)]
+    public void A_server_with_the_default_Bind_is_warned_if_it_cannot_be_reached(
+        string peer, string bind, string address, bool joins, string? warning)
+    {
+        RaftServerOptions options = Options(peer, bind, address);
+        options.DataFolder = "data";
+        if (joins)
+        {
+            options.Join.Add(new("10.0.0.2:4647"));
+        }
+
+        Assert.Equal(warning is null ? [] : [true], ServerEndpoints.Warnings(options).Select(text => text.Contains(
+            warning!, StringComparison.Ordinal) && text.Contains("Set Bind (--rpc)", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_joiner_logs_the_warning_and_runs(string engine)
+    {
+        using TempDirectory directory = new();
+        ListeningLogger logger = new();
+        using LoggerFactory loggers = new([logger.AsProvider()]);
+        await using ManualCluster cluster = new(directory.Path) { Engine = engine, Loggers = loggers };
+        ServerHost first = await cluster.StartAsync("s1", address: null);
+
+        ServerHost joiner = await cluster.StartAsync("s2", address: null, options => options.Join.Add(first.Address));
+
+        Assert.StartsWith("Warning: s2: ", await logger.LineWithAsync(RandomPort), StringComparison.Ordinal);
+        await new[] { first, joiner }.StabilizeAsync();
+    }
+
+    [Fact]
+    public async Task A_server_that_is_added_to_a_local_cluster_gets_no_warning()
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = TestReport.Current.Add(
+            new LocalCluster(new() { Servers = 1, DataFolder = directory.Path, Configure = TestBed.Configure }));
+        await cluster.StartAsync().DefaultTimeout();
+
+        LocalServer added = await cluster.AddServerAsync().DefaultTimeout();
+
+        Assert.NotEmpty(added.Options.Join);
+        Assert.Empty(ServerEndpoints.Warnings(added.Options));
     }
 
     private static RaftServerOptions Options(string peer, string bind, string address)
