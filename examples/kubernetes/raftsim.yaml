@@ -43,6 +43,7 @@ kind: StatefulSet
 metadata:
   name: raftsim
 spec:
+  # Keep this at the cluster's size. To lower it, follow the steps for shrinking in docs/guides/OPERATIONS.md.
   replicas: 3
   serviceName: raftsim-peers
   # No server is ready without a majority, so none may wait for another.
@@ -82,6 +83,8 @@ spec:
             - server
             - --name=$(POD)
             - --data-dir=/data/raft
+            # If the pods have only IPv6 addresses, put [::] in place of 0.0.0.0 in both.
+            # The host names in --peers need --rpc: without it, a server listens only on 127.0.0.1.
             - --http=0.0.0.0:4646
             - --rpc=0.0.0.0:4647
             - --advertise=$(POD).raftsim-peers:4647

@@ -21,7 +21,8 @@ app.MapPost("/pay", (int seat, string customer, BoxOffice office) => office.Send
 app.MapPost("/release", (int seat, string customer, BoxOffice office) => office.SendAsync(new Release(seat, customer)));
 app.MapGet("/reservations", (IRaftClient<SeatMachine> seats) => seats.QueryAsync(new ListReservations()));
 
-// These let their callers download or replace the state, and remove servers.
-app.MapOperatorApi().RequireAuthorization();
-app.MapOperatorPage().RequireAuthorization();
+// These let their callers download or replace the state, and remove servers. Map all of RaftSim's endpoints in this group.
+var operators = app.MapGroup("").RequireAuthorization();
+operators.MapOperatorApi();
+operators.MapOperatorPage();
 app.Run();

@@ -37,15 +37,37 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         Assert.Equal("blue", await SendAsync(1, "values/sky"));
         string leader = await SendAsync(0, "v1/status/leader");
         int first = Array.FindIndex(_ports, port => leader.EndsWith($":{port}\"", StringComparison.Ordinal));
-        await _servers[first]!.KillAsync();
+        await KillAsync(first);
         await SendAsync((first + 1) % 3, "values/sky", put: "red");
-        await _servers[first]!.DisposeAsync();
         Start(first);
         await _servers[first]!.Out.WaitForAsync("Now listening");
         await SendAsync(first, "ready");
 
         Assert.Equal("red", await SendAsync(first, "values/sky"));
         await SendAsync(first, "values/sea", expected: HttpStatusCode.NotFound);
+    }
+
+    [Fact]
+    public async Task Servers_keep_their_addresses_when_a_disk_is_replaced()
+    {
+        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
+        await StartAllAsync();
+        await SendAsync(0, "values/sky", put: "blue");
+        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(i => SendAsync(i, "ready")));
+
+        await KillAsync(2);
+        Directory.Move(Path.Combine(_directory.Path, ".data", "s3"), Path.Combine(_directory.Path, "s3.old"));
+        await WriteSettingsAsync(withJoin: true);
+        Start(2, withJoin: true);
+        await _servers[2]!.Out.WaitForAsync("Now listening");
+        await SendAsync(2, "ready");
+        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(KillAsync));
+        await StartAllAsync(withJoin: true);
+
+        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(i => SendAsync(i, "ready")));
+        Assert.Equal("blue", await SendAsync(2, "values/sky"));
+        string peers = await SendAsync(2, "v1/status/peers");
+        AssertEach(_ports[..3], port => Assert.Contains($":{port}\"", peers, StringComparison.Ordinal));
     }
 
     [Theory]
@@ -68,23 +90,33 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         }
     }
 
-    private async Task StartAllAsync()
+    // The page first shows the settings and commands with Peers, and then those with Join.
+    private Task WriteSettingsAsync(bool withJoin) => File.WriteAllTextAsync(
+        Path.Combine(_directory.Path, "appsettings.json"), WithPorts(PageCode.Texts(Page, "json")[withJoin ? 1 : 0]));
+
+    private async Task KillAsync(int i)
     {
-        string settings = WithPorts(Assert.Single(PageCode.Texts(Page, "json")));
-        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "appsettings.json"), settings);
+        await _servers[i]!.KillAsync();
+        await _servers[i]!.DisposeAsync();
+        _servers[i] = null;
+    }
+
+    private async Task StartAllAsync(bool withJoin = false)
+    {
+        await WriteSettingsAsync(withJoin);
         for (int i = 0; i < _servers.Length; i++)
         {
-            Start(i);
+            Start(i, withJoin);
         }
 
         await Task.WhenAll(_servers.Select(static server => server!.Out.WaitForAsync("Now listening")));
     }
 
-    private void Start(int i)
+    private void Start(int i, bool withJoin = false)
     {
         string[] commands =
         [
-            .. PageCode.Texts(Page, "").SelectMany(static text => text.Split('\n'))
+            .. PageCode.Texts(Page, withJoin ? "sh" : "").SelectMany(static text => text.Split('\n'))
                 .Where(static line => line.StartsWith(Run, StringComparison.Ordinal)),
         ];
         Assert.Equal(_servers.Length, commands.Length);
