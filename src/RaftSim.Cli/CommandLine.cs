@@ -44,9 +44,9 @@ public static class CommandLine
             parsed = Parse(CreateRoot(terminal), args);
         }
 
-        if (ParseErrors.HasErrors(parsed) && parsed.Action is not Suggestions)
+        if (FindError(args, parsed) is { } error)
         {
-            return Fail(terminal, ParseErrors.Explain(parsed));
+            return Fail(terminal, error);
         }
 
         InvocationConfiguration invocation = new()
@@ -114,8 +114,21 @@ public static class CommandLine
         return line.Length <= 1_500 ? line : $"{line[..500]} ... {line[^995..]}";
     }
 
-    private static ParseResult Parse(RootCommand root, IReadOnlyList<string> args) =>
+    /// <summary>Parses a command line, whose options may have one dash or two.</summary>
+    internal static ParseResult Parse(RootCommand root, IReadOnlyList<string> args) =>
         root.Parse(new SingleDashOptions(root).Normalize(args));
+
+    /// <summary>Explains why a parsed command line is not valid; <see langword="null"/> if it is.</summary>
+    internal static string? FindError(IReadOnlyList<string> args, ParseResult parsed)
+    {
+        if (parsed.Action is Suggestions)
+        {
+            return null;
+        }
+
+        return new SingleDashOptions(parsed.RootCommandResult.Command).FindInvalidBoolean(args, parsed.CommandResult.Command)
+            ?? (ParseErrors.HasErrors(parsed) ? ParseErrors.Explain(parsed) : null);
+    }
 
     private static Command? Create(string name, Terminal terminal) => name switch
     {

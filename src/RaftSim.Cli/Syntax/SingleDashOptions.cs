@@ -27,14 +27,30 @@ internal sealed class SingleDashOptions
         return [.. options.Select(Normalize).Select(WithPlainBoolean).SelectMany(WithEmptyValue), .. args.Skip(options.Length)];
     }
 
+    /// <summary>
+    /// Describes the first <c>-flag=VALUE</c> of a command whose value is no boolean; <see langword="null"/> if there is none.
+    /// The parser would turn the flag on, and take the value for an argument.
+    /// </summary>
+    public string? FindInvalidBoolean(IReadOnlyList<string> args, Command command) => (
+        from arg in VarArguments.Reorder(_root, args).TakeWhile(static arg => arg is not "--")
+        let parts = Normalize(arg).Split(['=', ':'], 2)
+        where parts is [_, var text] && !Strconv.TryParseBool(text, out _) && !bool.TryParse(text, out _)
+        where command.Options.Where(IsBoolean).SelectMany(NamesOf).Contains(parts[0], StringComparer.Ordinal)
+        select $"{parts[0]} \"{parts[1]}\": must be true or false").FirstOrDefault();
+
     /// <summary>Normalizes the dashes in a line that the user typed.</summary>
     public string NormalizeLine(string line) => string.Join(' ', line.Split(' ').Select(Normalize));
+
+    // Some booleans are declared as strings, such as the settings. Only a boolean's value is optional.
+    private static bool IsBoolean(Option option) => option.Arity.Equals(ArgumentArity.ZeroOrOne);
+
+    private static IEnumerable<string> NamesOf(Option option) => option.Aliases.Append(option.Name);
 
     private string Normalize(string arg) =>
         arg.StartsWith('-') && _options.Contains("-" + arg.Split('=', ':')[0]) ? "-" + arg : arg;
 
     // Go also reads 1, 0, t and f as booleans.
-    private string WithPlainBoolean(string arg) => arg.Split('=') is [var name, var text]
+    private string WithPlainBoolean(string arg) => arg.Split(['=', ':']) is [var name, var text]
         && _options.Contains(name) && !_valued.Contains(name) && Strconv.TryParseBool(text, out bool isSet)
             ? $"{name}={(isSet ? "true" : "false")}"
             : arg;
@@ -46,11 +62,10 @@ internal sealed class SingleDashOptions
     {
         foreach (Option option in command.Options)
         {
-            _options.Add(option.Name);
-            _options.UnionWith(option.Aliases);
-            if (option is not Option<bool>)
+            _options.UnionWith(NamesOf(option));
+            if (!IsBoolean(option))
             {
-                _valued.UnionWith(option.Aliases.Append(option.Name));
+                _valued.UnionWith(NamesOf(option));
             }
         }
 

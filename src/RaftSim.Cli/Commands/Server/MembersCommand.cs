@@ -16,7 +16,6 @@ internal static class MembersCommand
     private static readonly Option<bool> _verbose = new("--verbose", "--detailed")
     {
         Description = "Also prints the protocol and the tags.",
-        Arity = ArgumentArity.Zero,
     };
 
     private static readonly Option<bool> _json = ApiOptions.Flag("json", "Prints the server's response as JSON.");

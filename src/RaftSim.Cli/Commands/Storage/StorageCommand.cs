@@ -20,7 +20,6 @@ internal static class StorageCommand
     private static readonly Option<bool> _json = new("--json")
     {
         Description = "Prints one JSON object.",
-        Arity = ArgumentArity.Zero,
     };
 
     private static readonly Option<string?> _peers = new("--peers")
@@ -33,7 +32,6 @@ internal static class StorageCommand
     private static readonly Option<bool> _yes = new("--yes")
     {
         Description = "Does not ask for confirmation.",
-        Arity = ArgumentArity.Zero,
     };
 
     /// <summary>Creates the command.</summary>
