@@ -84,7 +84,7 @@ public enum EventAction : byte
     /// <summary>Transferring leadership to another server.</summary>
     TransferLeadership,
 
-    /// <summary>Leaving the cluster permanently.</summary>
+    /// <summary>Leaving the cluster on request.</summary>
     LeaveCluster,
 
     /// <summary>Restoring the replicated state from an exported snapshot.</summary>

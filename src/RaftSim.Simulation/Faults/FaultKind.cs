@@ -198,7 +198,7 @@ public enum FaultKind : byte
     /// <summary>A copy of a server's data directory runs beside its original for a while.</summary>
     CopiedDisk,
 
-    /// <summary>A server leaves the cluster permanently and stops; later it joins again by request.</summary>
+    /// <summary>A server leaves the cluster and stops; later it joins again by request.</summary>
     Leave,
 
     /// <summary>A server dies, and an operator forces it to leave; later it joins again by request.</summary>

@@ -6,11 +6,14 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Commands;
 
 /// <summary>
-/// <c>raftsim server join</c>, <c>force-leave</c> and <c>leave</c>. Their output matches Nomad's commands, except that
+/// <c>raftsim server join</c>, <c>force-leave</c> and <c>leave</c>. Their stdout matches Nomad's commands, except that
 /// <c>leave</c> matches Consul's.
 /// </summary>
 internal static class JoinAndLeaveCommands
 {
+    private const string RejoinHint =
+        "The server can rejoin the cluster if it is started again, so disable its systemd unit, or whatever else starts it.";
+
     private static readonly Argument<string[]> _addresses = new("address")
     {
         Description = "The Raft address of a server, HOST:PORT, or the name or id of one that 'server members' lists.",
@@ -34,8 +37,8 @@ internal static class JoinAndLeaveCommands
                 "Removes a failed server from the cluster.\n\nExamples:\n  raftsim server force-leave s4") { _node, _prune });
         forceLeave.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
         Command leave = ApiOptions.AddTo(new Command(
-            "leave", "Makes the target server leave its cluster permanently and stop.\n\nExamples:\n  raftsim server leave "
-                + "--address http://127.0.0.1:4676"));
+            "leave", $"Makes the target server leave its cluster and stop.\n\n{RejoinHint}\n\n"
+                + "Examples:\n  raftsim server leave --address http://127.0.0.1:4676"));
         leave.SetAction((parsed, cancellation) => LeaveAsync(parsed, terminal, cancellation));
         return [join, forceLeave, leave];
     }
@@ -113,6 +116,7 @@ internal static class JoinAndLeaveCommands
         using OperatorClient client = ApiOptions.ConnectToOne(parsed, terminal, "leaves");
         await client.RequestAsync(HttpMethod.Put, "/v1/agent/leave", null, "Error leaving: ", cancellation);
         terminal.Out.WriteLine("Graceful leave complete");
+        terminal.Error.WriteLine(RejoinHint);
         return 0;
     }
 }

@@ -8,7 +8,7 @@ namespace RaftSim.Server;
 /// <param name="IsRetry">Whether an earlier attempt has removed the server.</param>
 internal sealed record LeaveAttempt(RemoveServerRequest Removal, LogIndex AddedAt, bool IsRetry);
 
-/// <summary>Tracks whether this server is leaving its cluster permanently.</summary>
+/// <summary>Tracks whether this server is leaving its cluster.</summary>
 internal sealed class GracefulLeave(ThisServer self, Reporter events)
 {
     /// <summary>Whether the server is leaving. It must not announce itself then, or the leader would admit it again.</summary>
@@ -46,7 +46,7 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
 
         IsDone = true;
         events.Raise(ServerEventKind.Membership, new(EventAction.LeaveCluster, EventPhase.Done),
-            $"{self.Options.Name} has left the cluster {self.Cluster} permanently and is stopping");
+            $"{self.Options.Name} has left the cluster {self.Cluster} and is stopping");
         return new DoneReply();
     }
 

@@ -88,7 +88,7 @@ internal sealed class PendingRequest(in CommandId command, ServerRequest request
     /// <summary>For a join request: the progress so far.</summary>
     public JoinAttempt? Join { get; set; }
 
-    /// <summary>Set if this server is removing itself to leave permanently.</summary>
+    /// <summary>Set if this server is removing itself to leave the cluster.</summary>
     public LeaveAttempt? Leave { get; init; }
 
     /// <summary>

@@ -52,16 +52,27 @@ public sealed class NomadCommandTests
 
         """)]
     [InlineData("server force-leave -prune s2.global", "")]
-    [InlineData("server leave", """
-        Graceful leave complete
-
-        """)]
     public async Task A_command_prints_the_same_as_in_Nomad(string command, string expected)
     {
         await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { Servers = 2 });
         (string output, string error) = await InProcess.EndAsync(
             0, ".", null, [.. command.Split(' '), "-address", api.Urls.Single()]);
         Assert.Equal((expected, ""), (output, error));
+    }
+
+    [Fact]
+    public async Task A_leave_prints_the_same_as_in_Consul_and_warns_of_a_restart()
+    {
+        const string Hint = "can rejoin the cluster if it is started again, so disable its systemd unit";
+        await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { Servers = 2 });
+
+        (string output, string error) = await InProcess.EndAsync(0, ".", null, "server", "leave", "-address", api.Urls.Single());
+        (string help, _) = await InProcess.EndAsync(0, ".", null, "server", "leave", "--help");
+
+        Assert.Equal("Graceful leave complete\n", output);
+        Assert.Contains(Hint, error, StringComparison.Ordinal);
+        Assert.Contains(Hint, help.ReplaceLineEndings(" "), StringComparison.Ordinal);
+        Assert.DoesNotContain("permanent", help, StringComparison.Ordinal);
     }
 
     [Theory]
