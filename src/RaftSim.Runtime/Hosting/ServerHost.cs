@@ -281,12 +281,7 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             OnPosted = MayRunInline ? HandleInline : null,
             DeferMax = MayBatch ? BatchDelayMax : null,
         };
-        ServerLog.Starting(_logger, Name, Address, _options.DataFolder ?? "memory");
-        if (_options is { DataFolder: null, Ephemeral: false })
-        {
-            ServerLog.OnlyInMemory(_logger, Name);
-        }
-
+        LogStart();
         _apply.ReportTypeProblems(problem => ServerLog.TypeProblem(_logger, Name, problem));
         foreach (string warning in ServerTags.Warnings(_options).Concat(_options.EngineWarnings).Concat(ServiceWarnings)
             .Concat(ServerEndpoints.Warnings(_options)))
@@ -322,6 +317,20 @@ public sealed partial class ServerHost : IOperator, IAsyncDisposable
             (_transport as TcpTransport)?.Delivered = HandleInline;
             (_transport as TcpTransport)?.Refused = address => _inbox.TryPost(ServerInput.Refused(address));
             _allowsInline = true;
+        }
+    }
+
+    private void LogStart()
+    {
+        ServerLog.Starting(_logger, Name, Address, DataDirectory is null ? "memory" : Path.GetFullPath(DataDirectory));
+        if (_options is { DataFolder: null, Ephemeral: false })
+        {
+            ServerLog.OnlyInMemory(_logger, Name);
+        }
+
+        if (UnexpandedTilde.FindWarning(nameof(_options.DataFolder), DataDirectory, Path.GetFullPath) is { } warning)
+        {
+            ServerLog.IgnoredSetting(_logger, Name, warning);
         }
     }
 

@@ -33,6 +33,15 @@ internal sealed class SettingOptions
 
         SettingValues values = SettingValues.Read(specified, terminal, warnings ?? new(terminal.Error));
         IgnoredSettings.WarnAtStart(values, parsed.CommandResult.Command.Name, [.. _options.Select(static option => option.Key)]);
+        foreach (Setting setting in _options.Select(static option => option.Key))
+        {
+            if (setting.ValuePlaceholder is "FILE"
+                || (setting.ValuePlaceholder is "DIR" && !values.Flag(KnownSettings.Ephemeral)))
+            {
+                values.WarnOfTilde(setting, terminal.CurrentDirectory);
+            }
+        }
+
         return values;
     }
 }

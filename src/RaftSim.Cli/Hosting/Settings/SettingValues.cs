@@ -126,6 +126,16 @@ public sealed class SettingValues
         }
     }
 
+    /// <summary>Warns if the path in a setting begins with a tilde.</summary>
+    internal void WarnOfTilde(Setting setting, string directory)
+    {
+        if (SourcesOf(setting).FirstOrDefault() is { } entry
+            && UnexpandedTilde.FindWarning(entry.Name, entry.Text, path => OptionFile.PathOf(path, directory)) is { } text)
+        {
+            _warnings.Add(new(text, entry.Source, BootstrapInput.None));
+        }
+    }
+
     /// <summary>Describes an ignored setting that could have prevented a bootstrap; otherwise <see langword="null"/>.</summary>
     internal string? FindIgnoredBootstrapSetting() => _warnings.Find(AffectsBootstrap)?.Text;
 

@@ -100,7 +100,7 @@ internal sealed class SettingsFile(string file, SettingSource source, SettingWar
         return settings;
     }
 
-    // A JSON null is treated as unset.
+    // A JSON null is treated as unset, with a warning.
     private SourcedSetting? Read(IConfigurationSection key)
     {
         Setting setting = KnownSettings.Find(key.Key) ?? throw new UsageException(
@@ -113,9 +113,10 @@ internal sealed class SettingsFile(string file, SettingSource source, SettingWar
             Warn($"{file}: the keys of {key.Path} are ignored, because it is a list", BootstrapInput.None);
         }
 
-        if (setting == KnownSettings.Peers && !key.Exists())
+        if (!key.Exists())
         {
-            Warn($"{name} is empty and is ignored", BootstrapInput.OtherServers);
+            Warn($"{name} is empty and is ignored",
+                setting == KnownSettings.Peers ? BootstrapInput.OtherServers : BootstrapInput.None);
         }
 
         return items switch

@@ -178,6 +178,41 @@ public sealed class SettingSourceTests : IDisposable
         Assert.Equal("f", Read().TextOrNull(KnownSettings.Peers));
     }
 
+    [Theory]
+    [MemberData(nameof(Keys))]
+    public void A_null_is_ignored_with_a_warning(string key)
+    {
+        Write("appsettings.json", new { RaftSim = new Dictionary<string, string?> { [key] = null } });
+
+        SettingValues values = Read();
+
+        Assert.Null(values.TextOrNull(KnownSettings.Find(key)!));
+        Assert.Equal($"warning: appsettings.json: RaftSim:{key} is empty and is ignored", $"{_warnings}".TrimEnd());
+        Assert.Equal(key is "Peers", values.FindIgnoredBootstrapSetting() is not null);
+    }
+
+    [Theory]
+    [InlineData("--data-dir=~/data", true)]
+    [InlineData("--data-dir=~bob", true)]
+    [InlineData("--acl-file=~/acl.json", true)]
+    [InlineData("--tls-key-file=~/key.pem", true)]
+    [InlineData("--data-dir=./~/data", false)]
+    [InlineData("--data-dir=~/data --ephemeral", false)]
+    [InlineData("--id=~a", false)]
+    public void A_path_that_begins_with_a_tilde_gets_a_warning(string options, bool warns)
+    {
+        System.CommandLine.Command command = new("server");
+        SettingOptions settings = new(command, KnownSettings.OfServer);
+
+        SettingValues values = settings.Read(
+            command.Parse(options), new() { Out = TextWriter.Null, Error = _warnings, CurrentDirectory = _directory.Path });
+
+        string[] parts = options.Split('=', ' ');
+        string warning = $"{parts[0]} \"{parts[1]}\" means {Path.GetFullPath(parts[1], _directory.Path)}, because \"~\" is not";
+        Assert.Equal(warns, $"{_warnings}".Contains(warning, StringComparison.Ordinal));
+        Assert.Null(values.FindIgnoredBootstrapSetting());
+    }
+
     [Fact]
     public void An_object_gives_its_values_to_a_list()
     {
