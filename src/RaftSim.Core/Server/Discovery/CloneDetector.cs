@@ -10,9 +10,16 @@ internal sealed class CloneDetector(
     ThisServer self, Reporter events, MemberDirectory members, Announcer announcer, JoinCoordinator joining,
     MembershipReasons reasons)
 {
-    /// <summary>Handles a message from another process with this server's id and data directory.</summary>
+    /// <summary>Handles a message with this server's id: from a new server with the same id, from itself, or a clone.</summary>
     public void Handle(in Envelope envelope, MonoTime now)
     {
+        if (envelope.FromDisk != self.Disk && !envelope.FromAddress.IsSameAs(self.Options.Address)
+            && envelope.Message.Body is Announcement other && (other.IsEmpty || self.HasEmptyLog))
+        {
+            joining.HandleSameId(envelope, other);
+            return;
+        }
+
         if (envelope.FromDisk != self.Disk || envelope.FromAddress.IsSameAs(self.Options.Address)
             || envelope.Message.Kind != ServerMessageKind.Announcement)
         {

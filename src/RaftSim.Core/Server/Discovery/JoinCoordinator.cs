@@ -218,6 +218,28 @@ internal sealed class JoinCoordinator(
         RecordWaiting(address, text);
     }
 
+    /// <summary>
+    /// Reports another server that has this server's id, where at least one of the two has no log. The response lets the other
+    /// one report it, too. Neither records the other as a member.
+    /// </summary>
+    public void HandleSameId(in Envelope envelope, Announcement other)
+    {
+        string text = $"{other.Name} at {envelope.FromAddress} has the same id as {self.Options.Name}: {self.Id}";
+        string remedy = MembershipRemedies.ForSameId(self.HasEmptyLog ? self.Options.Address : envelope.FromAddress);
+        ServerAddress target = other.AskedAt.IsNone ? envelope.FromAddress : other.AskedAt;
+        contacts.RecordResponse(target, self.Cluster);
+        ForAllJoins(attempt => attempt.RecordFailure(target, text, isFinal: false));
+        (EventAction action, MembershipReasonKind kind) = self.HasEmptyLog
+            ? (EventAction.JoinCluster, MembershipReasonKind.Refused)
+            : (EventAction.AddServer, MembershipReasonKind.Stranger);
+        events.ReportRefusal(action, ReasonCode.FormerSelfAnswers, $"{text}. {remedy}", self.Id);
+        reasons.Store(new(kind, envelope.FromAddress, text, remedy), ReasonCode.FormerSelfAnswers);
+        if (other.WantsAnswer)
+        {
+            announcer.Respond(envelope, other);
+        }
+    }
+
     // Decides how this server acts on a join request. A member that has just lost its leader waits for the next one. A removed
     // server would wait forever, so it requests admission.
     private JoinIntent IntentAt(MonoTime now)

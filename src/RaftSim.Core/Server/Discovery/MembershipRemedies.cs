@@ -43,4 +43,8 @@ internal static class MembershipRemedies
             $"The server at {empty} has no log. Stop it, move its data directory away, and start it with the {Engine} and "
             + $"release of the server at {member}.";
     }
+
+    /// <summary>Returns the remedy for a server without a log that has another's id. Its data directory stores that id.</summary>
+    public static string ForSameId(ServerAddress empty) =>
+        $"The server at {empty} has no log. Stop it, move its data directory away, and start it with an {Id} of its own.";
 }

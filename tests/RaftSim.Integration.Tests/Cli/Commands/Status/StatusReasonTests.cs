@@ -72,6 +72,26 @@ public sealed class StatusReasonTests : IDisposable
         await WaitForStatusAsync(leader, 0, "s2 none", " refused ");
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_newcomer_with_the_id_of_its_contact_is_told_the_id(string engine)
+    {
+        const string Remedy = "The server at s2:1 has no log. Stop it, move its data directory away, and start it with an Id";
+        await using ServerHost contact = await StartAsync(engine, "s1", configure: static options => options.Id = new("one"));
+        await using (ServerHost newcomer = await StartAsync(engine, "s2", "s1:1", static options => options.Id = new("one")))
+        {
+            await WaitForStatusAsync(newcomer, 3, "s1 at s1:1 has the same id as s2: one", Remedy);
+            await WaitForStatusAsync(contact, 0, "Healthy: 1 server", "s2 at s2:1 has the same id as s1: one", Remedy);
+            await using WebApplication api = await TestWeb.ServeAsync(newcomer);
+            (string status, _) = await InProcess.EndAsync(3, ".", null, "status", "-json", "-address", api.Urls.Single());
+            Assert.DoesNotContain("did not respond", status, StringComparison.Ordinal);
+        }
+
+        MoveAway("s2");
+        await using ServerHost repaired = await StartAsync(engine, "s2", "s1:1", static options => options.Id = new("two"));
+        await WaitForStatusAsync(repaired, 0, "Healthy: 2 servers");
+    }
+
     // The side that has a leader, and that the other asks to join, is the empty one.
     [Theory]
     [ClassData(typeof(Engines))]
