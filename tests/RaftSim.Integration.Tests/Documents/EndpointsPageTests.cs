@@ -195,7 +195,9 @@ public sealed class EndpointsPageTests
             _ when operation.Body?[ApiOperation.Json] is { } form =>
                 $" \\\n  -d '{operation.ExampleOf(form).ToJsonString(_compact)}'",
             { Body: not null } => " --data-binary @backup.snap",
-            _ => operation.Responses[0].Node["content"]?[ApiOperation.Archive] is null ? "" : " -o backup.snap",
+            _ when operation.Responses[0].Node["content"]?[ApiOperation.Archive] is not null =>
+                " \\\n  --fail -o backup.snap.tmp && mv backup.snap.tmp backup.snap",
+            _ => "",
         };
         return "curl" + (method is "GET" ? "" : $" -X {method}")
             + (operation.Permission is "none" ? "" : " -H \"X-Nomad-Token: $NOMAD_TOKEN\"")
