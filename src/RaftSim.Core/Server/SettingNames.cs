@@ -4,6 +4,7 @@ namespace RaftSim.Server;
 internal static class SettingNames
 {
     public const string Address = "Address (--advertise)";
+    public const string Bind = "Bind (--rpc)";
     public const string DataFolder = "DataFolder (--data-dir)";
     public const string Engine = "Engine (--engine)";
     public const string Id = "Id (--id)";
@@ -13,6 +14,11 @@ internal static class SettingNames
     public const string Peers = "Peers (--peers)";
     public const string Region = "Region (--region)";
 
-    /// <summary>How a server without data must start: as an initial peer, it may form a second cluster.</summary>
-    public const string JoinInPlaceOfPeers = $"{Join} in place of {Peers}";
+    /// <summary>The sentence that follows each instruction to drop the initial peers, without its full stop.</summary>
+    public const string KeepAddress = $"If only Peers gave a server its address, also set {Bind} and {Address}";
+
+    /// <summary>
+    /// How a server without data must start: as an initial peer, it may form a second cluster. It ends a sentence.
+    /// </summary>
+    public const string JoinInPlaceOfPeers = $"{Join} in place of {Peers}. {KeepAddress}";
 }

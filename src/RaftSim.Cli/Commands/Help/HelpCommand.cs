@@ -6,7 +6,7 @@ using RaftSim.Cli.Syntax;
 
 namespace RaftSim.Cli.Commands;
 
-/// <summary><c>raftsim help</c>: prints a command's help, the shared connection options, or a reference list.</summary>
+/// <summary><c>raftsim help</c>: prints a command's help, a topic, or a reference list.</summary>
 internal static class HelpCommand
 {
     /// <summary>The topic about the options of <see cref="ApiOptions"/>.</summary>
@@ -23,13 +23,22 @@ internal static class HelpCommand
             + "  raftsim help operator raft remove-peer\n"
             + "  raftsim help faults\n"
             + "  raftsim help election-safety\n"
-            + $"  raftsim help {ConnectionTopic}") { path };
+            + $"  raftsim help {ConnectionTopic}\n\n"
+            + "The steps for an emergency:"
+            + string.Concat(RecoveryTopics.All.Select(static topic => $"\n  raftsim help {topic.Name}"))) { path };
         command.SetAction(parsed =>
         {
             TextWriter output = parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(path) is [ConnectionTopic])
             {
                 help.PrintTopic(output, Connection());
+            }
+            else if (parsed.GetValue(path) is [string topic] && RecoveryTopics.Find(topic) is { } lines)
+            {
+                foreach (string line in lines)
+                {
+                    output.WriteLine(line);
+                }
             }
             else if (parsed.GetValue(path) is [string word] && Find(root, word) is null
                 && HelpLists.Find(word) is { Count: > 0 } lists)
@@ -64,6 +73,8 @@ internal static class HelpCommand
         string[] typed = [.. context.ParseResult.Tokens.Skip(1).Select(static token => token.Value)];
         Command? command = typed.SkipLast(context.WordToComplete.Length > 0 ? 1 : 0).Aggregate<string, Command?>(root, Find);
         IEnumerable<string> names = command?.Subcommands.Where(static sub => !sub.Hidden).Select(static sub => sub.Name) ?? [];
-        return command == root ? [.. names, ConnectionTopic, .. HelpLists.Names] : names;
+        return command == root
+            ? [.. names, ConnectionTopic, .. RecoveryTopics.All.Select(static topic => topic.Name), .. HelpLists.Names]
+            : names;
     }
 }

@@ -30,9 +30,7 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
             .. Section("Autopilot", AutopilotPlans.Of(status), 4),
         ];
 
-        // The steps of a repair must be complete.
-        bool needsRepair = status.Verdict == Verdict.NoLeader || status.Reasons.Any();
-        string[] next = [.. Section("Next", StatusAdvice.For(status), needsRepair ? 12 : 5)];
+        string[] next = [.. NextSteps(status)];
         int Spare() => Height - verdict.Length - details.Length - next.Length - TableHeightMin;
         details = [.. details, .. Section("Note", AutopilotPlans.NotesOf(status), Math.Max(2, Spare() - 2))];
         details = [.. details, .. Section("No vote", AutopilotPlans.NonVotersOf(status), Math.Max(2, Spare()))];
@@ -61,6 +59,16 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
     private static string? VotersOf(ClusterStatus status) => status.FailureTolerance is { } tolerance
         ? Invariant($"{status.WorkingVoters} of {status.Voters} healthy, {status.Quorum} needed: failure tolerance {tolerance}")
         : null;
+
+    // The first remedy is never cut, even if the screen then scrolls. Older servers send remedies of more than 12 lines.
+    private IEnumerable<string> NextSteps(ClusterStatus status)
+    {
+        string[] steps = [.. StatusAdvice.For(status)];
+        string[] throughRemedy = steps[..(Array.IndexOf(steps, status.Remedies.FirstOrDefault()) + 1)];
+        int uncut = Lines(throughRemedy, _width - Indent, int.MaxValue).Length;
+        bool needsRepair = status.Verdict == Verdict.NoLeader || status.Reasons.Any();
+        return Section("Next", steps, Math.Max(uncut + 1, needsRepair ? 12 : 6));
+    }
 
     private void Highlight(string line, Verdict verdict)
     {

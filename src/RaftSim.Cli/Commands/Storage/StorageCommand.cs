@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
 
@@ -68,8 +69,9 @@ internal static class StorageCommand
     {
         Command command = new("recover", "Replaces the membership of a stopped server after its cluster has permanently lost "
             + "its majority. Explains the risks, and asks before it writes.\n\n"
-            + "First start the stopped voters that have their data. Only if the quorum is permanently lost, stop all servers, "
-            + "and recover the intact one with the longest log. Only if none is intact, restore a backup.\n\n"
+            + $"First start {DataRemedies.StoppedVoters}. Only if the quorum is permanently lost, stop all servers, "
+            + "and recover the intact one with the longest log. Only if none is intact, restore a backup. For the "
+            + "steps, run 'raftsim help unusable-data'.\n\n"
             + "Example:\n"
             + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1") { _dataDir, _peers, _yes };
         command.SetAction(parsed => StorageRecovery.Run(

@@ -18,9 +18,9 @@ internal static class MembershipRemedies
             + $"restart a server without {NonVotingServer}.",
         ReasonCode.NotListed => $"If a recovery has removed the server at {outsider}, first stop it, move its data "
             + "directory away, and keep that: it may have writes that the cluster lacks. To add the server, restart it with "
-            + $"{Join} set to {member}, in place of {Peers}. Otherwise stop it.",
+            + $"{Join} set to {member}, in place of {Peers}. {KeepAddress}. If you do not want the server, stop it.",
         ReasonCode.Silent => $"Start each server that does not respond; one that has lost its data needs {JoinInPlaceOfPeers}. "
-            + $"If it runs, check the network, TLS, and the Raft addresses in Join, Peers and {Address}.",
+            + $"If a server runs, check the network, TLS, and the Raft addresses in Join, Peers and {Address}.",
         ReasonCode.Unavailable => $"Run raftsim status on that server, or restart this one with a member's address in {Join}.",
         ReasonCode.StateDiffers => DataRemedies.ForReplacedEntries(outsider),
         _ => $"If this lasts, do what the reason says, or restart the server at {outsider} with a {Name}, {Id} and address "

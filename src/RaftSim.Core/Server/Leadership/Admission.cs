@@ -33,7 +33,7 @@ internal sealed class Admission(
         bool isKnown = IsPeerOrFormerMember(envelope);
         if (!(isKnown || isJoinRequest) || !IsInRegion(announcement))
         {
-            string advice = IsInRegion(announcement) ? $"; to add it, start it with {SettingNames.Join}" : "";
+            string advice = IsInRegion(announcement) ? $"; to add it, start it with {SettingNames.JoinInPlaceOfPeers}" : "";
             Reject(envelope, announcement, ReasonCode.NotListed,
                 $"{joiner} in region {announcement.Region} is not one of the initial peers: it is not admitted{advice}");
             return false;

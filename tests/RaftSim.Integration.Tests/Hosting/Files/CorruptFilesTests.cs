@@ -27,7 +27,7 @@ public sealed class CorruptFilesTests : IDisposable
         string error = await StartWithFlippedByteAsync(engine, files, IdentityOffset);
 
         Assert.Contains($"data directory {Data} is corrupt: ", error, StringComparison.Ordinal);
-        Assert.Matches("offset 0: the checksum.*start the stopped voters.*--join.*recover the intact.*restore a backup", error);
+        Assert.Matches("offset 0: the checksum.*start the stopped voters.*raftsim help unusable-data", error);
     }
 
     [Theory]

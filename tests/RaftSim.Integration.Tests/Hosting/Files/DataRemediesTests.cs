@@ -9,7 +9,10 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Follows the advice of a server, s1, that cannot use its data. Every acknowledged write must survive.</summary>
+/// <summary>
+/// Follows the error of a server, s1, that cannot use its data, and then the steps of <c>raftsim help unusable-data</c>. Every
+/// acknowledged write must survive.
+/// </summary>
 public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 {
     private const int Writes = 40;
@@ -17,9 +20,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     private const string LostFiles = @"no longer has its files: .*\. Move them back\. If they are lost, ";
     private const string PutBack = @"put the state back\. If it is lost, ";
 
-    private const string Steps = "start the stopped voters that have their data.* If the other servers have a leader, move this "
-        + "server's data directory away, and start it with Join .* in place of Peers .* Only if at least half of the voters "
-        + ".* recover the intact server with the longest log.* Only if no server is intact, restore a backup";
+    private const string Steps = "start the stopped voters that have their data.* raftsim help unusable-data";
 
     private readonly TempDirectory _directory = new();
     private readonly FaultyNetwork _network = new();

@@ -11,7 +11,10 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class StatusReasonTests : IDisposable
 {
     private const int Writes = 5;
-    private const string JoinInPlaceOfPeers = "Join (--join) in place of Peers (--peers)";
+    private const string JoinInPlaceOfPeers = "Join (--join) in place of Peers (--peers). If only Peers gave a server its "
+        + "address, also set Bind (--rpc) and Address (--advertise)";
+
+    private const string TwoClusters = "raftsim help two-clusters";
 
     private static readonly string[] _three = ["s1", "s2", "s3"];
 
@@ -30,9 +33,9 @@ public sealed class StatusReasonTests : IDisposable
         await TestBed.AddAsync(original, Writes);
         await using (ServerHost copy = await StartAsync(engine, "s2", join: "s1:1"))
         {
-            await WaitForStatusAsync(original, 2, "s1 has a running copy", "run at s1:1 and s2:1", JoinInPlaceOfPeers);
+            await WaitForStatusAsync(original, 2, "s1 has a running copy", "run at s1:1 and s2:1", "help copied-directory");
             await WaitForHealthAsync(original, HealthStatus.Degraded);
-            await RequireSameRemedyAsync(original, copy, "Look at the data at s1:1 and s2:1, and save each");
+            await RequireSameRemedyAsync(original, copy, "s1:1 and s2:1 run copies of one data directory");
             Assert.Equal(1 + Writes, await SavedSumAsync(original));
         }
 
@@ -52,8 +55,8 @@ public sealed class StatusReasonTests : IDisposable
         await WaitForStatusAsync(refused, 0, "s1:1 did not respond");
 
         await using ServerHost contact = await StartAsync(engine, "s1");
-        await WaitForStatusAsync(refused, 2, "s1 at s1:1 has a log of cluster", JoinInPlaceOfPeers);
-        await WaitForStatusAsync(contact, 0, "s2 at s2:1 has a log of another cluster", JoinInPlaceOfPeers);
+        await WaitForStatusAsync(refused, 2, "s1 at s1:1 has a log of cluster", TwoClusters);
+        await WaitForStatusAsync(contact, 0, "s2 at s2:1 has a log of another cluster", TwoClusters);
         await WaitForHealthAsync(refused, HealthStatus.Degraded);
         await WaitForHealthAsync(contact, HealthStatus.Healthy);
     }
@@ -68,7 +71,8 @@ public sealed class StatusReasonTests : IDisposable
         await TestBed.RemoveAsync(leader, new RemoveServerRequest(removed.Status.Id.Value, null));
 
         await WaitForStatusAsync(
-            removed, 3, "s2 was removed from its cluster", "s2 none", "If a recovery has removed", "Join (--join) set to s1:1");
+            removed, 3, "s2 was removed from its cluster", "s2 none", "If a recovery has removed", "Join (--join) set to s1:1",
+            "also set Bind (--rpc) and Address (--advertise)");
         await WaitForStatusAsync(leader, 0, "s2 none", " refused ");
     }
 
@@ -102,8 +106,8 @@ public sealed class StatusReasonTests : IDisposable
         ServerHost empty = await StartAsync(engine, "s1");
         await TestBed.AddAsync(empty, 1);
         await using ServerHost second = await StartAsync(engine, "s2", join: "s1:1");
-        await WaitForStatusAsync(second, 3, "cannot be merged. Start the stopped voters", "take each out of the other's Join");
-        await RequireSameRemedyAsync(empty, second, "Look at the data at s1:1 and s2:1, and save each");
+        await WaitForStatusAsync(second, 3, "delete nothing. First start the stopped voters", TwoClusters);
+        await RequireSameRemedyAsync(empty, second, "s1:1 and s2:1 are in two clusters");
 
         await using ServerHost third = await StartAsync(engine, "s3", join: "s1:1");
         Assert.Equal((1, Writes), (await TestBed.SumAsync(empty), await TestBed.SumAsync(second)));
@@ -161,7 +165,7 @@ public sealed class StatusReasonTests : IDisposable
         StoredDirectory.Flip(log, StoredDirectory.First, offset: 40);
         string corrupt = StoredDirectory.Fingerprint(log);
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(() => StartAsync(engine, "s1"));
-        Assert.Matches("Keep it, and start the stopped voters.*recover the intact server.*restore a backup", failure.Message);
+        Assert.Matches("Keep it, and start the stopped voters.*raftsim help unusable-data", failure.Message);
         Assert.Equal(corrupt, StoredDirectory.Fingerprint(log));
         await using (ServerHost stuck = await StartAsync(engine, "s3", join: "s1:1"))
         {
@@ -262,7 +266,7 @@ public sealed class StatusReasonTests : IDisposable
 
         await WaitForStatusAsync(first, 2, "has split at a recovery", "s3 at s3:1 has the log of a recovery");
         await WaitForStatusAsync(recovered, 2, "leads a second cluster");
-        await RequireSameRemedyAsync(first, recovered, "Look at the data at s1:1 and s3:1, and save each");
+        await RequireSameRemedyAsync(first, recovered, "s1:1 and s3:1 are in two clusters");
 
         void ConnectThroughNetwork(RaftServerOptions options) =>
             options.Transport = received => network.Wrap(options.Address, _hub.Connect(options.Address, received));
@@ -290,6 +294,36 @@ public sealed class StatusReasonTests : IDisposable
             Array.ForEach(_three, name => options.Peers.Add(new(name, new($"{name}:1"))));
     }
 
+    // Both sides have a write that the other lacks, and the operator wants those of the old majority.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_steps_for_replaced_writes_can_keep_the_writes_that_a_recovery_has_dropped(string engine)
+    {
+        await GrowToThreeAndStopAsync(engine);
+        await RecoverAsync("s3");
+        await using (ServerHost old = await StartAsync(engine, "s1"))
+        {
+            await using ServerHost other = await StartAsync(engine, "s2");
+            await TestBed.AddAsync(old, 2);
+        }
+
+        await using (ServerHost recovered = await StartAsync(engine, "s3"))
+        {
+            await TestBed.AddAsync(recovered, 1);
+        }
+
+        Assert.Equal((Writes + 2, Writes + 1), (await SumOfCopyAsync(engine, "s1"), await SumOfCopyAsync(engine, "s3")));
+        await RecoverAsync("s1");
+        await using ServerHost first = await StartAsync(engine, "s1");
+        MoveAway("s2");
+        MoveAway("s3");
+        await using ServerHost second = await StartAsync(engine, "s2", join: "s1:1");
+        await using ServerHost third = await StartAsync(engine, "s3", join: "s1:1");
+
+        await WaitForStatusAsync(third, 0, "Healthy: 3 servers");
+        Assert.Equal(Writes + 2, await TestBed.SumAsync(third));
+    }
+
     // The built-in engine does not store its commit index, so a restarted server applies its log only under a leader.
     [Fact]
     public async Task A_save_without_a_leader_names_the_way_to_save_the_log()
@@ -298,16 +332,11 @@ public sealed class StatusReasonTests : IDisposable
         await using (ServerHost alone = await StartAsync(Engines.Builtin, "s3", join: "s1:1"))
         {
             Assert.Matches(
-                "s3 has no state to save yet: no leader has confirmed its log.*'raftsim storage recover' on a copy",
+                "s3 has no state to save yet: no leader has confirmed its log.*from a copy.*raftsim help save-from-copy",
                 (await TestBed.ReplyAsync<ErrorReply>(alone, new SaveSnapshotRequest(Stale: true))).Text);
         }
 
-        Copy("s3", "copy");
-        await RecoverAsync("copy");
-        await using ServerHost copy = await StartAsync(Engines.Builtin, "copy");
-
-        Assert.Equal(Writes, await TestBed.SumAsync(copy));
-        Assert.Equal(Writes, await SavedSumAsync(copy));
+        Assert.Equal(Writes, await SumOfCopyAsync(Engines.Builtin, "s3"));
     }
 
     private static async Task RequireSameRemedyAsync(ServerHost one, ServerHost other, string part)
@@ -364,6 +393,23 @@ public sealed class StatusReasonTests : IDisposable
         await InProcess.EndAsync(
             0, _directory.Path, null, "operator", "snapshot", "restore", "-address", target.Urls.Single(), file);
         return await TestBed.SumAsync(reader);
+    }
+
+    // Follows "raftsim help save-from-copy": the copy keeps its name, and runs alone at an unused address.
+    private async Task<long> SumOfCopyAsync(string engine, string name)
+    {
+        string directory = $"{name}-copy";
+        Copy(name, directory);
+        await InProcess.EndAsync(
+            0, _directory.Path, null, "storage", "recover", "--data-dir", directory, "--peers", $"{name}=unused:1", "--yes");
+        await using ServerHost copy = await StartAsync(engine, name, configure: options =>
+        {
+            options.DataFolder = PathOf(directory);
+            options.Address = new("unused:1");
+            options.Transport = received => _hub.Connect(options.Address, received);
+        });
+        await WaitForStatusAsync(copy, 0, "Healthy: 1 server, 1 voter");
+        return await SavedSumAsync(copy);
     }
 
     // Runs a sole voter's directory that was moved away on a network of its own, and returns its sum.

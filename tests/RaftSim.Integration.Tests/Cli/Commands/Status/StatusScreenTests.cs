@@ -5,6 +5,7 @@ using RaftSim.Cli;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Commands.Status;
 using RaftSim.Client;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -132,6 +133,30 @@ public sealed class StatusScreenTests
         Assert.Matches(
             $"(?s){start}.*its log says why.*isolated or removed.*raftsim help storage recover\n$",
             Screen(responses with { Leader = "", Health = null }));
+    }
+
+    // A remedy of a server may be longer than the screen. Without a leader, other advice comes before and after it.
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(true, 40)]
+    [InlineData(false, 0)]
+    [InlineData(false, 40)]
+    public void The_first_remedy_is_never_cut(bool hasLeader, int extraSteps)
+    {
+        string host = string.Join('.', Enumerable.Repeat("raftsim-peers-of-production", 8));
+        string remedy = string.Concat(Enumerable.Repeat("An older server has a further step here. ", extraSteps))
+            + DataRemedies.ForTwoClusters(new($"a.{host}:4647"), new($"b.{host}:4647"));
+        FakeServer[] servers = [new("n1"), new("n2"), new("n3") { Status = "failed", IsHealthy = false }];
+        JsonNode replies = JsonNode.Parse(JsonOf(servers))!;
+        replies["Reasons"] = new JsonArray(new JsonObject { ["Kind"] = "stranger", ["Message"] = host, ["Remedy"] = remedy });
+        ClusterResponses responses = Read(servers, replies.ToJsonString());
+
+        string screen = Screen(hasLeader ? responses : responses with { Leader = "", Health = null });
+
+        Assert.Contains(WithoutSpaces(remedy), WithoutSpaces(screen), StringComparison.Ordinal);
+        Assert.Contains(" raftsim help two-clusters\n", screen, StringComparison.Ordinal);
+
+        static string WithoutSpaces(string text) => string.Concat(text.Split(' ', '\n'));
     }
 
     [Fact]
