@@ -25,8 +25,8 @@ public sealed class SecondClusterTests
         await using ManualCluster servers = new() { Engine = engine };
         ServerHost[] members = await LoseFounderAsync(servers);
         ServerHost back = await servers.StartAsync("s1", "s1:1");
-        Assert.Contains("--join", await WarningAsync(static name => name is "s1"), StringComparison.Ordinal);
-        Assert.Contains("--join", await WarningAsync(static name => name is not "s1"), StringComparison.Ordinal);
+        Assert.Contains("help two-clusters", await WarningAsync(static name => name is "s1"), StringComparison.Ordinal);
+        Assert.Contains("help two-clusters", await WarningAsync(static name => name is not "s1"), StringComparison.Ordinal);
 
         await using ApiServer api = await ApiServer.StartAsync(back, options => options.Access.Enabled = true);
         Reply refused = await api.SendAsync("POST", "/v1/acl/bootstrap");
