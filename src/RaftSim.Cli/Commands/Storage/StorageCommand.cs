@@ -73,7 +73,7 @@ internal static class StorageCommand
             + "and recover the intact one with the longest log. Only if none is intact, restore a backup. For the "
             + "steps, run 'raftsim help unusable-data'.\n\n"
             + "Example:\n"
-            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1") { _dataDir, _peers, _yes };
+            + "  raftsim storage recover --data-dir raftsim-data/s1 --peers s1=127.0.0.1:4647") { _dataDir, _peers, _yes };
         command.SetAction(parsed => StorageRecovery.Run(
             new StoredLog(terminal, parsed.GetValue(_dataDir)),
             parsed.GetValue(_peers),

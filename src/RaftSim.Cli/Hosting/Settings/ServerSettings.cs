@@ -238,7 +238,8 @@ internal static class ServerSettings
             ? byName.Address
             : throw values.Invalid(
                 KnownSettings.Peers,
-                $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}; behind a proxy, add --advertise");
+                $"says that {options.Name} is at {byName.Address}, but --rpc is {bound}; behind a proxy, add --advertise. "
+                + "For a recovered copy, remove --peers instead");
     }
 
     private static void RejectWildcard(SettingValues values, RaftServerOptions options)

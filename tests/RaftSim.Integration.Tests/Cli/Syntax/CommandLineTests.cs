@@ -139,7 +139,8 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("s2=127.0.0.1:7002", "must include this server: s1=127.0.0.1:7001")]
     [InlineData("s2=127.0.0.1:7001", "calls this server s2, but --name is s1")]
     [InlineData(
-        "s1=127.0.0.1:7009", "says that s1 is at 127.0.0.1:7009, but --rpc is 127.0.0.1:7001; behind a proxy, add --advertise")]
+        "s1=127.0.0.1:7009", "says that s1 is at 127.0.0.1:7009, but --rpc is 127.0.0.1:7001; behind a proxy, add --advertise. "
+            + "For a recovered copy, remove --peers instead")]
     [InlineData("s1=127.0.0.1", "\"s1=127.0.0.1\" must be NAME=IP:PORT or IP:PORT")]
     [InlineData("s1=127.0.0.1:7001,", "\"\" must be NAME=IP:PORT or IP:PORT")]
     [InlineData("=127.0.0.1:7001", "\"=127.0.0.1:7001\" must be NAME=IP:PORT or IP:PORT")]
