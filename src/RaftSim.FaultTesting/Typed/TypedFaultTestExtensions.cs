@@ -33,7 +33,7 @@ public static class TypedFaultTestExtensions
         {
             ArgumentNullException.ThrowIfNull(queries);
             RaftSerializer serializer = test.GetCodec().Serializer;
-            Gen<byte[]> payloads = queries.Select(query => serializer.ToBytes<TQuery>(query));
+            Gen<byte[]> payloads = queries.Select(query => serializer.RequestToBytes<TQuery>(query));
             test.Test.Schedules.Queries = Combine(test.Test.Typed.Queries, test.Test.Schedules.Queries, payloads);
             return test.Test;
         }
@@ -192,7 +192,7 @@ public static class TypedFaultTestExtensions
 
         /// <summary>Returns the step that sends a query, like <see cref="FaultStep.Query(byte[])"/>.</summary>
         public FaultStep Query(TQuery query) =>
-            FaultStep.ForRequest(test.GetCodec().Serializer.ToBytes(query), isQuery: true, test.GetCodec());
+            FaultStep.ForRequest(test.GetCodec().Serializer.RequestToBytes(query), isQuery: true, test.GetCodec());
 
         private TypedCodec<TCommand, TAnswer, TQuery, TResult> GetCodec()
         {

@@ -230,7 +230,8 @@ public sealed class RaftClient(IOperator server)
         TQuery query, RaftSerializer serializer, bool stale = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        QueryReply reply = await QueryWithIndexAsync(serializer.ToBytes(query), stale, cancellationToken).ConfigureAwait(false);
+        byte[] bytes = serializer.RequestToBytes(query);
+        QueryReply reply = await QueryWithIndexAsync(bytes, stale, cancellationToken).ConfigureAwait(false);
         return (serializer.ReadResult<TResult>(reply.Result), reply.Index);
     }
 
@@ -293,7 +294,7 @@ public sealed class RaftClient(IOperator server)
         Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> send, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = isCommand ? serializer.CommandToBytes(request) : serializer.ToBytes(request);
+        byte[] bytes = isCommand ? serializer.CommandToBytes(request) : serializer.RequestToBytes(request);
         return serializer.ReadResult<TResult>(await send(bytes, cancellationToken).ConfigureAwait(false));
     }
 

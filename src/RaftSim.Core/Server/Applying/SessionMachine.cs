@@ -86,7 +86,7 @@ public sealed class SessionMachine(IStateMachine machine)
         if (Inner is SimpleStateMachine simple)
         {
             simple.OnTypeProblem = report;
-            foreach (string problem in simple.FindTypeProblems())
+            foreach (string problem in simple.FindTypeProblems().Concat(simple.FindNullBytes()))
             {
                 report(problem);
             }

@@ -107,6 +107,9 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>Describes the members of the user's types that do not survive serialization.</summary>
     internal virtual IEnumerable<string> FindTypeProblems() => [];
 
+    /// <inheritdoc cref="RaftSerializer.FindNullBytes"/>
+    internal virtual IEnumerable<string> FindNullBytes() => [];
+
     /// <summary>Returns a typed state as JSON; <see langword="null"/> for any other state.</summary>
     internal virtual byte[]? StateToJson() => null;
 

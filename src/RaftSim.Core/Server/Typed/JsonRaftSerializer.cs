@@ -30,6 +30,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private readonly JsonReadOptions? _repairing;
     private readonly JsonSerializerOptions _loadedMembers;
     private readonly CommandCheck? _commandCheck;
+    private readonly NullBytes _inValues;
+    private readonly NullBytes _inRequests;
 
     private JsonRaftSerializer(JsonSerializerContext context, bool repairs, bool isStrict = false)
     {
@@ -44,6 +46,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
             WriteIndented = false,
         };
         _loadedMembers.MakeReadOnly();
+        _inValues = new(_shapes, keepsItems: true);
+        _inRequests = new(_shapes, keepsItems: false);
         _commandCheck = isStrict ? new(this, context) : null;
     }
 
@@ -56,12 +60,16 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         _byContext.GetOrAdd(context, static key => new(key, repairs: true));
 
     /// <inheritdoc/>
-    public override void Write<T>(T value, IBufferWriter<byte> bytes)
+    public override void Write<T>(T value, IBufferWriter<byte> bytes) => Write(value, bytes, InfoOf<T>());
+
+    internal override void WriteWhole<T>(T value, IBufferWriter<byte> bytes) =>
+        Write(value, bytes, (JsonTypeInfo<T>)(RootOf<T>().ValueInfo ??= InfoOf<T>(_inValues)));
+
+    internal override byte[] RequestToBytes<T>(T request)
     {
-        JsonSerializerOptions options = _context.Options;
-        using Utf8JsonWriter writer =
-            new(bytes, new JsonWriterOptions { Encoder = options.Encoder, MaxDepth = options.MaxDepth });
-        JsonSerializer.Serialize(writer, value, InfoOf<T>());
+        ArrayBufferWriter<byte> bytes = new();
+        Write(request, bytes, (JsonTypeInfo<T>)(RootOf<T>().RequestInfo ??= InfoOf<T>(_inRequests)));
+        return bytes.WrittenSpan.ToArray();
     }
 
     /// <inheritdoc/>
@@ -79,12 +87,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override byte[] CommandToBytes<T>(T command)
     {
-        byte[] bytes = ToBytes(command);
-        return _commandCheck?.FindDifference(command, bytes) is { } difference
-            ? throw new ArgumentException(
-                $"the state machine is strict, and would get another command: {TypeFacts.NameOf(typeof(T))}{difference}",
-                nameof(command))
-            : bytes;
+        InfoOf<T>();
+        return _commandCheck is null ? ToBytes(command) : _commandCheck.ToBytes(command);
     }
 
     internal override T ReadResult<T>(ReadOnlyMemory<byte> bytes)
@@ -119,6 +123,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
 
     internal override IReadOnlyList<string> FindStrictProblems(Type type) =>
         _strictProblems.GetOrAdd(type, new TypeProblems(_shapes) { ReportsUnloaded = true }.Find);
+
+    internal override IEnumerable<string> FindNullBytes(Type type) => _shapes.Find(type) is { } root ? NullBytes.Describe(root) : [];
 
     internal override TypeShape? ShapeOf(Type type) => _shapes.Find(type);
 
@@ -171,6 +177,16 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         }
     }
 
+    private static void Write<T>(T value, IBufferWriter<byte> bytes, JsonTypeInfo<T> info)
+    {
+        using Utf8JsonWriter writer =
+            new(bytes, new JsonWriterOptions { Encoder = info.Options.Encoder, MaxDepth = info.Options.MaxDepth });
+        JsonSerializer.Serialize(writer, value, info);
+    }
+
+    private JsonTypeInfo InfoOf<T>(NullBytes nulls) =>
+        nulls.MayOccurIn(RootOf<T>().Shape) ? nulls.OptionsFor(_context).GetTypeInfo(typeof(T)) : InfoOf<T>();
+
     private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
         JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;
 
@@ -206,5 +222,9 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private sealed record RootType(TypeShape Shape, bool HasRepairs, bool NeedsTrial, bool HasDerivedTypes)
     {
         public Lazy<bool> MayHaveUnsetMembers { get; } = new(() => UnsetMembers.MayOccurIn(Shape));
+
+        public JsonTypeInfo? ValueInfo { get; set; }
+
+        public JsonTypeInfo? RequestInfo { get; set; }
     }
 }

@@ -43,6 +43,14 @@ public abstract class RaftSerializer
     /// <typeparam name="T">The declared type of the command.</typeparam>
     internal virtual byte[] CommandToBytes<T>(T command) => ToBytes(command);
 
+    /// <summary>Returns the bytes of a query, which no server stores.</summary>
+    /// <typeparam name="T">The declared type of the request.</typeparam>
+    internal virtual byte[] RequestToBytes<T>(T request) => ToBytes(request);
+
+    /// <summary>Serializes a snapshot or a query's result. Unlike those of <see cref="Write"/>, no checksum has these bytes.</summary>
+    /// <typeparam name="T">The declared type of the value.</typeparam>
+    internal virtual void WriteWhole<T>(T value, IBufferWriter<byte> bytes) => Write(value, bytes);
+
     /// <summary>This serializer for the clients of a strict state machine.</summary>
     internal virtual RaftSerializer Strict => this;
 
@@ -87,6 +95,9 @@ public abstract class RaftSerializer
 
     /// <summary>Describes the members of a type, at any depth, that are known not to survive serialization.</summary>
     internal virtual IReadOnlyList<string> FindProblems(Type type) => [];
+
+    /// <summary>Describes the members of a command, result or event whose null may arrive as an empty array.</summary>
+    internal virtual IEnumerable<string> FindNullBytes(Type type) => [];
 
     /// <summary>Like <see cref="FindProblems"/>, with every member that is written but not loaded.</summary>
     internal virtual IReadOnlyList<string> FindStrictProblems(Type type) => [];

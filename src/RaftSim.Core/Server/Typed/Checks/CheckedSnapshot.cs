@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text.Json;
 
 namespace RaftSim.Server;
@@ -99,7 +100,7 @@ internal sealed class CheckedSnapshot<TState>(
         }
 
         MatchingWriter savedAgain = new(snapshot);
-        serializer.Write(copy, savedAgain);
+        serializer.WriteWhole(copy, savedAgain);
         if (savedAgain.Matches)
         {
             return null;
@@ -110,7 +111,7 @@ internal sealed class CheckedSnapshot<TState>(
             // The comparison names the difference, but it needs more memory than the copy.
             return DiffersOnlyInKeyOrder(copy, _shape.Info.Options.MaxDepth)
                 ? null
-                : JsonComparison.OfSnapshots.Compare(snapshot, serializer.ToBytes(copy), _shape);
+                : JsonComparison.OfSnapshots.Compare(snapshot, SaveAgain(copy), _shape);
         }
 
         // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
@@ -119,10 +120,17 @@ internal sealed class CheckedSnapshot<TState>(
         return isSame ? null : " is saved as other JSON once it is loaded";
     }
 
+    private ReadOnlyMemory<byte> SaveAgain(TState copy)
+    {
+        ArrayBufferWriter<byte> bytes = new();
+        serializer.WriteWhole(copy, bytes);
+        return bytes.WrittenMemory;
+    }
+
     private bool DiffersOnlyInKeyOrder(TState copy, int depthMax)
     {
         JsonHashingWriter savedAgain = new(depthMax);
-        serializer.Write(copy, savedAgain);
+        serializer.WriteWhole(copy, savedAgain);
         return savedAgain.Complete() == JsonHashingWriter.Of(snapshot.Span, depthMax);
     }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
@@ -10,16 +11,18 @@ namespace RaftSim.Server;
 /// <c>.Items[2] loads as another value</c>.
 /// </summary>
 /// <param name="isCompared">Selects the members to compare.</param>
-internal sealed class JsonComparison(Func<MemberShape, bool> isCompared)
+/// <param name="trustsConverters">Whether free JSON and the user's converters are compared only within get-only members.</param>
+internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompared, bool trustsConverters = false)
 {
     public const string OtherValue = " loads as another value";
 
     /// <summary>For a state. Members that are not loaded are left to <see cref="ObjectComparison"/>.</summary>
-    public static JsonComparison OfSnapshots => new(static member => member.IsLoaded && !member.HasConverter);
+    public static JsonComparison OfSnapshots => new(static (_, member) => member.IsLoaded && !member.HasConverter);
 
     /// <summary>For a command, whose get-only members must keep their values, too.</summary>
-    public static JsonComparison OfCommands =>
-        new(static member => member.Role == MemberRole.GetOnly || (member.IsLoaded && !member.HasConverter));
+    public static JsonComparison OfCommands => new(IsPartOfCommand, trustsConverters: true);
+
+    private static JsonComparison OfGetOnlyMembers => new(IsPartOfCommand);
 
     /// <summary>Returns the first difference; <see langword="null"/> if there is none.</summary>
     public string? Compare(ReadOnlyMemory<byte> saved, ReadOnlyMemory<byte> loaded, TypeShape shape)
@@ -29,8 +32,23 @@ internal sealed class JsonComparison(Func<MemberShape, bool> isCompared)
         return Compare(savedDocument.RootElement, loadedDocument.RootElement, shape);
     }
 
+    private static bool IsPartOfCommand(TypeShape owner, MemberShape member) => !CommandCheck.IsComputed(owner, member)
+        && (member.Role == MemberRole.GetOnly || (member.IsLoaded && !member.HasConverter));
+
+    private static bool IsConverted(TypeShape? shape) => shape is { Info: { Kind: JsonTypeInfoKind.None } info }
+        && (!TypeFacts.IsFramework(info.Converter.GetType()) || info.Type == typeof(JsonElement)
+            || info.Type == typeof(JsonDocument) || info.Type.IsAssignableTo(typeof(JsonNode)));
+
     private string? Compare(JsonElement saved, JsonElement loaded, TypeShape? shape)
     {
+        // Null and an empty array have been written alike, so a program may replace one by the other.
+        bool isNoBytes = shape?.Info.Type == typeof(byte[]) && JsonValues.IsEmpty(saved) && JsonValues.IsEmpty(loaded)
+            && saved.ValueKind != JsonValueKind.Undefined && loaded.ValueKind != JsonValueKind.Undefined;
+        if (isNoBytes || (trustsConverters && IsConverted(shape)))
+        {
+            return null;
+        }
+
         if (saved.ValueKind != loaded.ValueKind)
         {
             return OtherValue;
@@ -69,11 +87,12 @@ internal sealed class JsonComparison(Func<MemberShape, bool> isCompared)
 
     private string? CompareMembers(JsonElement saved, JsonElement loaded, TypeShape shape)
     {
-        foreach (MemberShape member in shape.Members.Where(isCompared))
+        foreach (MemberShape member in shape.Members.Where(member => isCompared(shape, member)))
         {
             saved.TryGetProperty(member.JsonName, out JsonElement savedValue);
             loaded.TryGetProperty(member.JsonName, out JsonElement loadedValue);
-            if (Compare(savedValue, loadedValue, member.HasConverter ? null : shape.ShapeOf(member)) is { } difference)
+            JsonComparison inner = member.Role == MemberRole.GetOnly ? OfGetOnlyMembers : this;
+            if (inner.Compare(savedValue, loadedValue, member.HasConverter ? null : shape.ShapeOf(member)) is { } difference)
             {
                 return $".{member.Name}{difference}";
             }

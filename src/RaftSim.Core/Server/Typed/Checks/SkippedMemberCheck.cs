@@ -15,12 +15,18 @@ internal sealed class SkippedMemberCheck
 {
     private readonly Lookup<(TypeShape Owner, string Name), bool> _storedMembers = new();
 
+    // The members whose stored objects lack a property that this version always writes, and whose type cannot be read.
+    private readonly List<Site> _readEarlier = [];
+    private Site _site;
+
     /// <summary>Returns the first loss and the remedy; <see langword="null"/> if there is none, or if all are allowed.</summary>
     /// <param name="snapshot">The snapshot, which an overridden Load may read in a format of its own.</param>
     /// <param name="loaded">The state that was loaded from it.</param>
     /// <param name="root">The type of the state.</param>
-    public static string? FindLoss(ReadOnlyMemory<byte> snapshot, object? loaded, TypeShape root)
+    /// <param name="wasReadEarlier">Whether the version that has written the snapshot is known to have read a lost member.</param>
+    public static string? FindLoss(ReadOnlyMemory<byte> snapshot, object? loaded, TypeShape root, out bool wasReadEarlier)
     {
+        wasReadEarlier = false;
         bool skipsAny = root.Reachable(static member => member.IsLoaded).Exists(static type => type.SkippedMembers.Length > 0);
         if (!skipsAny || Digest.OfJson(snapshot.Span) is null)
         {
@@ -39,6 +45,7 @@ internal sealed class SkippedMemberCheck
         byte[] savedAgain = JsonSerializer.SerializeToUtf8Bytes(loaded, root.Info);
         ILookup<Site, Value> actual = check.ValuesIn(savedAgain, root, isStored: false);
         Site[] lost = [.. stored.Where(values => IsLost(values, actual[values.Key])).Select(static values => values.Key)];
+        wasReadEarlier = lost.Any(check._readEarlier.Contains);
         return lost is not [(TypeShape owner, MemberShape member), ..]
             ? null
             : $"the snapshot has data in {owner.Name}.{member.Name}, which is not read, because it has no public setter, and "
@@ -71,6 +78,7 @@ internal sealed class SkippedMemberCheck
             {
                 JsonElement value = json.EnumerateObject().Where(one => ReferenceEquals(shape.MemberOf(one), member))
                     .Select(static one => one.Value).FirstOrDefault();
+                _site = new(shape, member);
                 bool isNothingStored = isStored && JsonValues.IsEmpty(value);
                 IEnumerable<ulong> parts = isNothingStored ? [] : PartsOf(value, shape.ShapeOf(member), 0, isStored);
                 values.Add((new(shape, member), new(Numbered(parts))));
@@ -102,9 +110,21 @@ internal sealed class SkippedMemberCheck
     };
 
     // The name of the type stands for its discriminator.
-    private IEnumerable<ulong> PartsOfObject(JsonElement json, TypeShape? type, ulong path, bool isStored) =>
-        json.EnumerateObject().SelectMany(property => PartsOf(property, type, path, isStored))
+    private IEnumerable<ulong> PartsOfObject(JsonElement json, TypeShape? type, ulong path, bool isStored)
+    {
+        if (isStored && type is not null && !_readEarlier.Contains(_site) && !json.TryGetProperty("$ref"u8, out _)
+            && type.LoadedMembers.Any(member => IsNewAndUnreadable(json, type, member)))
+        {
+            _readEarlier.Add(_site);
+        }
+
+        return json.EnumerateObject().SelectMany(property => PartsOf(property, type, path, isStored))
             .Append(Digest.Of(Encoding.UTF8.GetBytes(type?.Name ?? ""), path));
+    }
+
+    private static bool IsNewAndUnreadable(JsonElement json, TypeShape owner, MemberShape member) =>
+        member.IsAlwaysWritten && !json.TryGetProperty(member.JsonName, out _) && !member.HasConverter
+        && owner.ShapeOf(member) is { } shape && ReadOnlyMembers.FindUnreadableType(shape) is not null;
 
     // References are numbered anew, and a member that is not loaded may depend on a clock or a culture.
     private IEnumerable<ulong> PartsOf(JsonProperty property, TypeShape? owner, ulong path, bool isStored)
@@ -132,7 +152,9 @@ internal sealed class SkippedMemberCheck
             _storedMembers.Add((owner, member.Name), true);
         }
 
-        return member.IsLoaded && _storedMembers.Contains((owner, member.Name))
+        // Without a setter, the skipped member may be a constant, which a new version may change.
+        bool isData = member.IsLoaded || (_site.Member.HasSetter && TypeProblems.IsParameter(owner, member));
+        return isData && _storedMembers.Contains((owner, member.Name))
             ? PartsOf(property.Value, owner.ShapeOf(member), path, isStored)
             : [];
     }

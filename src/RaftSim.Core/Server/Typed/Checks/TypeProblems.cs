@@ -52,6 +52,11 @@ internal sealed class TypeProblems(TypeShapes shapes)
         ? ""
         : ", or mark it [JsonIgnore] if it follows from other members, unless an earlier version stored data in it";
 
+    /// <summary>Whether a member of the user's concrete type is named like a parameter of one of its constructors.</summary>
+    public static bool IsParameter(TypeShape owner, MemberShape member) => !owner.IsOpaque && !owner.Info.Type.IsAbstract
+        && owner.Info.Type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+            .SelectMany(constructor => constructor.GetParameters()).Any(parameter => HasNameOf(parameter, member));
+
     private static string? ProblemOf(TypeShape shape)
     {
         Type type = shape.Info.Type;

@@ -84,7 +84,7 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
     private static bool IsDeclaredNullable(MemberShape member) => member.Member is PropertyInfo property
         && new NullabilityInfoContext().Create(property).ReadState == NullabilityState.Nullable;
 
-    private static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
+    public static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
         ? shape
         : shape.Reachable(inner => inner.Role == MemberRole.Settable).Find(one => UnreadableTypes.ReasonFor(one) is not null);
 
