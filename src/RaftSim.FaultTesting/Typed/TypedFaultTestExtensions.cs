@@ -33,7 +33,7 @@ public static class TypedFaultTestExtensions
         {
             ArgumentNullException.ThrowIfNull(queries);
             RaftSerializer serializer = test.GetCodec().Serializer;
-            Gen<byte[]> payloads = queries.Select(query => serializer.RequestToBytes<TQuery>(query));
+            Gen<byte[]> payloads = queries.Select(query => serializer.QueryToBytes<TQuery>(query));
             test.Test.Schedules.Queries = Combine(test.Test.Typed.Queries, test.Test.Schedules.Queries, payloads);
             return test.Test;
         }
@@ -51,7 +51,7 @@ public static class TypedFaultTestExtensions
                 TState state = test.StateOf(machine);
                 return invariant(state)
                     ? null
-                    : $"the invariant {name} is false for the state {ByteFormatter.Of(serializer.ToBytes(state))}";
+                    : $"the invariant {name} is false for the state {ByteFormatter.Of(serializer.ToBytesKeepingNulls(state))}";
             });
             return test.Test;
         }
@@ -166,7 +166,7 @@ public static class TypedFaultTestExtensions
                 client.State ??= create(new(client, serializer));
                 TClient own = (TClient)client.State!;
                 return call.IsQuery
-                    ? serializer.ToBytes(await query!(own, serializer.Read<TQuery>(call.Payload)))
+                    ? serializer.ToBytesKeepingNulls(await query!(own, serializer.Read<TQuery>(call.Payload)))
                     : serializer.ToBytes(await command(own, serializer.Read<TCommand>(call.Payload)));
             }
         }
@@ -192,7 +192,7 @@ public static class TypedFaultTestExtensions
 
         /// <summary>Returns the step that sends a query, like <see cref="FaultStep.Query(byte[])"/>.</summary>
         public FaultStep Query(TQuery query) =>
-            FaultStep.ForRequest(test.GetCodec().Serializer.RequestToBytes(query), isQuery: true, test.GetCodec());
+            FaultStep.ForRequest(test.GetCodec().Serializer.QueryToBytes(query), isQuery: true, test.GetCodec());
 
         private TypedCodec<TCommand, TAnswer, TQuery, TResult> GetCodec()
         {

@@ -230,7 +230,7 @@ public sealed class RaftClient(IOperator server)
         TQuery query, RaftSerializer serializer, bool stale = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = serializer.RequestToBytes(query);
+        byte[] bytes = serializer.QueryToBytes(query);
         QueryReply reply = await QueryWithIndexAsync(bytes, stale, cancellationToken).ConfigureAwait(false);
         return (serializer.ReadResult<TResult>(reply.Result), reply.Index);
     }
@@ -294,7 +294,7 @@ public sealed class RaftClient(IOperator server)
         Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> send, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(serializer);
-        byte[] bytes = isCommand ? serializer.CommandToBytes(request) : serializer.RequestToBytes(request);
+        byte[] bytes = isCommand ? serializer.CommandToBytes(request) : serializer.QueryToBytes(request);
         return serializer.ReadResult<TResult>(await send(bytes, cancellationToken).ConfigureAwait(false));
     }
 

@@ -83,6 +83,7 @@ public sealed class SessionMachine(IStateMachine machine)
     internal void ReportTypeProblems(Action<string> report)
     {
         _events.OnTypeProblem = report;
+        _events.OnNullBytes = report;
         if (Inner is SimpleStateMachine simple)
         {
             simple.OnTypeProblem = report;

@@ -81,10 +81,16 @@ public abstract class SimpleStateMachine : IStateMachine
     internal Action<string>? OnTypeProblem { get; set; }
 
     /// <summary>
+    /// Whether the running <see cref="Save"/> writes a state that will be loaded. Any other call, including the program's own,
+    /// may feed a checksum, and so must write the same bytes in every release.
+    /// </summary>
+    private protected bool IsSavingSnapshot { get; private set; }
+
+    /// <summary>
     /// Returns a checksum of what <see cref="Save"/> writes, for <see cref="GetStateChecksum"/>. Equal states must be saved as
     /// equal bytes, except that the order of members and items in JSON is ignored.
     /// </summary>
-    protected ulong GetSavedChecksum() => Digest.OfState(SaveToBytes().Span);
+    protected ulong GetSavedChecksum() => Digest.OfState(SaveForChecksum().Span);
 
     /// <summary>Writes the whole state, in a form that <see cref="Load"/> reads. It must not change the state.</summary>
     /// <param name="state">Receives the state.</param>
@@ -113,17 +119,33 @@ public abstract class SimpleStateMachine : IStateMachine
     /// <summary>Returns a typed state as JSON; <see langword="null"/> for any other state.</summary>
     internal virtual byte[]? StateToJson() => null;
 
+    /// <summary>Returns the state as a snapshot has it.</summary>
     internal ReadOnlyMemory<byte> SaveToBytes()
     {
         ArrayBufferWriter<byte> state = new();
-        Save(state);
-        return state.WrittenMemory;
+        IsSavingSnapshot = true;
+        try
+        {
+            Save(state);
+            return state.WrittenMemory;
+        }
+        finally
+        {
+            IsSavingSnapshot = false;
+        }
     }
 
     /// <summary>Separates the unset members of a valid command; <see langword="null"/> if it is logged as it is.</summary>
     /// <param name="command">The command.</param>
     /// <param name="respellsDefaults">Whether to call <see cref="UnsetMembers.RespellDefaults"/> first.</param>
     internal virtual ShortenedCommand? Shorten(ReadOnlyMemory<byte> command, bool respellsDefaults) => null;
+
+    private protected ReadOnlyMemory<byte> SaveForChecksum()
+    {
+        ArrayBufferWriter<byte> state = new();
+        Save(state);
+        return state.WrittenMemory;
+    }
 
     private protected virtual ISnapshotSource CaptureSnapshot() => ByteSnapshot.Of(SaveToBytes());
 

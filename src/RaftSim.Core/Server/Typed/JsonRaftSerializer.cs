@@ -11,7 +11,8 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Source-generated JSON serialization. It writes exactly what the context writes, so that bytes, checksums and schema hashes
-/// are the same in all releases. Only reading differs: see <see cref="JsonReadOptions"/>.
+/// are the same in all releases. Reading differs: see <see cref="JsonReadOptions"/>. So does a null array of bytes in a snapshot,
+/// a query or its result: see <see cref="NullBytes"/>.
 /// </summary>
 internal sealed class JsonRaftSerializer : RaftSerializer
 {
@@ -30,8 +31,6 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     private readonly JsonReadOptions? _repairing;
     private readonly JsonSerializerOptions _loadedMembers;
     private readonly CommandCheck? _commandCheck;
-    private readonly NullBytes _inValues;
-    private readonly NullBytes _inRequests;
 
     private JsonRaftSerializer(JsonSerializerContext context, bool repairs, bool isStrict = false)
     {
@@ -46,8 +45,6 @@ internal sealed class JsonRaftSerializer : RaftSerializer
             WriteIndented = false,
         };
         _loadedMembers.MakeReadOnly();
-        _inValues = new(_shapes, keepsItems: true);
-        _inRequests = new(_shapes, keepsItems: false);
         _commandCheck = isStrict ? new(this, context) : null;
     }
 
@@ -62,13 +59,13 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     /// <inheritdoc/>
     public override void Write<T>(T value, IBufferWriter<byte> bytes) => Write(value, bytes, InfoOf<T>());
 
-    internal override void WriteWhole<T>(T value, IBufferWriter<byte> bytes) =>
-        Write(value, bytes, (JsonTypeInfo<T>)(RootOf<T>().ValueInfo ??= InfoOf<T>(_inValues)));
+    internal override void WriteKeepingNulls<T>(T value, IBufferWriter<byte> bytes) =>
+        Write(value, bytes, InfoOf<T>(RootOf<T>().KeepingNulls.Value));
 
-    internal override byte[] RequestToBytes<T>(T request)
+    internal override byte[] QueryToBytes<T>(T query)
     {
         ArrayBufferWriter<byte> bytes = new();
-        Write(request, bytes, (JsonTypeInfo<T>)(RootOf<T>().RequestInfo ??= InfoOf<T>(_inRequests)));
+        Write(query, bytes, InfoOf<T>(RootOf<T>().ForQueries.Value));
         return bytes.WrittenSpan.ToArray();
     }
 
@@ -85,11 +82,9 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         return value;
     }
 
-    internal override byte[] CommandToBytes<T>(T command)
-    {
-        InfoOf<T>();
-        return _commandCheck is null ? ToBytes(command) : _commandCheck.ToBytes(command);
-    }
+    // ToBytes also throws the error for a type that the context lacks.
+    internal override byte[] CommandToBytes<T>(T command) =>
+        _commandCheck is not null && Supports(typeof(T)) ? _commandCheck.ToBytes(command) : ToBytes(command);
 
     internal override T ReadResult<T>(ReadOnlyMemory<byte> bytes)
     {
@@ -124,7 +119,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     internal override IReadOnlyList<string> FindStrictProblems(Type type) =>
         _strictProblems.GetOrAdd(type, new TypeProblems(_shapes) { ReportsUnloaded = true }.Find);
 
-    internal override IEnumerable<string> FindNullBytes(Type type) => _shapes.Find(type) is { } root ? NullBytes.Describe(root) : [];
+    internal override IEnumerable<string> FindNullBytes(Type type) =>
+        _shapes.Find(type) is { } root ? NullBytes.Describe(root) : [];
 
     internal override TypeShape? ShapeOf(Type type) => _shapes.Find(type);
 
@@ -184,8 +180,7 @@ internal sealed class JsonRaftSerializer : RaftSerializer
         JsonSerializer.Serialize(writer, value, info);
     }
 
-    private JsonTypeInfo InfoOf<T>(NullBytes nulls) =>
-        nulls.MayOccurIn(RootOf<T>().Shape) ? nulls.OptionsFor(_context).GetTypeInfo(typeof(T)) : InfoOf<T>();
+    private static JsonTypeInfo<T> InfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
 
     private static T ReadLeniently<T>(ReadOnlyMemory<byte> bytes, JsonReadOptions options) =>
         JsonSerializer.Deserialize(bytes.Span, (JsonTypeInfo<T>)options.Lenient.GetTypeInfo(typeof(T)))!;
@@ -213,7 +208,13 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     {
         TypeShape shape = _shapes.Find(info.Type)!;
         bool hasRepairs = _repairing is not null && JsonReadOptions.HasRepairs(shape);
-        return new(shape, hasRepairs, hasRepairs && RepairTrial.IsNeeded(shape), _typeCheck.HasDerivedTypes(shape));
+        return new(shape, hasRepairs, hasRepairs && RepairTrial.IsNeeded(shape), _typeCheck.HasDerivedTypes(shape))
+        {
+            KeepingNulls = new(() => NullBytes.CreateOptions(shape, _context, keepsNullItems: true)),
+
+            // Servers of every release refuse a query with a null item.
+            ForQueries = new(() => NullBytes.CreateOptions(shape, _context, keepsNullItems: false)),
+        };
     }
 
     private JsonTypeInfo<T> InfoOf<T>() => _context.GetTypeInfo(typeof(T)) as JsonTypeInfo<T>
@@ -223,8 +224,8 @@ internal sealed class JsonRaftSerializer : RaftSerializer
     {
         public Lazy<bool> MayHaveUnsetMembers { get; } = new(() => UnsetMembers.MayOccurIn(Shape));
 
-        public JsonTypeInfo? ValueInfo { get; set; }
+        public required Lazy<JsonSerializerOptions> KeepingNulls { get; init; }
 
-        public JsonTypeInfo? RequestInfo { get; set; }
+        public required Lazy<JsonSerializerOptions> ForQueries { get; init; }
     }
 }

@@ -43,13 +43,25 @@ public abstract class RaftSerializer
     /// <typeparam name="T">The declared type of the command.</typeparam>
     internal virtual byte[] CommandToBytes<T>(T command) => ToBytes(command);
 
-    /// <summary>Returns the bytes of a query, which no server stores.</summary>
-    /// <typeparam name="T">The declared type of the request.</typeparam>
-    internal virtual byte[] RequestToBytes<T>(T request) => ToBytes(request);
+    /// <summary>Returns the bytes of a query, in which a <c>byte[]?</c> member keeps its null.</summary>
+    /// <typeparam name="T">The declared type of the query.</typeparam>
+    internal virtual byte[] QueryToBytes<T>(T query) => ToBytes(query);
 
-    /// <summary>Serializes a snapshot or a query's result. Unlike those of <see cref="Write"/>, no checksum has these bytes.</summary>
+    /// <summary>
+    /// Serializes a snapshot or a query's result, in which a <c>byte[]?</c> member or item keeps its null. Bytes that enter the
+    /// log or a checksum must come from <see cref="Write"/>, or servers of different releases would diverge.
+    /// </summary>
     /// <typeparam name="T">The declared type of the value.</typeparam>
-    internal virtual void WriteWhole<T>(T value, IBufferWriter<byte> bytes) => Write(value, bytes);
+    internal virtual void WriteKeepingNulls<T>(T value, IBufferWriter<byte> bytes) => Write(value, bytes);
+
+    /// <summary>Returns what <see cref="WriteKeepingNulls"/> writes.</summary>
+    /// <typeparam name="T">The declared type of the value.</typeparam>
+    internal byte[] ToBytesKeepingNulls<T>(T value)
+    {
+        ArrayBufferWriter<byte> bytes = new();
+        WriteKeepingNulls(value, bytes);
+        return bytes.WrittenSpan.ToArray();
+    }
 
     /// <summary>This serializer for the clients of a strict state machine.</summary>
     internal virtual RaftSerializer Strict => this;

@@ -29,9 +29,6 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     // Whether the latest Save was that of this class, even if an override has called it.
     private bool _hasSavedPlainJson;
-
-    // Save is also called for GetSavedChecksum, whose value must not change.
-    private bool _isCapturing;
     private ulong? _schemaHash;
     private bool? _readsCommandsAsSent;
 
@@ -100,7 +97,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         {
             GetState = () => State,
             CallLoad = LoadWith,
-            CallSave = SaveToBytes,
+            CallSave = SaveForChecksum,
             ReadCopy = ReadCopy,
             HasCustomLoad = HasCustomLoad,
             HasCustomSave = IsOverride(Save),
@@ -125,7 +122,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     /// <inheritdoc/>
     public sealed override void Query(ReadOnlyMemory<byte> query, IBufferWriter<byte> result) =>
-        _serializer.WriteWhole(Query(Read<TQuery>(query)), result);
+        _serializer.WriteKeepingNulls(Query(Read<TQuery>(query)), result);
 
     /// <summary>
     /// Returns a checksum of <see cref="State"/> as JSON, independent of the order of members and items. Returns
@@ -154,7 +151,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
 
     /// <inheritdoc/>
     public override Action<IBufferWriter<byte>>? BeginQuery(ReadOnlyMemory<byte> query) =>
-        BeginQuery(Read<TQuery>(query)) is { } execute ? result => _serializer.WriteWhole(execute(), result) : null;
+        BeginQuery(Read<TQuery>(query)) is { } execute ? result => _serializer.WriteKeepingNulls(execute(), result) : null;
 
     /// <inheritdoc cref="IStateMachine.ValidateCommand"/>
     protected virtual void ValidateCommand(TCommand command) { }
@@ -183,9 +180,9 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
     protected override void Save(IBufferWriter<byte> state)
     {
         _hasSavedPlainJson = true;
-        if (_isCapturing)
+        if (IsSavingSnapshot)
         {
-            _serializer.WriteWhole(State, state);
+            _serializer.WriteKeepingNulls(State, state);
         }
         else
         {
@@ -216,7 +213,7 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         return ofState.Union(others.SelectMany(_serializer.FindProblems), StringComparer.Ordinal);
     }
 
-    // A program may treat both alike, so this is only a warning even in strict mode.
+    // A program may treat null and an empty array alike, so this is only a warning even in strict mode.
     internal sealed override IEnumerable<string> FindNullBytes() =>
         _serializer.FindNullBytes(typeof(TCommand)).Union(_serializer.FindNullBytes(typeof(TAnswer)), StringComparer.Ordinal);
 
@@ -231,16 +228,11 @@ public abstract class TypedStateMachine<TState, TCommand, TAnswer, TQuery, TResu
         _hasSavedPlainJson = false;
         try
         {
-            _isCapturing = true;
             json = SaveToBytes();
         }
         catch (Exception e) when (e is ArgumentException or JsonException && _serializer is JsonRaftSerializer serializer)
         {
             throw new LossySnapshotException($"{serializer.FindUnwritable(State)} cannot be saved: {e.Message}", e);
-        }
-        finally
-        {
-            _isCapturing = false;
         }
 
         CheckedSnapshot<TState> snapshot = new(json, _serializer, ReadCopy, WarnOfState)

@@ -10,6 +10,9 @@ internal sealed class EventCollector
     /// <summary>Receives the problems of each event type. No declaration names these types before their first use.</summary>
     public Action<string>? OnTypeProblem { get; set; }
 
+    /// <summary>Receives the warnings of <see cref="RaftSerializer.FindNullBytes"/>, which fail no fault test.</summary>
+    public Action<string>? OnNullBytes { get; set; }
+
     /// <summary>Reports the problems of an event type, once.</summary>
     public void CheckType(Type type, RaftSerializer serializer)
     {
@@ -22,6 +25,11 @@ internal sealed class EventCollector
         foreach (string problem in serializer.FindProblems(type))
         {
             OnTypeProblem(problem);
+        }
+
+        foreach (string warning in serializer.FindNullBytes(type))
+        {
+            OnNullBytes?.Invoke(warning);
         }
     }
 

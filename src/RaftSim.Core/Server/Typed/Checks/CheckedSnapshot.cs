@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text.Json;
 
 namespace RaftSim.Server;
@@ -100,7 +99,7 @@ internal sealed class CheckedSnapshot<TState>(
         }
 
         MatchingWriter savedAgain = new(snapshot);
-        serializer.WriteWhole(copy, savedAgain);
+        serializer.WriteKeepingNulls(copy, savedAgain);
         if (savedAgain.Matches)
         {
             return null;
@@ -111,7 +110,7 @@ internal sealed class CheckedSnapshot<TState>(
             // The comparison names the difference, but it needs more memory than the copy.
             return DiffersOnlyInKeyOrder(copy, _shape.Info.Options.MaxDepth)
                 ? null
-                : JsonComparison.OfSnapshots.Compare(snapshot, SaveAgain(copy), _shape);
+                : JsonComparison.OfSnapshots.Compare(snapshot, serializer.ToBytesKeepingNulls(copy), _shape);
         }
 
         // The bytes of equal states may differ in hash order, which can be ignored only in JSON.
@@ -120,17 +119,10 @@ internal sealed class CheckedSnapshot<TState>(
         return isSame ? null : " is saved as other JSON once it is loaded";
     }
 
-    private ReadOnlyMemory<byte> SaveAgain(TState copy)
-    {
-        ArrayBufferWriter<byte> bytes = new();
-        serializer.WriteWhole(copy, bytes);
-        return bytes.WrittenMemory;
-    }
-
     private bool DiffersOnlyInKeyOrder(TState copy, int depthMax)
     {
         JsonHashingWriter savedAgain = new(depthMax);
-        serializer.WriteWhole(copy, savedAgain);
+        serializer.WriteKeepingNulls(copy, savedAgain);
         return savedAgain.Complete() == JsonHashingWriter.Of(snapshot.Span, depthMax);
     }
 }
