@@ -150,19 +150,19 @@ internal sealed class TypedSnapshotLoader<TState>(
     private void CheckSkippedMembers(ReadOnlyMemory<byte> snapshot, TState loaded)
     {
         if (snapshot.IsEmpty || HasCustomFormat || serializer.ShapeOf(typeof(TState)) is not { } shape
-            || SkippedMemberCheck.FindLoss(snapshot, loaded, shape, out bool wasReadEarlier) is not { } loss)
+            || SkippedMemberCheck.FindLoss(snapshot, loaded, shape) is not { } loss)
         {
             return;
         }
 
         // An overridden Save may write other values than the state has, and an overridden Load may rebuild them otherwise.
-        // With such a Load, a program may have dropped a cache in all of its own snapshots, but not what an earlier version read.
-        if (!HasCustomSave && (!HasCustomLoad || (wasReadEarlier && !HasMigrated(snapshot))))
+        // A program with such a Load may always have dropped a cache, so it stops only for data that an earlier version read.
+        if (!HasCustomSave && (!HasCustomLoad || (loss.WasReadEarlier && !HasMigrated(snapshot))))
         {
-            throw new JsonException(loss);
+            throw new JsonException(loss.Message);
         }
 
-        warn(loss);
+        warn(loss.Message);
     }
 
     private void LoadByOverride(ReadOnlyMemory<byte> snapshot)

@@ -1,4 +1,7 @@
+using System.Collections;
 using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using RaftSim.Server;
 
@@ -54,6 +57,68 @@ public sealed partial class CommandCheckTests
     }
 
     [Fact]
+    public void Each_sequence_is_enumerated_once_and_sent_as_in_the_default_mode()
+    {
+        AssertEnumeratedOnce<int, IEnumerable<int>>(7, static items => items);
+        AssertEnumeratedOnce<int, Upload<IReadOnlyCollection<int>>>(7, static items => new(items, null));
+        AssertEnumeratedOnce<ContractOrder, IEnumerable<ContractOrder>>(new(), static items => items);
+        AssertEnumeratedOnce<ContractOrder, Import>(new(), static items => new(items));
+        AssertEnumeratedOnce<ContractOrder, Upload<List<IReadOnlyCollection<ContractOrder>>>>(
+            new(), static items => new([items], null));
+        AssertEnumeratedOnce<int, Summed>(7, static items => new(items, new()));
+    }
+
+    [Fact]
+    public void A_subclass_counts_in_a_lazy_sequence_and_beside_one_but_not_in_an_unloaded_member()
+    {
+        AssertRefused(new Import(new Counted<ContractOrder>(new RushOrder())), "Import.Orders is a RushOrder");
+        AssertRefused(new Summed([1], new RushOrder()), "Summed.Order is a RushOrder");
+        AssertRefused(new Upload<ContractOrder>(new RushOrder(), null), ".Content is a RushOrder");
+        AssertSent(new Import([new()]));
+    }
+
+    [Fact]
+    public void Commands_that_arrive_whole_are_sent()
+    {
+        AssertSent(new JsonObject { ["at"] = DateTimeOffset.UnixEpoch });
+        AssertSent(new Upload<int>(1, null));
+        AssertSent(Enumerable.Range(0, 3).Select(static _ => Guid.NewGuid()));
+        AssertSent(new Upload<Salted>(new("pin"), []));
+        AssertSent(new Guarded());
+        AssertSent(new Form { Title = "a", Tags = { "b" }, Rest = new() { ["c"] = JsonElement.Parse("1") } });
+        AssertSent(Enumerable.Range(0, 30).Select(static number => new Signup { Email = $"{number}" }).ToImmutableHashSet());
+    }
+
+    [Fact]
+    public void A_get_only_member_is_compared_even_if_it_is_converted_or_free_JSON()
+    {
+        AssertRefused(new Login(new Salted("pin")), "Login.Pin loads as another value");
+        AssertRefused(new Noted(JsonElement.Parse("[1]")), "Noted.Note loads as another value");
+    }
+
+    [Fact]
+    public void An_error_has_the_path_and_a_remedy_but_neither_keys_nor_values()
+    {
+        Dictionary<string, Payment> payments = new() { ["secret key"] = new("secret value") };
+        Dictionary<string, ContractOrder> orders = new() { ["secret key"] = new RushOrder { Item = "secret value" } };
+
+        string lost = AssertRefused(payments, "[*].AccountId loads as another value: give the member a setter");
+        string undeclared = AssertRefused(orders, "is a RushOrder, but loads as ContractOrder: add [JsonDerivedType]");
+
+        Assert.DoesNotContain("secret", lost + undeclared, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_time_with_an_offset_in_free_JSON_blocks_no_snapshot()
+    {
+        Upload<JsonObject> state = new(new() { ["at"] = DateTimeOffset.UnixEpoch }, []);
+
+        string snapshot = new StateHolder<Upload<JsonObject>>(state, CommandJson.Default).TakeSnapshot();
+
+        Assert.Contains("1970-01-01T00:00:00+00:00", snapshot, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_command_that_cannot_be_read_is_left_to_the_leader() => AssertSent(new Batch(null!));
 
     [Fact]
@@ -73,12 +138,23 @@ public sealed partial class CommandCheckTests
 
     private static void AssertSent<T>(T command) => Assert.NotEmpty(SerializerOf<T>(strict: true).CommandToBytes(command));
 
-    private static void AssertRefused<T>(T command, string difference)
+    private static void AssertEnumeratedOnce<TItem, T>(TItem item, Func<Counted<TItem>, T> create)
+    {
+        Counted<TItem> items = new(item);
+
+        byte[] bytes = SerializerOf<T>(strict: true).CommandToBytes(create(items));
+
+        Assert.Equal(1, items.Enumerations);
+        Assert.Equal(SerializerOf<T>(strict: false).CommandToBytes(create(new(item))), bytes);
+    }
+
+    private static string AssertRefused<T>(T command, string difference)
     {
         ArgumentException error = Assert.Throws<ArgumentException>(() => SerializerOf<T>(strict: true).CommandToBytes(command));
 
         Assert.Contains(difference, error.Message, StringComparison.Ordinal);
         Assert.NotEmpty(SerializerOf<T>(strict: false).CommandToBytes(command));
+        return error.ToString();
     }
 
     private static RaftSerializer SerializerOf<T>(bool strict) => new Machine<T>(strict).TypedSerializer;
@@ -122,6 +198,8 @@ public sealed partial class CommandCheckTests
 
         public DateTime Now => At.AddTicks(++_reads);
 
+        public string Receipt => $"{Guid.NewGuid()} {Email}";
+
         public ContractOrder Preview => new RushOrder { Item = Email };
     }
 
@@ -135,6 +213,108 @@ public sealed partial class CommandCheckTests
         public ContractOrder Preview => new RushOrder { Item = Text };
     }
 
+    private sealed class Counted<T>(T item) : IReadOnlyCollection<T>
+    {
+        public int Count => 1;
+
+        public int Enumerations { get; private set; }
+
+        public IEnumerator<T> GetEnumerator()
+        {
+            Enumerations++;
+            yield return item;
+        }
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+
+    private sealed record Upload<T>(T Content, byte[]? Hash)
+    {
+        public bool HasContent => Content is not null;
+    }
+
+    private sealed record Import(IEnumerable<ContractOrder> Orders)
+    {
+        public ContractOrder Preview => new RushOrder { Item = Orders is null ? "" : "a+b" };
+
+        public IReadOnlyList<IRule> Rules { get; } = [new Limit(3)];
+
+        public KeyValuePair<int, ContractOrder>? First => new(1, Preview);
+
+        public KeyValuePair<int, ContractOrder>? Last { get; }
+    }
+
+    private sealed class Form
+    {
+        [JsonRequired]
+        public string Title { get; set; } = "";
+
+        public ContractOrder Order { get; set; } = new();
+
+        [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
+        public List<string> Tags { get; } = [];
+
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Rest { get; set; }
+    }
+
+    private sealed record Summed([property: JsonConverter(typeof(SumConverter))] IEnumerable<int> Parts, ContractOrder Order);
+
+    private sealed class SumConverter : JsonConverter<IEnumerable<int>>
+    {
+        public override IEnumerable<int> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            [reader.GetInt32()];
+
+        public override void Write(Utf8JsonWriter writer, IEnumerable<int> value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value.Sum());
+    }
+
+    [JsonConverter(typeof(SaltConverter))]
+    private sealed record Salted(string Text);
+
+    private sealed class SaltConverter : JsonConverter<Salted>
+    {
+        public override Salted Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(reader.GetString()![32..]);
+
+        public override void Write(Utf8JsonWriter writer, Salted value, JsonSerializerOptions options) =>
+            writer.WriteStringValue($"{Guid.NewGuid():N}{value.Text}");
+    }
+
+    private interface IRule
+    {
+        int Most { get; }
+    }
+
+    private sealed record Limit(int Most) : IRule;
+
+    private sealed class Guarded
+    {
+        public IReadOnlyList<IRule> Rules { get; } = [new Limit(3)];
+    }
+
+    private sealed class Login
+    {
+        public Login()
+        {
+        }
+
+        public Login(Salted value) => Pin = value;
+
+        public Salted Pin { get; } = new("");
+    }
+
+    private sealed class Noted
+    {
+        public Noted()
+        {
+        }
+
+        public Noted(JsonElement value) => Note = value;
+
+        public JsonElement Note { get; } = JsonElement.Parse("[]");
+    }
+
     private sealed class Link
     {
         public List<Link> Next { get; set; } = [];
@@ -146,6 +326,13 @@ public sealed partial class CommandCheckTests
 
     [JsonSerializable(typeof(Batch)), JsonSerializable(typeof(Payment)), JsonSerializable(typeof(Signup))]
     [JsonSerializable(typeof(Tagged)), JsonSerializable(typeof(IEnumerable<int>)), JsonSerializable(typeof(Search))]
+    [JsonSerializable(typeof(Upload<IReadOnlyCollection<int>>)), JsonSerializable(typeof(Upload<int>))]
+    [JsonSerializable(typeof(Upload<List<IReadOnlyCollection<ContractOrder>>>)), JsonSerializable(typeof(Upload<ContractOrder>))]
+    [JsonSerializable(typeof(Upload<Salted>)), JsonSerializable(typeof(Upload<JsonObject>)), JsonSerializable(typeof(Import))]
+    [JsonSerializable(typeof(Summed)), JsonSerializable(typeof(Guarded)), JsonSerializable(typeof(IEnumerable<Guid>))]
+    [JsonSerializable(typeof(Login)), JsonSerializable(typeof(Noted)), JsonSerializable(typeof(ImmutableHashSet<Signup>))]
+    [JsonSerializable(typeof(Dictionary<string, Payment>)), JsonSerializable(typeof(Dictionary<string, ContractOrder>))]
+    [JsonSerializable(typeof(Form))]
     private sealed partial class CommandJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.Preserve)]

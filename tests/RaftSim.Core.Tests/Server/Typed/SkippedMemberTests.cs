@@ -113,6 +113,42 @@ public sealed partial class SkippedMemberTests
     public void A_command_is_still_read_without_the_member() =>
         Assert.Empty(new StateHolder<Bank>(new(), SkippedJson.Default).ApplyJson(WithRows).Rows);
 
+    [Fact]
+    public void An_argument_of_a_constructor_is_data_if_the_skipped_member_has_a_setter()
+    {
+        StateHolder<Wallet> machine = new(new(), SkippedJson.Default);
+
+        JsonException error = Assert.Throws<JsonException>(() => Restore(machine, """{"Cash":{"Amount":5}}"""));
+
+        Assert.Contains("Wallet.Cash", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"Cash":{"Amount":0}}""")]
+    [InlineData("""{"Fee":{"Amount":5}}""")]
+    [InlineData("""{"Prices":[{"Amount":5}]}""")]
+    [InlineData("""{"Policy":{"Days":5}}""")]
+    public void An_unchanged_argument_a_changed_constant_and_an_abstract_type_stop_no_server(string snapshot) =>
+        Assert.Equal(2, Restore(new StateHolder<Wallet>(new(), SkippedJson.Default), snapshot).Fee.Amount);
+
+    [Fact]
+    public void A_Load_that_changes_nothing_stops_if_the_unreadable_member_is_new()
+    {
+        JsonException error = Assert.Throws<JsonException>(() => Restore(new RebuiltInLoad(count: 0), WithRows));
+
+        Assert.Contains("Bank.Rows", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_Load_that_changes_nothing_gets_a_warning_if_the_member_has_always_been_skipped()
+    {
+        List<string> warnings = [];
+
+        Restore(new RebuiltInLoad(count: 0) { OnTypeProblem = warnings.Add }, """{"Rows":{"a":{"Name":"a","Zone":null}}}""");
+
+        Assert.Contains("has data in Bank.Rows", Assert.Single(warnings), StringComparison.Ordinal);
+    }
+
     private static T Restore<T>(StateHolder<T> machine, string snapshot)
     {
         machine.LoadSnapshot(snapshot);
@@ -179,6 +215,37 @@ public sealed partial class SkippedMemberTests
         public void MoveTo(TimeZoneInfo zone) => Zone = BranchZone = zone;
     }
 
+    private sealed class Wallet
+    {
+        public Price Cash { get; private set; } = new(0);
+
+        public Price Fee { get; } = new(2);
+
+        public List<Price> Prices { get; } = [new(2)];
+
+        public Policy Policy { get; private set; } = new Monthly();
+
+        public void Reset() => (Cash, Policy) = (new(0), new Monthly());
+    }
+
+    // With two constructors, it cannot be read.
+    private sealed class Price(decimal amount)
+    {
+        public Price(int euros, int cents)
+            : this(euros + (cents / 100m))
+        {
+        }
+
+        public decimal Amount { get; } = amount;
+    }
+
+    private abstract class Policy(int days)
+    {
+        public int Days { get; } = days;
+    }
+
+    private sealed class Monthly() : Policy(30);
+
     private sealed class Offer(DateTime ends)
     {
         public bool IsRunning => DateTime.UnixEpoch.AddDays(1) < ends;
@@ -200,6 +267,6 @@ public sealed partial class SkippedMemberTests
     }
 
     [JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Chart>)), JsonSerializable(typeof(int))]
-    [JsonSerializable(typeof(Shop))]
+    [JsonSerializable(typeof(Shop)), JsonSerializable(typeof(Wallet))]
     private sealed partial class SkippedJson : JsonSerializerContext;
 }

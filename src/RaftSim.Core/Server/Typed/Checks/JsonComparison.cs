@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
@@ -10,19 +9,23 @@ namespace RaftSim.Server;
 /// Compares the JSON of a state or command with that of the value that it loads as. A difference is a path and a reason, such as
 /// <c>.Items[2] loads as another value</c>.
 /// </summary>
-/// <param name="isCompared">Selects the members to compare.</param>
-/// <param name="trustsConverters">Whether free JSON and the user's converters are compared only within get-only members.</param>
-internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompared, bool trustsConverters = false)
+internal sealed class JsonComparison
 {
     public const string OtherValue = " loads as another value";
 
+    // Within a get-only member of a command, nothing is loaded, so only equal JSON shows that a value has arrived.
+    private static readonly JsonComparison _ofGetOnlyMembers = new() { IsOfCommand = true, ComparesConverted = true };
+
     /// <summary>For a state. Members that are not loaded are left to <see cref="ObjectComparison"/>.</summary>
-    public static JsonComparison OfSnapshots => new(static (_, member) => member.IsLoaded && !member.HasConverter);
+    public static JsonComparison OfSnapshots { get; } = new() { ComparesConverted = true };
 
-    /// <summary>For a command, whose get-only members must keep their values, too.</summary>
-    public static JsonComparison OfCommands => new(IsPartOfCommand, trustsConverters: true);
+    /// <summary>For a command, whose get-only members must keep their values, too. Its paths have no keys.</summary>
+    public static JsonComparison OfCommands { get; } = new() { IsOfCommand = true };
 
-    private static JsonComparison OfGetOnlyMembers => new(IsPartOfCommand);
+    private bool IsOfCommand { get; init; }
+
+    // Whether to compare free JSON, and the types that have a converter of the user, which may write a value in many ways.
+    private bool ComparesConverted { get; init; }
 
     /// <summary>Returns the first difference; <see langword="null"/> if there is none.</summary>
     public string? Compare(ReadOnlyMemory<byte> saved, ReadOnlyMemory<byte> loaded, TypeShape shape)
@@ -32,19 +35,15 @@ internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompar
         return Compare(savedDocument.RootElement, loadedDocument.RootElement, shape);
     }
 
-    private static bool IsPartOfCommand(TypeShape owner, MemberShape member) => !CommandCheck.IsComputed(owner, member)
-        && (member.Role == MemberRole.GetOnly || (member.IsLoaded && !member.HasConverter));
-
-    private static bool IsConverted(TypeShape? shape) => shape is { Info: { Kind: JsonTypeInfoKind.None } info }
-        && (!TypeFacts.IsFramework(info.Converter.GetType()) || info.Type == typeof(JsonElement)
-            || info.Type == typeof(JsonDocument) || info.Type.IsAssignableTo(typeof(JsonNode)));
-
     private string? Compare(JsonElement saved, JsonElement loaded, TypeShape? shape)
     {
+        if (!ComparesConverted && shape is ({ HasCustomConverter: true } or { IsFreeJson: true }))
+        {
+            return null;
+        }
+
         // Null and an empty array have been written alike, so a program may replace one by the other.
-        bool isNoBytes = shape?.Info.Type == typeof(byte[]) && JsonValues.IsEmpty(saved) && JsonValues.IsEmpty(loaded)
-            && saved.ValueKind != JsonValueKind.Undefined && loaded.ValueKind != JsonValueKind.Undefined;
-        if (isNoBytes || (trustsConverters && IsConverted(shape)))
+        if (shape?.Info.Type == typeof(byte[]) && IsNullOrEmpty(saved) && IsNullOrEmpty(loaded))
         {
             return null;
         }
@@ -73,9 +72,15 @@ internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompar
             (JsonTypeInfoKind.Object, JsonValueKind.Object) => CompareMembers(saved, loaded, shape!.DerivedTypeOf(saved)),
             (JsonTypeInfoKind.Dictionary, JsonValueKind.Object) => CompareEntries(saved, loaded, shape!.Element),
             (JsonTypeInfoKind.Enumerable, JsonValueKind.Array) => CompareItems(saved, loaded, shape!),
+
+            // A JsonNode writes the "+" of a DateTimeOffset as it is, but escapes it once it is loaded as text.
+            _ when shape is { IsFreeJson: true } && JsonElement.DeepEquals(saved, loaded) => null,
             _ => DigestOf(saved) == DigestOf(loaded) ? null : OtherValue,
         };
     }
+
+    private static bool IsNullOrEmpty(JsonElement value) =>
+        value.ValueKind != JsonValueKind.Undefined && JsonValues.IsEmpty(value);
 
     private static bool IsReference(JsonElement value) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty("$ref"u8, out _);
@@ -85,13 +90,18 @@ internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompar
         ? Digest.Of(Encoding.UTF8.GetBytes(value.GetString()!))
         : Digest.OfState(JsonMarshal.GetRawUtf8Value(value));
 
+    // An abstract object without a setter is never read, so its owner creates it, as it does a computed one.
+    private bool IsCompared(TypeShape owner, MemberShape member) => member.Role == MemberRole.GetOnly
+        ? IsOfCommand && !(member.Type.IsAbstract && owner.ShapeOf(member)?.Info.Kind == JsonTypeInfoKind.Object)
+        : member.IsLoaded && !member.HasConverter;
+
     private string? CompareMembers(JsonElement saved, JsonElement loaded, TypeShape shape)
     {
-        foreach (MemberShape member in shape.Members.Where(member => isCompared(shape, member)))
+        foreach (MemberShape member in shape.Members.Where(member => IsCompared(shape, member)))
         {
             saved.TryGetProperty(member.JsonName, out JsonElement savedValue);
             loaded.TryGetProperty(member.JsonName, out JsonElement loadedValue);
-            JsonComparison inner = member.Role == MemberRole.GetOnly ? OfGetOnlyMembers : this;
+            JsonComparison inner = member.Role == MemberRole.GetOnly ? _ofGetOnlyMembers : this;
             if (inner.Compare(savedValue, loadedValue, member.HasConverter ? null : shape.ShapeOf(member)) is { } difference)
             {
                 return $".{member.Name}{difference}";
@@ -116,7 +126,7 @@ internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompar
                 : " is not loaded, or shares its JSON key with another entry";
             if (difference is not null && !entry.NameEquals("$id"u8))
             {
-                return JsonPaths.OfKey(entry.Name) + difference;
+                return (IsOfCommand ? "[*]" : JsonPaths.OfKey(entry.Name)) + difference;
             }
         }
 
@@ -136,7 +146,13 @@ internal sealed class JsonComparison(Func<TypeShape, MemberShape, bool> isCompar
             return difference;
         }
 
-        return CompareInOrder(saved.EnumerateArray().OrderBy(DigestOf), loaded.EnumerateArray().OrderBy(DigestOf), shape.Element);
+        (JsonElement[] savedItems, JsonElement[] loadedItems) = ([.. saved.EnumerateArray()], [.. loaded.EnumerateArray()]);
+        difference = CompareInOrder(savedItems.OrderBy(DigestOf), loadedItems.OrderBy(DigestOf), shape.Element);
+
+        // A value that is not compared, such as a computed one, also changes that order. A command is small enough to search.
+        bool hasAll = difference is not null && IsOfCommand
+            && savedItems.All(item => loadedItems.Any(other => Compare(item, other, shape.Element) is null));
+        return hasAll ? null : difference;
     }
 
     private string? CompareInOrder(IEnumerable<JsonElement> saved, IEnumerable<JsonElement> loaded, TypeShape? element)

@@ -15,18 +15,12 @@ internal sealed class SkippedMemberCheck
 {
     private readonly Lookup<(TypeShape Owner, string Name), bool> _storedMembers = new();
 
-    // The members whose stored objects lack a property that this version always writes, and whose type cannot be read.
-    private readonly List<Site> _readEarlier = [];
-    private Site _site;
-
     /// <summary>Returns the first loss and the remedy; <see langword="null"/> if there is none, or if all are allowed.</summary>
     /// <param name="snapshot">The snapshot, which an overridden Load may read in a format of its own.</param>
     /// <param name="loaded">The state that was loaded from it.</param>
     /// <param name="root">The type of the state.</param>
-    /// <param name="wasReadEarlier">Whether the version that has written the snapshot is known to have read a lost member.</param>
-    public static string? FindLoss(ReadOnlyMemory<byte> snapshot, object? loaded, TypeShape root, out bool wasReadEarlier)
+    public static Loss? FindLoss(ReadOnlyMemory<byte> snapshot, object? loaded, TypeShape root)
     {
-        wasReadEarlier = false;
         bool skipsAny = root.Reachable(static member => member.IsLoaded).Exists(static type => type.SkippedMembers.Length > 0);
         if (!skipsAny || Digest.OfJson(snapshot.Span) is null)
         {
@@ -45,13 +39,17 @@ internal sealed class SkippedMemberCheck
         byte[] savedAgain = JsonSerializer.SerializeToUtf8Bytes(loaded, root.Info);
         ILookup<Site, Value> actual = check.ValuesIn(savedAgain, root, isStored: false);
         Site[] lost = [.. stored.Where(values => IsLost(values, actual[values.Key])).Select(static values => values.Key)];
-        wasReadEarlier = lost.Any(check._readEarlier.Contains);
-        return lost is not [(TypeShape owner, MemberShape member), ..]
-            ? null
-            : $"the snapshot has data in {owner.Name}.{member.Name}, which is not read, because it has no public setter, and "
-                + $"{ReadOnlyMembers.DescribeUnreadableType(member, owner)}. Correct that type, or go back to the previous "
-                + "version. If the member is a constant, mark it [JsonIgnore]. To drop the data, set the environment variable "
-                + DroppedMembers.AssignmentWith(lost.Select(static site => site.Name));
+        if (lost is not [(TypeShape owner, MemberShape member), ..])
+        {
+            return null;
+        }
+
+        string message =
+            $"the snapshot has data in {owner.Name}.{member.Name}, which is not read, because it has no public setter, and "
+            + $"{ReadOnlyMembers.DescribeUnreadableType(member, owner)}. Correct that type, or go back to the previous "
+            + "version. If the member is a constant, mark it [JsonIgnore]. To drop the data, set the environment variable "
+            + DroppedMembers.AssignmentWith(lost.Select(static site => site.Name));
+        return new(message, stored.Any(values => lost.Contains(values.Key) && values.Any(static value => value.WasReadEarlier)));
     }
 
     // The member's owners may load in another order, so all their values are compared at once. If each loaded value is a stored
@@ -78,15 +76,30 @@ internal sealed class SkippedMemberCheck
             {
                 JsonElement value = json.EnumerateObject().Where(one => ReferenceEquals(shape.MemberOf(one), member))
                     .Select(static one => one.Value).FirstOrDefault();
-                _site = new(shape, member);
                 bool isNothingStored = isStored && JsonValues.IsEmpty(value);
-                IEnumerable<ulong> parts = isNothingStored ? [] : PartsOf(value, shape.ShapeOf(member), 0, isStored);
-                values.Add((new(shape, member), new(Numbered(parts))));
+                TypeShape? type = shape.ShapeOf(member);
+                IEnumerable<ulong> parts = isNothingStored ? [] : PartsOf(value, type, 0, new(isStored, member.HasSetter));
+                values.Add((new(shape, member), new(Numbered(parts), isStored && LacksUnreadableMember(value, type))));
             }
 
             return true;
         });
         return values.ToLookup(static one => one.Site, static one => one.Value);
+    }
+
+    // Such a member is new, so the version that has stored the value did not have this reason to skip it.
+    private static bool LacksUnreadableMember(JsonElement value, TypeShape? type)
+    {
+        bool lacksOne = false;
+        JsonWalker.ForEachObject(value, type, (json, declared) =>
+        {
+            TypeShape owner = declared.DerivedTypeOf(json);
+            lacksOne |= owner.LoadedMembers.Any(member =>
+                member is { IsAlwaysWritten: true, HasConverter: false } && !json.TryGetProperty(member.JsonName, out _)
+                && owner.ShapeOf(member) is { } shape && ReadOnlyMembers.FindUnreadableType(shape) is not null);
+            return !lacksOne;
+        });
+        return lacksOne;
     }
 
     // Numbers equal parts, so that the additional item of one owner does not stand in for the missing one of another.
@@ -96,38 +109,26 @@ internal sealed class SkippedMemberCheck
             .SelectMany(static same => Enumerable.Range(0, same.Value).Select(number => Prng.Hash(same.Key, (ulong)number))),
     ];
 
-    private IEnumerable<ulong> PartsOf(JsonElement json, TypeShape? shape, ulong path, bool isStored) => json.ValueKind switch
+    private IEnumerable<ulong> PartsOf(JsonElement json, TypeShape? shape, ulong path, Origin origin) => json.ValueKind switch
     {
         JsonValueKind.Undefined or JsonValueKind.Null => [],
         JsonValueKind.Number when json.TryGetDecimal(out decimal number) =>
             [Digest.Of(Encoding.UTF8.GetBytes(number.ToString("G29", CultureInfo.InvariantCulture)), path)],
         JsonValueKind.Array =>
-            json.EnumerateArray().SelectMany(item => PartsOf(item, shape?.Element, Prng.Hash(path, 1), isStored)),
+            json.EnumerateArray().SelectMany(item => PartsOf(item, shape?.Element, Prng.Hash(path, 1), origin)),
         JsonValueKind.Object when json.TryGetProperty("$values"u8, out JsonElement items) =>
-            PartsOf(items, shape, path, isStored),
-        JsonValueKind.Object => PartsOfObject(json, shape?.DerivedTypeOf(json), path, isStored),
+            PartsOf(items, shape, path, origin),
+        JsonValueKind.Object => PartsOfObject(json, shape?.DerivedTypeOf(json), path, origin),
         _ => [Digest.Of(JsonMarshal.GetRawUtf8Value(json), path)],
     };
 
     // The name of the type stands for its discriminator.
-    private IEnumerable<ulong> PartsOfObject(JsonElement json, TypeShape? type, ulong path, bool isStored)
-    {
-        if (isStored && type is not null && !_readEarlier.Contains(_site) && !json.TryGetProperty("$ref"u8, out _)
-            && type.LoadedMembers.Any(member => IsNewAndUnreadable(json, type, member)))
-        {
-            _readEarlier.Add(_site);
-        }
-
-        return json.EnumerateObject().SelectMany(property => PartsOf(property, type, path, isStored))
+    private IEnumerable<ulong> PartsOfObject(JsonElement json, TypeShape? type, ulong path, Origin origin) =>
+        json.EnumerateObject().SelectMany(property => PartsOf(property, type, path, origin))
             .Append(Digest.Of(Encoding.UTF8.GetBytes(type?.Name ?? ""), path));
-    }
-
-    private static bool IsNewAndUnreadable(JsonElement json, TypeShape owner, MemberShape member) =>
-        member.IsAlwaysWritten && !json.TryGetProperty(member.JsonName, out _) && !member.HasConverter
-        && owner.ShapeOf(member) is { } shape && ReadOnlyMembers.FindUnreadableType(shape) is not null;
 
     // References are numbered anew, and a member that is not loaded may depend on a clock or a culture.
-    private IEnumerable<ulong> PartsOf(JsonProperty property, TypeShape? owner, ulong path, bool isStored)
+    private IEnumerable<ulong> PartsOf(JsonProperty property, TypeShape? owner, ulong path, Origin origin)
     {
         if (property.NameEquals("$id"u8) || property.NameEquals("$ref"u8))
         {
@@ -137,34 +138,45 @@ internal sealed class SkippedMemberCheck
         path = Digest.Of(JsonMarshal.GetRawUtf8PropertyName(property), path);
         if (owner?.Info.Kind != JsonTypeInfoKind.Object)
         {
-            return PartsOf(property.Value, owner?.Element, path, isStored);
+            return PartsOf(property.Value, owner?.Element, path, origin);
         }
 
         if (owner.MemberOf(property) is not { } member)
         {
             return owner.HasExtensionData && !JsonValues.IsEmpty(property.Value)
-                ? PartsOf(property.Value, null, path, isStored)
+                ? PartsOf(property.Value, null, path, origin)
                 : [];
         }
 
-        if (isStored)
+        if (origin.IsStored)
         {
             _storedMembers.Add((owner, member.Name), true);
         }
 
-        // Without a setter, the skipped member may be a constant, which a new version may change.
-        bool isData = member.IsLoaded || (_site.Member.HasSetter && TypeProblems.IsParameter(owner, member));
+        // A constructor's argument is data, too. But a skipped member without a setter may be a constant that a version changes.
+        bool isData = member.IsLoaded || (origin.HasSetter && IsArgument(owner, member));
         return isData && _storedMembers.Contains((owner, member.Name))
-            ? PartsOf(property.Value, owner.ShapeOf(member), path, isStored)
+            ? PartsOf(property.Value, owner.ShapeOf(member), path, origin)
             : [];
     }
+
+    private static bool IsArgument(TypeShape owner, MemberShape member) =>
+        !TypeFacts.IsFramework(owner.Info.Type) && !owner.Info.Type.IsAbstract && TypeProblems.IsParameter(owner, member);
+
+    /// <summary>Stored data that the loaded state lacks.</summary>
+    /// <param name="Message">Names the member and the remedy.</param>
+    /// <param name="WasReadEarlier">Whether a stored object lacks an always-written member whose type cannot be read.</param>
+    internal sealed record Loss(string Message, bool WasReadEarlier);
+
+    // Whether a value is from the snapshot, and whether the skipped member that holds it has a setter.
+    private readonly record struct Origin(bool IsStored, bool HasSetter);
 
     private readonly record struct Site(TypeShape Owner, MemberShape Member)
     {
         public string Name => DroppedMembers.NameOf(Owner, Member.Json!.Name);
     }
 
-    private readonly record struct Value(ulong[] Parts)
+    private readonly record struct Value(ulong[] Parts, bool WasReadEarlier)
     {
         public ulong Hash => Parts.Aggregate(0UL, static (sum, part) => unchecked(sum + part));
     }

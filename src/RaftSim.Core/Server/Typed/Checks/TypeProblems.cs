@@ -52,10 +52,11 @@ internal sealed class TypeProblems(TypeShapes shapes)
         ? ""
         : ", or mark it [JsonIgnore] if it follows from other members, unless an earlier version stored data in it";
 
-    /// <summary>Whether a member of the user's concrete type is named like a parameter of one of its constructors.</summary>
-    public static bool IsParameter(TypeShape owner, MemberShape member) => !owner.IsOpaque && !owner.Info.Type.IsAbstract
-        && owner.Info.Type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-            .SelectMany(constructor => constructor.GetParameters()).Any(parameter => HasNameOf(parameter, member));
+    /// <summary>Whether a member is named like a parameter of any constructor of its type.</summary>
+    public static bool IsParameter(TypeShape owner, MemberShape member) => owner.Info.Type
+        .GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
+        .SelectMany(constructor => constructor.GetParameters())
+        .Any(parameter => HasNameOf(parameter, member));
 
     private static string? ProblemOf(TypeShape shape)
     {
@@ -153,15 +154,12 @@ internal sealed class TypeProblems(TypeShapes shapes)
     // With a single constructor, a get-only member is a constant or follows from the parameters, unless it is random.
     private static bool Varies(TypeShape owner, MemberShape member)
     {
-        bool isParameter = owner.Info.Type.GetConstructors(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)
-            .SelectMany(constructor => constructor.GetParameters())
-            .Any(parameter => HasNameOf(parameter, member));
         object? initial = member.GetInitialValue(owner.Prototype);
         bool isRandom = initial is IComparable && !initial.Equals(member.GetInitialValue(owner.Construct()));
         bool mayChange = initial is JsonNode || (member.HasConverter && initial is not (ValueType or string));
         bool bypassesParameters = owner.Info.CreateObject is not null && owner.Info.Type.GetConstructors().Any(HasParameters);
         bool isLeftUnset = bypassesParameters && (initial is null || (initial is ValueType && IsZero(initial)));
-        return isParameter || isRandom || mayChange || isLeftUnset || member.Json!.IsExtensionData;
+        return IsParameter(owner, member) || isRandom || mayChange || isLeftUnset || member.Json!.IsExtensionData;
 
         static bool HasParameters(ConstructorInfo constructor) => constructor.GetParameters().Length > 0;
     }

@@ -68,6 +68,11 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
             .All(inner => CanAssignAnyValue(inner, shape, inner.GetInitialValue(initial)));
     }
 
+    /// <summary>Returns the first type within a type that cannot be read; <see langword="null"/> if there is none.</summary>
+    public static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
+        ? shape
+        : shape.Reachable(inner => inner.Role == MemberRole.Settable).Find(one => UnreadableTypes.ReasonFor(one) is not null);
+
     public void AddSetters(JsonTypeInfo info)
     {
         foreach (JsonPropertyInfo property in info.Properties)
@@ -83,10 +88,6 @@ internal sealed class ReadOnlyMembers(TypeShapes shapes)
     // To the serializer, every member without nullable annotations is nullable.
     private static bool IsDeclaredNullable(MemberShape member) => member.Member is PropertyInfo property
         && new NullabilityInfoContext().Create(property).ReadState == NullabilityState.Nullable;
-
-    public static TypeShape? FindUnreadableType(TypeShape shape) => shape.IsOpaque
-        ? shape
-        : shape.Reachable(inner => inner.Role == MemberRole.Settable).Find(one => UnreadableTypes.ReasonFor(one) is not null);
 
     private void Assign(MemberShape member, object owner, object? value)
     {

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
@@ -59,6 +60,13 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
 
     /// <summary>Whether it is <see cref="object"/>, without a converter of the user.</summary>
     public bool IsReadAsJsonElement { get; } = info.Type == typeof(object) && TypeFacts.IsFramework(info.Converter.GetType());
+
+    /// <summary>Whether a converter of the user writes it.</summary>
+    public bool HasCustomConverter => !TypeFacts.IsFramework(info.Converter.GetType());
+
+    /// <summary>Whether it holds any JSON as it is.</summary>
+    public bool IsFreeJson => IsReadAsJsonElement || info.Type == typeof(JsonElement) || info.Type == typeof(JsonDocument)
+        || info.Type.IsAssignableTo(typeof(JsonNode));
 
     /// <summary>A new instance, which shows what the initializers assign; <see langword="null"/> if there is none.</summary>
     public object? Prototype => field ??= Construct();
