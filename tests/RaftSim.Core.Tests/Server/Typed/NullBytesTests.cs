@@ -205,9 +205,11 @@ public sealed partial class NullBytesTests
 
     private sealed class Delegating() : StateHolder<Blob>(new(null), Json)
     {
+#pragma warning disable RCS1132 // That these are overridden is the subject.
         protected override void Save(IBufferWriter<byte> state) => base.Save(state);
 
         protected override void Load(ReadOnlyMemory<byte> state) => base.Load(state);
+#pragma warning restore RCS1132
     }
 
     [JsonSerializable(typeof(Store)), JsonSerializable(typeof(Notice)), JsonSerializable(typeof(Keyed))]

@@ -17,22 +17,24 @@ internal sealed class CommandCheck(RaftSerializer serializer, JsonSerializerCont
             return serializer.ToBytes(command);
         }
 
-        byte[] bytes;
+        string problem;
         try
         {
-            bytes = _subclasses.ToBytes(command, shape);
+            byte[] bytes = _subclasses.ToBytes(command, shape);
+            if (FindDifference<T>(bytes, shape) is not { } difference)
+            {
+                return bytes;
+            }
+
+            problem = $"{difference}: give the member a setter or a [JsonConstructor] parameter that keeps the sent value";
         }
         catch (SubclassCheck.UndeclaredTypeException e)
         {
-            throw Refusal(e.Path?.TrimStart('$') + e.Message, "add [JsonDerivedType] with a discriminator for it");
+            problem = $"{e.Path?.TrimStart('$')}{e.Message}: add [JsonDerivedType] with a discriminator for it";
         }
 
-        return FindDifference<T>(bytes, shape) is { } difference
-            ? throw Refusal(difference, "give the member a setter or a [JsonConstructor] parameter that keeps the sent value")
-            : bytes;
-
-        static ArgumentException Refusal(string difference, string remedy) => new(
-            $"the state machine is strict, and would get another command: {TypeFacts.NameOf(typeof(T))}{difference}: {remedy}",
+        throw new ArgumentException(
+            $"the state machine is strict, and would get another command: {TypeFacts.NameOf(typeof(T))}{problem}",
             nameof(command));
     }
 

@@ -17,7 +17,7 @@ internal enum Routes
     Query = 8,
     QueryResult = 16,
     Snapshot = 32,
-    All = 63,
+    All = Command | Result | Event | Query | QueryResult | Snapshot,
 }
 
 /// <summary>Carries a value between a <see cref="RaftClient"/> and a typed state machine, or through a snapshot.</summary>
