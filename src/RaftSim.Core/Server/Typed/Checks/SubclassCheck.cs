@@ -151,7 +151,7 @@ internal sealed class SubclassCheck
         public override bool CanConvert(Type typeToConvert) => true;
 
         public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            throw new NotSupportedException();
+            throw new NotSupportedException("these options only write");
 
         public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) =>
             JsonSerializer.Serialize(writer, value, info);
