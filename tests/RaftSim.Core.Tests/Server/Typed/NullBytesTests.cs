@@ -133,6 +133,15 @@ public sealed partial class NullBytesTests
     [InlineData(typeof(Base))]
     public void A_member_whose_null_arrives_gets_no_warning(Type type) => Assert.Empty(Json.FindNullBytes(type));
 
+    [Fact]
+    public void A_context_with_references_keeps_the_null_and_gets_no_warning()
+    {
+        RaftSerializer serializer = RaftSerializer.Json(ReferenceJson.Default);
+
+        Assert.Null(serializer.Read<Blob>(serializer.ToBytes(new Blob(null))).Data);
+        Assert.Empty(serializer.FindNullBytes(typeof(Blob)));
+    }
+
     private static string SnapshotOf<T>(T state, RaftSerializer json) => new StateHolder<T>(state, json).TakeSnapshot();
 
     private static AppliedEntry Entry(ulong index, string command) =>
@@ -220,6 +229,10 @@ public sealed partial class NullBytesTests
     [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
     [JsonSerializable(typeof(Keyed)), JsonSerializable(typeof(int))]
     private sealed partial class MetadataJson : JsonSerializerContext;
+
+    [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.IgnoreCycles)]
+    [JsonSerializable(typeof(Blob))]
+    private sealed partial class ReferenceJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(IgnoreReadOnlyProperties = true)]
     [JsonSerializable(typeof(Blob)), JsonSerializable(typeof(int))]

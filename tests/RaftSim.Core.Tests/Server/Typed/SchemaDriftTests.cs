@@ -53,6 +53,15 @@ public sealed partial class SchemaDriftTests
     }
 
     [Fact]
+    public void A_removed_null_is_no_rename_to_a_member_that_is_not_nullable()
+    {
+        StateHolder<User> machine = new(new(), DriftJson.Default);
+
+        Assert.Contains("User.Photo", Assert.Single(WarningsOf(machine, """{"Id":1,"Photo":null}""")), StringComparison.Ordinal);
+        Assert.Equal(["user"], machine.Value.Roles);
+    }
+
+    [Fact]
     public void An_omitted_default_or_extension_data_is_no_rename()
     {
         Assert.Single(WarningsOf(new StateHolder<Terse>(new(), DriftJson.Default), """{"Legacy":5}"""));
@@ -183,6 +192,13 @@ public sealed partial class SchemaDriftTests
         public bool Notify => Remind;
     }
 
+    private sealed class User
+    {
+        public int Id { get; set; }
+
+        public List<string> Roles { get; set; } = ["user"];
+    }
+
     private sealed class Terse
     {
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -199,6 +215,6 @@ public sealed partial class SchemaDriftTests
 
     [JsonSerializable(typeof(Book)), JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Branch>))]
     [JsonSerializable(typeof(Terse)), JsonSerializable(typeof(Extensible)), JsonSerializable(typeof(Retrying))]
-    [JsonSerializable(typeof(List<Invoice>))]
+    [JsonSerializable(typeof(List<Invoice>)), JsonSerializable(typeof(User))]
     private sealed partial class DriftJson : JsonSerializerContext;
 }

@@ -181,6 +181,11 @@ internal sealed class SchemaDrift
     {
         TypeShape? shape = owner.ConvertedShapeOf(member);
         JsonValueKind kind = stored.Value.ValueKind;
+        if (kind == JsonValueKind.Null && !member.Json!.IsGetNullable)
+        {
+            return false;
+        }
+
         bool mayHaveReferences = owner.Info.Options.ReferenceHandler is not null && kind == JsonValueKind.Object
             && shape?.Info.Kind != JsonTypeInfoKind.None;
         bool hasNumberHandling = (member.Json!.NumberHandling ?? owner.Info.NumberHandling) is not null;

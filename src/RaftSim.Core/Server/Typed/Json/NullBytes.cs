@@ -15,12 +15,12 @@ internal static class NullBytes
     /// <summary>Returns a warning for each <c>byte[]?</c> whose null the context itself may write as "".</summary>
     public static IEnumerable<string> Describe(TypeShape root)
     {
-        // A base type has no fast path, and a derived type takes it only where it is the declared type.
+        // A base type and a context with references have no fast path. A derived type takes it only as the declared type.
         IEnumerable<TypeShape?> declared = root.Reachable(static member => member.IsLoaded)
             .SelectMany(static type => type.LoadedMembers.Where(static member => !member.HasConverter)
                 .Select(type.ShapeOf).Append(type.Element));
         return from type in declared.Prepend(root).OfType<TypeShape>().Distinct()
-               where type.Info.PolymorphismOptions is null
+               where type.Info is { PolymorphismOptions: null, Options.ReferenceHandler: null }
                from member in type.Members
                where IsNullableBytes(member) && member.IgnoreCondition == JsonIgnoreCondition.Never
                select $"{type.Name}.{member.Name} may arrive as an empty array if it is null: add "
