@@ -329,7 +329,7 @@ public sealed class SimWorld
     /// throwing, as an assertion or a wait does, or by a violation. Afterwards the logs, the replicas of your state machine, the
     /// workload's commands and the requirements are checked, and the state machines are closed. No time passes for that, and the
     /// cluster need not recover. Cancellation passes through. Returns the total statistics, with what remained
-    /// <see cref="SimCampaign.Unchecked"/>.
+    /// <see cref="SimCampaign.Unchecked"/>. What no seed has checked is also printed, but test runners often hide that.
     /// </summary>
     /// <param name="story">The steps and assertions. It gets a world at time 0, without a leader. It must not be async.</param>
     /// <param name="servers">The number of servers, including <see cref="SimOptions.Newcomers"/>.</param>
