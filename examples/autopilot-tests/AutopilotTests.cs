@@ -200,6 +200,7 @@ public sealed class AutopilotTests
             world.RunFor(Duration.Seconds(2));
         });
 
+        // A story can pass without having checked the replicas, and test runners often hide the warning about that.
         Assert.Empty(campaign.Unchecked);
     }
 

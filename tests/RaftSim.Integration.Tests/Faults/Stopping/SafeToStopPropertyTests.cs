@@ -30,10 +30,15 @@ public sealed class SafeToStopPropertyTests
         Assert.NotEqual(0, _stops);
     }
 
-    // Votes can split several times, and often do if a link or a disk is almost too slow for the check. With a round trip of 0.75
-    // election timeouts, a fifth of the failovers take more than 10, and each further 3 halve that share.
-    private static int SimulatedElectionTimeouts(StopScenario scenario) =>
-        scenario.Faults.Any(static fault => fault.IsNearLimit()) ? 50 : 10;
+    // Votes can split several times, and often do if the delays are almost too long for the check. With a round trip of 0.75
+    // election timeouts, a fifth of the failovers take more than 10, and each further 3 halve that share. One slow disk alone
+    // does not have that effect.
+    private static int SimulatedElectionTimeouts(StopScenario scenario)
+    {
+        LastingFault[] delays =
+            Array.FindAll(scenario.Faults, static fault => fault.Kind is LastingFaultKind.SlowLink or LastingFaultKind.SlowDisk);
+        return delays is not [{ Kind: LastingFaultKind.SlowDisk }] && delays.Any(static fault => fault.IsNearLimit()) ? 50 : 10;
+    }
 
     private Property WritesContinue(string target, Func<StopScenario, int> electionTimeouts) => Prop.ForAll(
         Arb.From(StopScenario.Generator, static scenario => scenario.Shrink()),
