@@ -130,6 +130,27 @@ public sealed class TypedFaultTestTests
         Assert.Matches(@"State\.Receipts\.stamp\.Index is \d+ instead of \d+", failure.Message);
     }
 
+    // The key "c" takes the place of "a", unless a snapshot was restored in between.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_query_may_return_a_dictionary_whose_order_a_restore_changes(bool hasClient)
+    {
+        FaultTest<Shelf> test = new(() => new());
+        if (hasClient)
+        {
+            test.WithClient(client => client.Raft, (raft, key) => raft.ApplyAsync(key), (raft, query) => raft.QueryAsync(query));
+        }
+
+        FaultStep[] steps = [test.Command("a"), test.Command("b"), test.Command("a"), test.Command("c"), test.Query("all")];
+        for (int seed = 1; seed <= Repeats.Of(quick: 2, full: 100); seed++)
+        {
+            await test.RunAsync(new(3, (ulong)seed, steps));
+        }
+
+        Assert.NotEqual(0, test.Coverage.Queries);
+    }
+
     private static async Task<Receipt> RetryWithIdAsync(FaultClient<Cashbook> client, Booking booking, bool keepsId)
     {
         string id = $"{client.Number}-{client.Time.GetTimestamp()}";
