@@ -7,12 +7,13 @@ using RaftSim.Simulation.Timing;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// A complete cluster in virtual time: real servers on a simulated network, disks and clocks, with checkers that watch
+/// A complete cluster in virtual time: the same server code on a simulated network, disks and clocks, with checkers that watch
 /// every step. Everything depends on the seed. Control it yourself with <see cref="RunFor"/> and the other methods, or let
 /// <see cref="Run"/> inject faults and generate requests. If an invariant is violated,
 /// <see cref="SimulationFailedException"/> is thrown. <see cref="SimOperatorExtensions"/> has autopilot's operations. A test that
-/// controls a world, a story, usually runs in <see cref="RunSeeds"/>, calls <see cref="StartWorkload"/>, and asserts on
-/// <see cref="ServerEvents"/> and <see cref="Result"/>. The servers begin at s0, those of a <c>LocalCluster</c> at s1.
+/// controls a world is called a story. It usually runs in <see cref="RunSeeds"/>, calls <see cref="StartWorkload"/>, and asserts
+/// on <see cref="ServerEvents"/> and <see cref="Result"/>. The servers are named s0, s1 and so on, whereas the first server of a
+/// <c>LocalCluster</c> is s1.
 /// </summary>
 /// <remarks>This class is a facade. Its parts own their state, and reach each other through it.</remarks>
 public sealed class SimWorld

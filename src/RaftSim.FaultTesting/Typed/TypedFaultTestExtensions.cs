@@ -7,7 +7,10 @@ using RaftSim.Simulation;
 
 namespace RaftSim.Testing;
 
-/// <summary>Describes the fault test of a typed state machine in its types. Each <c>With</c> method changes the test.</summary>
+/// <summary>
+/// Configures the fault test of a typed state machine with your own command and query types instead of bytes. Each <c>With</c>
+/// method changes the test on which it is called.
+/// </summary>
 public static class TypedFaultTestExtensions
 {
     extension<TMachine, TState, TCommand, TAnswer, TQuery, TResult>(

@@ -36,11 +36,13 @@ internal static class SafeToStopCommand
                 Arity = ArgumentArity.OneOrMore,
             },
             ApiOptions.Value(
-                "wait", "TIME", "Repeats the check until it passes, for at most this time, or 10 s if the cluster is too small."),
+                "wait", "TIME",
+                "Repeats the check until it passes, for at most this time. Gives up after 10 s if only more servers can help."),
             ApiOptions.Flag(
                 "pre-stop",
-                "For a hook that a stop always follows: lets only one of concurrent hooks pass. Without a verdict, it waits "
-                + "60 s while a server responds without a leader, and otherwise 10 s."),
+                "For a supervisor's stop hook: reserves the server, so that hooks that check at the same time cannot all pass. "
+                + "Set --address to the server that will stop. --wait then gives up if that server has not responded for 10 s, "
+                + "or has had no leader for 60 s."),
         });
         command.SetAction((parsed, cancellation) => RunAsync(parsed, terminal, cancellation));
         return command;

@@ -13,11 +13,16 @@ internal static class SnapshotCommands
 {
     private const string Path = "/v1/operator/snapshot";
     private static readonly Option<bool> _stale = ApiOptions.Flag(
-        "stale", "Saves the target server's own state, even without a leader.");
+        "stale", "Saves the state of the server at --address, even without a leader. It may lack acknowledged writes.");
 
     private static readonly Option<bool> _redact = ApiOptions.Flag("redact", "Has no effect: the state contains no keys.");
 
-    private static readonly Argument<string[]> _file = new("file") { Arity = ArgumentArity.ZeroOrMore, HelpName = "FILE" };
+    private static readonly Argument<string[]> _file = new("file")
+    {
+        Description = "The archive: one file. For save it must not exist yet, and the default is nomad-state-DATE-TIME.snap.",
+        Arity = ArgumentArity.ZeroOrMore,
+        HelpName = "FILE",
+    };
 
     /// <summary>Creates the commands.</summary>
     public static Command Create(Terminal terminal)

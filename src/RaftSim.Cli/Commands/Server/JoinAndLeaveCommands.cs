@@ -29,15 +29,15 @@ internal static class JoinAndLeaveCommands
     public static IEnumerable<Command> Create(Terminal terminal)
     {
         Command join = ApiOptions.AddTo(new Command(
-            "join", "Joins the target server and the servers at the given addresses into one cluster.\n\nExamples:\n  raftsim "
-                + "server join 127.0.0.1:4677") { _addresses });
+            "join", "Joins the server at --address and the servers at the given Raft addresses into one cluster.\n\n"
+                + "Examples:\n  raftsim server join 127.0.0.1:4677") { _addresses });
         join.SetAction((parsed, cancellation) => JoinAsync(parsed, terminal, cancellation));
         Command forceLeave = ApiOptions.AddTo(new Command(
             "force-leave",
                 "Removes a failed server from the cluster.\n\nExamples:\n  raftsim server force-leave s4") { _node, _prune });
         forceLeave.SetAction((parsed, cancellation) => ForceLeaveAsync(parsed, terminal, cancellation));
         Command leave = ApiOptions.AddTo(new Command(
-            "leave", $"Makes the target server leave its cluster and stop.\n\n{RejoinHint}\n\n"
+            "leave", $"Makes the server at --address leave its cluster and stop.\n\n{RejoinHint}\n\n"
                 + "Examples:\n  raftsim server leave --address http://127.0.0.1:4676"));
         leave.SetAction((parsed, cancellation) => LeaveAsync(parsed, terminal, cancellation));
         return [join, forceLeave, leave];
