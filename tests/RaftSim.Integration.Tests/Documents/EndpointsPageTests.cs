@@ -11,17 +11,21 @@ public sealed class EndpointsPageTests
     private const string Introduction = """
         # HTTP endpoints
 
-        This page is generated from [openapi.json](../../src/RaftSim.Http/openapi.json) by `EndpointsPageTests`. Do not edit it:
-        change that file, and run the test with `RAFTSIM_UPDATE_GOLDEN=1`. [HTTP_API.md](HTTP_API.md) describes the behaviour,
-        and [the texts of errors](HTTP_API.md#errors). openapi.json also has the schema of each response.
+        This page lists every endpoint of the HTTP API, with its parameters, the permission that it needs, and an example.
+        [HTTP_API.md](HTTP_API.md) explains how the API behaves, and [what its error messages mean](HTTP_API.md#errors).
+        [openapi.json](../../src/RaftSim.Http/openapi.json) has the schema of each response.
 
-        `EndpointExampleTests` sends each example to a cluster, and checks its permission, its status, and the fields and types of
-        its response. The values are illustrative, and long lists are shortened.
+        The values in the examples are illustrative, and long lists are shortened. `EndpointExampleTests` sends each example to a
+        cluster, and checks its permission, its status, and the fields and types of its response.
+
+        `EndpointsPageTests` generates this page from openapi.json. To change the page, change that file, and run the test with
+        `RAFTSIM_UPDATE_GOLDEN=1`.
         """;
 
     private const string AboutCommon = """
         ## Common parameters and errors
-        Each endpoint names those that apply to it. An ignored parameter is accepted for compatibility with Nomad.
+        Many endpoints share the following parameters and errors. The entry of each endpoint names the ones that apply to it. An
+        entry may also name ignored parameters, which have no effect, and are accepted only for compatibility with Nomad.
         """;
 
     private const string ParameterHeader = "| parameter | in | type | description |\n|---|---|---|---|";
@@ -29,10 +33,11 @@ public sealed class EndpointsPageTests
 
     private const string AboutPermissions = """
         ## Permissions
-        Permissions apply with [access control](../guides/SECURITY.md#access-control).
-        A client sends its token as `X-Nomad-Token` or as
-        `Authorization: Bearer`, and a management token has every permission. Without access control, every client has every
-        permission, and the paths below `/v1/acl/` respond with 400, except `/v1/acl/token/self`.
+        Permissions apply only if [access control](../guides/SECURITY.md#access-control) is enabled. A client then sends its token
+        in the header `X-Nomad-Token`, or as `Authorization: Bearer`. A management token has every permission.
+
+        Without access control, every client has every permission. The paths below `/v1/acl/` then respond with 400, except
+        `/v1/acl/token/self`.
 
         | permission | meaning | policy that grants it | included in |
         |---|---|---|---|

@@ -21,17 +21,20 @@ public sealed class SettingsPageTests
     private const string Introduction = """
         # Settings
 
-        This page is generated from `KnownSettings` by `SettingsPageTests`. Do not edit it: change the code, and run the test with
+        This page lists all settings of `raftsim server` and `raftsim cluster`, and the C# properties that set them in your own
+        program. Each setting has a flag, an environment variable, and a key in the section `RaftSim` of appsettings.json.
+        [CLI.md](CLI.md#settings) says which of the three takes precedence, and how to write a duration. The
+        [glossary](../guides/CONCEPTS.md#glossary) explains the terms.
+
+        * **C# property.** A property belongs to `RaftServerOptions`, unless the column names another type.
+        * **Engines.** The [engine](../guides/PRODUCTION.md#engines) `dotnext` does not support every setting. If it refuses a
+          setting, the server does not start. If it ignores a setting, the server logs a warning. Neither happens while the
+          setting has its default value.
+        * **Zero in [autopilot's settings](#autopilot).** A flag with the value 0 selects the default. A C# property with the
+          value 0 means zero.
+
+        `SettingsPageTests` generates this page from `KnownSettings`. To change the page, change the code, and run that test with
         `RAFTSIM_UPDATE_GOLDEN=1`.
-
-        These are all settings of `raftsim server` and `raftsim cluster`. Each has a flag, an environment variable, and a key in
-        the section `RaftSim` of appsettings.json. [CLI.md](CLI.md#settings) has their precedence and the format of durations.
-
-        A C# property belongs to `RaftServerOptions`, unless another type is named. For autopilot's settings, a flag of 0 selects
-        the default, but a property of 0 means zero.
-        The [engine](../guides/PRODUCTION.md#engines) `dotnext`
-        refuses some settings, so that the server does not start, and ignores others with a warning. Both happen only if the value
-        differs from the default.
 
         """;
 
