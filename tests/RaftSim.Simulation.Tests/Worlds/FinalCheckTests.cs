@@ -1,7 +1,6 @@
 using System.Text;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
@@ -323,7 +322,7 @@ public sealed class FinalCheckTests
         {
             if (usesIndex)
             {
-                ArgumentOutOfRangeException.ThrowIfLessThanOrEqual((int)entry.Index.Value, State.GetValueOrDefault("index"));
+                Assert.True((int)entry.Index.Value > State.GetValueOrDefault("index"), "the index has not grown");
                 State["index"] = (int)entry.Index.Value;
             }
 
