@@ -36,6 +36,11 @@ public sealed partial class FirstScreenTests : IDisposable
         Assert.Contains($"Engine: {engine}\n", text, StringComparison.Ordinal);
         string[] addresses = [.. Healthy().Matches(text).Select(static found => found.Groups["address"].Value)];
 
+        // The README shows an excerpt of a file, and SampleOutputTests compares the two.
+        PageBlock sample = Assert.Single(PageBlock.Of("README.md"), static block => block.Language is "text");
+        string[] shown = Masked(sample.Text);
+        await screen.WaitForAsync(text => !shown.Except(Masked(text), StringComparer.Ordinal).Any());
+
         string[] curls = [.. _commands.Where(static line => line.StartsWith("curl ", StringComparison.Ordinal))
             .Select(line => WithAddresses(line, addresses))];
 
@@ -68,6 +73,8 @@ public sealed partial class FirstScreenTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    private static string[] Masked(string screen) => Varying().Replace(screen, "").Split('\n');
+
     private static string WithAddresses(string text, string[] addresses) =>
         Address().Replace(text, found => addresses[found.Groups["tens"].Value[0] - '4']);
 
@@ -92,6 +99,11 @@ public sealed partial class FirstScreenTests : IDisposable
 
     [GeneratedRegex(@"s\d  \w+ +(?<address>127\.0\.0\.1:\d+) +healthy")]
     private static partial Regex Healthy();
+
+    // Matches what differs between runs: the time and the server of an event, the role and the address of a server, and the key
+    // that only a follower offers.
+    [GeneratedRegex(@"\d\d:\d\d:[\d.]+  s\d|(leader|voter) +127\.0\.0\.1:\d+ +|  l lead", RegexOptions.ExplicitCapture)]
+    private static partial Regex Varying();
 
     // Matches the verdict of a leader after the death of s1.
     [GeneratedRegex(@"was killed[\s\S]*failure\s+tolerance\s+0[\s\S]*s[23]  leader +\S+ +healthy")]
