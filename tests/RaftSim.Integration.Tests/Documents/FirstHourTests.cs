@@ -11,14 +11,15 @@ namespace RaftSim.Integration.Tests.Documents;
 public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 {
     private const string Page = "docs/guides/LIBRARY.md";
+    private const int Initial = 3;
     private const string Run = "dotnet run --no-build ";
 
-    // The ports on the page: three for Raft, and three for the web.
-    private static readonly string[] _shown = ["4651", "4652", "4653", "5001", "5002", "5003"];
+    // The ports on the page: four for Raft, and four for the web.
+    private static readonly string[] _shown = ["4651", "4652", "4653", "4654", "5001", "5002", "5003", "5004"];
 
     private readonly TempDirectory _directory = new();
-    private readonly ChildServer?[] _servers = new ChildServer?[3];
-    private readonly string[] _ports = [.. ChildServer.FreePorts(6).Select(static port => $"{port}")];
+    private readonly ChildServer?[] _servers = new ChildServer?[Initial + 1];
+    private readonly string[] _ports = [.. ChildServer.FreePorts(_shown.Length).Select(static port => $"{port}")];
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -53,7 +54,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
         await StartAllAsync();
         await SendAsync(0, "values/sky", put: "blue");
-        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(i => SendAsync(i, "ready")));
+        await Task.WhenAll(Enumerable.Range(0, Initial).Select(i => SendAsync(i, "ready")));
 
         await KillAsync(2);
         Directory.Move(Path.Combine(_directory.Path, ".data", "s3"), Path.Combine(_directory.Path, "s3.old"));
@@ -61,13 +62,90 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         Start(2, withJoin: true);
         await _servers[2]!.Out.WaitForAsync("Now listening");
         await SendAsync(2, "ready");
-        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(KillAsync));
+        await Task.WhenAll(Enumerable.Range(0, Initial).Select(KillAsync));
         await StartAllAsync(withJoin: true);
 
-        await Task.WhenAll(Enumerable.Range(0, _servers.Length).Select(i => SendAsync(i, "ready")));
+        await Task.WhenAll(Enumerable.Range(0, Initial).Select(i => SendAsync(i, "ready")));
         Assert.Equal("blue", await SendAsync(2, "values/sky"));
         string peers = await SendAsync(2, "v1/status/peers");
         AssertEach(_ports[..3], port => Assert.Contains($":{port}\"", peers, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_fourth_server_joins_and_gets_a_vote()
+    {
+        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
+        await StartAllAsync();
+        await SendAsync(0, "values/sky", put: "blue");
+
+        Start(3, Assert.Single(Commands("sh"), static command => command.Contains("Name s4", StringComparison.Ordinal)));
+        await _servers[3]!.Out.WaitForAsync("Now listening");
+
+        Assert.Equal("Healthy", await SendAsync(3, "ready"));
+        Assert.Equal("blue", await SendAsync(3, "values/sky"));
+        string configuration = await SendAsync(3, "v1/operator/raft/configuration");
+        Assert.Equal(4, configuration.AsSpan().Count("\"Voter\":true"));
+        Assert.Contains($":{_ports[3]}\"", configuration, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_background_service_writes_the_time()
+    {
+        const string Registration = "builder.Services.AddHostedService<Clock>();";
+        Assert.Contains(Registration, PageBlock.Read(Page), StringComparison.Ordinal);
+        string clock = PageCode.Texts(Page, "csharp")
+            .Single(static code => code.Contains("class Clock", StringComparison.Ordinal));
+        PageCode code = new(Page, code =>
+            code.Replace("var app =", Registration + "var app =", StringComparison.Ordinal)
+            + clock[clock.IndexOf("public ", StringComparison.Ordinal)..]);
+        code.Write(0, Path.Combine(_directory.Path, "Page.dll"));
+        await StartAllAsync();
+
+        (_, string time) = await Wait.UntilAsync(
+            () => TestWeb.SendAsync("GET", WithPorts("http://127.0.0.1:5001/values/time"), null),
+            static response => response.Status is HttpStatusCode.OK);
+
+        Assert.EndsWith("Z", time, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_test_of_the_store_passes()
+    {
+        Type tests = new PageCode(Page).Load("StoreTests");
+        await (Task)tests.GetMethod("A_value_survives_the_loss_of_the_leader")!.Invoke(Activator.CreateInstance(tests), null)!;
+    }
+
+    [Fact]
+    public async Task The_operator_api_gets_a_port_of_its_own()
+    {
+        new PageCode("docs/guides/SERVING.md", code => code.Replace(":4646", WithPorts(":5002"), StringComparison.Ordinal))
+            .Write(1, Path.Combine(_directory.Path, "Page.dll"));
+        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1");
+        await _servers[0]!.Out.WaitForAsync("Now listening");
+
+        // The second web server starts later, and logs nothing.
+        await Wait.UntilAsync(() => IsListeningAsync(WithPorts("http://127.0.0.1:5002/ui/")), static isListening => isListening);
+
+        Assert.Contains("127.0.0.1:", await SendAsync(1, "v1/status/leader"), StringComparison.Ordinal);
+        Assert.Equal("public", await SendAsync(0, ""));
+        await SendAsync(0, "v1/status/leader", expected: HttpStatusCode.NotFound);
+    }
+
+    [Fact]
+    public async Task A_custom_disk_reads_the_log_of_a_stopped_server()
+    {
+        string folder = Path.Combine(_directory.Path, "s1");
+        await using (ServerHost host = new(new RaftServerOptions { Name = "s1", DataFolder = folder }, new SumMachine()))
+        {
+            await host.StartAsync();
+            await new RaftClient(host).ApplyAsync(SumMachine.Add(1).Payload);
+        }
+
+        PageCode code = new("docs/guides/EXTENDING.md", code => code
+            .Replace("\".data/s1\"", $"@\"{folder}\"", StringComparison.Ordinal)
+            .Replace("Console.WriteLine(", "Xunit.Assert.Matches(\"^1 commands, [1-9]\", ", StringComparison.Ordinal));
+
+        await code.RunAsync(code.Count - 1);
     }
 
     [Theory]
@@ -104,23 +182,41 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     private async Task StartAllAsync(bool withJoin = false)
     {
         await WriteSettingsAsync(withJoin);
-        for (int i = 0; i < _servers.Length; i++)
+        for (int i = 0; i < Initial; i++)
         {
             Start(i, withJoin);
         }
 
-        await Task.WhenAll(_servers.Select(static server => server!.Out.WaitForAsync("Now listening")));
+        await Task.WhenAll(_servers[..Initial].Select(static server => server!.Out.WaitForAsync("Now listening")));
     }
 
-    private void Start(int i, bool withJoin = false)
+    private static string[] Commands(string language) =>
+    [
+        .. PageCode.Texts(Page, language)
+            .SelectMany(static text => text.Replace("\\\n", "", StringComparison.Ordinal).Split('\n'))
+            .Select(static line => line.Trim())
+            .Where(static line => line.StartsWith(Run, StringComparison.Ordinal)),
+    ];
+
+    private static async Task<bool> IsListeningAsync(string url)
     {
-        string[] commands =
-        [
-            .. PageCode.Texts(Page, withJoin ? "sh" : "").SelectMany(static text => text.Split('\n'))
-                .Where(static line => line.StartsWith(Run, StringComparison.Ordinal)),
-        ];
-        Assert.Equal(_servers.Length, commands.Length);
-        string[] args = WithPorts(commands[i][Run.Length..]).Split(' ');
+        try
+        {
+            await TestWeb.SendAsync("GET", url, null);
+            return true;
+        }
+        catch (HttpRequestException)
+        {
+            return false;
+        }
+    }
+
+    private void Start(int i, bool withJoin = false) => Start(i, Assert.Single(
+        Commands(withJoin ? "sh" : ""), command => command.Contains($"Name s{i + 1}", StringComparison.Ordinal)));
+
+    private void Start(int i, string command)
+    {
+        string[] args = WithPorts(command[Run.Length..]).Split(' ', StringSplitOptions.RemoveEmptyEntries);
         _servers[i] = ChildServer.Start(
             "RaftSim.Integration.Tests.dll", _directory.Path, null,
             [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args]);
@@ -130,8 +226,9 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     private async Task<string> SendAsync(
         int through, string path, string? put = null, HttpStatusCode expected = HttpStatusCode.OK)
     {
+        string url = $"http://127.0.0.1:{_ports[_servers.Length + through]}/{path}";
         (HttpStatusCode status, string text) = await Wait.UntilAsync(
-            () => TestWeb.SendAsync(put is null ? "GET" : "PUT", $"http://127.0.0.1:{_ports[3 + through]}/{path}", put),
+            () => TestWeb.SendAsync(put is null ? "GET" : "PUT", url, put),
             static response => response.Status < HttpStatusCode.InternalServerError);
         Assert.Equal(expected, status);
         return text;
