@@ -28,7 +28,10 @@ public sealed partial class MetricsPageTests
         ## Instruments
         Every instrument has the tag `server`, with the name of the server that reports it. Only the leader reports
         `raftsim.autopilot.*` and `raftsim.follower.*`. The instruments `raftsim.follower.*` have one series for each follower,
-        with the tags `follower.id` and `follower.name`.
+        with the tag `follower.id`. They also have the tag `follower.name` if the leader's `--peers` gives the follower a name.
+
+        A server measures `raftsim.threadpool.starvation` only if its Raft messages may depend on the thread pool: with `dotnext`,
+        with WebSockets, or with an engine or transport of your own. Otherwise the counter stays at 0.
 
         The names in Prometheus do begin with `raftsim_` twice. A histogram appears there with the suffixes `_bucket`, `_sum` and
         `_count`. A histogram, or a counter that is split by kind, has no sample until its first measurement.
@@ -45,9 +48,9 @@ public sealed partial class MetricsPageTests
         For dashboards that were made for Nomad, a server also publishes the following metrics under Nomad's names. Without the
         parameter `format`, `/v1/metrics` returns them in Nomad's JSON format.
 
-        There are two differences from Nomad. In RaftSim, the counter and the samples in the JSON cover the last 10 s, as the
-        quantiles in Prometheus do, whereas Nomad reports its last complete interval of 10 s. Nomad's metrics also have the label
-        `host`.
+        In the JSON, `nomad.raft.apply` and `nomad.raft.leader.lastContact` cover the last 10 s, whereas Nomad reports its last
+        complete interval of 10 s. In Prometheus, the quantiles of `nomad_raft_leader_lastContact` cover the last 10 s, too.
+        Unlike Nomad's metrics, these have no label `host`.
 
         | metric, name in Prometheus | kind | description |
         |---|---|---|

@@ -81,7 +81,8 @@ public static class KnownSettings
     /// <summary>The existing members that a new server sends join requests to.</summary>
     public static Setting Join { get; } = new("join", Server, Setting.List,
         "IP:PORT,…: the Raft addresses of any servers of a running cluster, which admits this server. With '--join none', this "
-        + "server waits for 'raftsim server join'. With addresses and --peers, the peers form a cluster if no address responds",
+        + "server waits for 'raftsim server join'. With addresses and --peers, the peers form a cluster unless a server that "
+        + "already belongs to one responds",
         "it forms a cluster with --peers");
 
     /// <summary>The address at which other servers reach this one.</summary>
