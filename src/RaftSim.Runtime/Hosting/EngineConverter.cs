@@ -17,7 +17,7 @@ internal sealed class EngineConverter : TypeConverter
     private static object? CreateDotNext()
     {
         Type engine = Type.GetType("RaftSim.DotNext.DotNextEngine, RaftSim.DotNext")
-            ?? throw new FormatException("needs its package: dotnet add package RaftSim.DotNext");
+            ?? throw new FormatException("needs its package: run 'dotnet add package RaftSim.DotNext', and build again");
         return Activator.CreateInstance(engine);
     }
 }
