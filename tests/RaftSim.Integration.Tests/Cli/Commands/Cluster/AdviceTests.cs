@@ -26,7 +26,9 @@ public sealed partial class AdviceTests : IDisposable
 
         string line = await InProcess.FailAsync(_directory.Path, null, [.. _cluster, "--engine", other]);
 
-        string[][] ways = [.. Option().Matches(line).Select(static found => found.Groups["option"].Value.Split(' '))];
+        // The later sentences are for a server that must rejoin a running cluster.
+        string advice = line.Split(". A server of a running cluster")[0];
+        string[][] ways = [.. Option().Matches(advice).Select(static found => found.Groups["option"].Value.Split(' '))];
         Assert.Equal(2, ways.Length);
         await RunAsync(owner, [.. _cluster, .. ways[0]], until: "leads in term");
         await RunAsync(other, [.. _cluster, "--engine", other, .. ways[1], "new"]);
