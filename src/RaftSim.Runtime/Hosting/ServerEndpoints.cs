@@ -65,13 +65,13 @@ internal readonly record struct ServerEndpoints(IPEndPoint Listen, ServerAddress
         if (TcpAddress.Parse(address) is { } advertised && !IsLoopback(advertised.Host))
         {
             return [$"it advertises {address}, but listens only on {listen.Address}, which other machines cannot reach. "
-                + $"Set Bind (--rpc) to an IP address of this machine, with the port {advertised.Port}"];
+                + $"Set {SettingNames.Bind} to an IP address of this machine, with the port {advertised.Port}"];
         }
 
         bool joins = options.Join.Count > 0 || options.WaitToJoin;
         return joins && options.DataFolder is not null && listen.Port == 0
             ? [$"it listens on {listen.Address} at a port that changes with each start, so the other servers may not find it. "
-                + $"Set Bind (--rpc) and {SettingNames.Address}: {SettingNames.Join} does not give a server its address"]
+                + $"Set {SettingNames.Bind} and {SettingNames.Address}: {SettingNames.Join} does not give a server its address"]
             : [];
     }
 

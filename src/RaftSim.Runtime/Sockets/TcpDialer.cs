@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using RaftSim.Server;
 
 namespace RaftSim.Runtime;
 
@@ -121,7 +122,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         if (isRefused && owner.Options.Listen.Address.Equals(IPAddress.Any)
             && Array.TrueForAll(candidates, static candidate => candidate.AddressFamily == AddressFamily.InterNetworkV6))
         {
-            reasons.Add("it has only IPv6 addresses, so its Bind (--rpc) must be [::]:PORT, and not 0.0.0.0:PORT");
+            reasons.Add($"it has only IPv6 addresses, so its {SettingNames.Bind} must be [::]:PORT, and not 0.0.0.0:PORT");
         }
 
         string prefix = isCached ? "its name was not resolved, and its previous address failed: " : "";
