@@ -7,8 +7,8 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// An independent reimplementation of the documented rules that several checkers use: a checker that called the code under
-/// test would share its bugs. The health rules are in <see cref="HealthRules"/>. Source: docs/reference/AUTOPILOT.md, "The whole
-/// policy"; dissertation §3.4.
+/// test would share its bugs. The health rules are in <see cref="HealthRules"/>. Source: docs/reference/AUTOPILOT.md;
+/// dissertation §3.4.
 /// </summary>
 internal static class ReferenceRules
 {

@@ -4,7 +4,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Tests.Checkers;
 
-/// <summary>Tests which changes are due in a cluster. Source: docs/reference/AUTOPILOT.md, "The whole policy".</summary>
+/// <summary>Tests which changes are due in a cluster. Source: docs/reference/AUTOPILOT.md.</summary>
 public sealed class ExpectedChangeTests
 {
     private static readonly AutopilotConfig Zones = AutopilotConfig.Default with { EnableRedundancyZones = true };

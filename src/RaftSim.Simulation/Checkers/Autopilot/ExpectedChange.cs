@@ -2,7 +2,7 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// A change that autopilot is expected to make. The rules state what is wrong, not which server autopilot should choose. In
-/// ambiguous cases no change is expected. Source: docs/reference/AUTOPILOT.md, "Rules" and "The whole policy".
+/// ambiguous cases no change is expected. Source: docs/reference/AUTOPILOT.md, "Rules" and "Zones, upgrades and priorities".
 /// </summary>
 /// <param name="Checker">The checker name under which a violation is reported.</param>
 /// <param name="Reason">The reason.</param>

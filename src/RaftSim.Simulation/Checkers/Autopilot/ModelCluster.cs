@@ -49,8 +49,8 @@ internal sealed record ModelMember(ServerId Id, string Version, string Zone, boo
 }
 
 /// <summary>
-/// A point-in-time view of the cluster's members, counted in the terms of docs/reference/AUTOPILOT.md, "The whole policy". It
-/// makes no decisions: the checkers express their rules with these counts.
+/// A point-in-time view of the cluster's members, counted in the terms of docs/reference/AUTOPILOT.md. It makes no
+/// decisions: the checkers express their rules with these counts.
 /// </summary>
 internal sealed class ModelCluster
 {

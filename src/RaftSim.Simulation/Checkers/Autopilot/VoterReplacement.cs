@@ -3,7 +3,7 @@ namespace RaftSim.Simulation.Checkers;
 /// <summary>
 /// Checks that every promotion and demotion is justified. A server is demoted only if it is a read replica, or if another
 /// server replaces it in its zone or in an upgrade. It is promoted only if its zone or the upgrade needs a voter. Source:
-/// docs/reference/AUTOPILOT.md, "The whole policy".
+/// docs/reference/AUTOPILOT.md, "Zones, upgrades and priorities".
 /// </summary>
 /// <param name="model">The reference model of autopilot.</param>
 internal sealed class VoterReplacement(AutopilotModel model) : IChecker
