@@ -133,9 +133,12 @@ def stop(*servers):
         running.pop(server).wait()
 
 
+def try_to_lead(server):
+    return request(server, "PUT", f"/v1/operator/raft/transfer-leadership?address={address(server)}:4647")[0] == 200
+
+
 def lead(server):
-    path = f"/v1/operator/raft/transfer-leadership?address={address(server)}:4647"
-    wait_until(f"s{server} leads", lambda: request(server, "PUT", path)[0] == 200)
+    wait_until(f"s{server} leads", lambda: try_to_lead(server))
 
 
 def versions(roles, older, newer):
@@ -182,8 +185,9 @@ def play_unguarded_command(older_type, newer_type, error):
     older, newer = versions("Command", older_type, newer_type)
     cluster = Cluster(older, snapshot_entries=1000)
     cluster.deploy(newer, 1)
-    lead(1)
-    cluster.write(1)
+    # An election after the transfer may make an old server the leader, which rightly refuses the command.
+    wait_until("s1 accepts a write as the leader", lambda: try_to_lead(1) and request(1, "PUT", "/parcels")[0] == 200)
+    cluster.total += 1
     for server in (2, 3):
         await_stop(server, error, UPGRADE_ADVICE)
     cluster.deploy(newer, 2, 3)
