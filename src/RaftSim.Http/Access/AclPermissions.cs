@@ -27,7 +27,7 @@ internal enum AclPermissions
     /// <summary>Reads a server's agent information.</summary>
     AgentRead = 32,
 
-    /// <summary>Removes servers from the cluster.</summary>
+    /// <summary>Adds servers to the cluster, and removes them.</summary>
     AgentWrite = 64,
 
     /// <summary>Everything else: the Raft configuration, leadership, restoring a snapshot, tokens and policies.</summary>

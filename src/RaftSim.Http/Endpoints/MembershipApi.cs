@@ -10,14 +10,11 @@ namespace RaftSim.Http;
 /// <summary>Lets servers join and leave through any server.</summary>
 internal sealed class MembershipApi(ApiPipeline api)
 {
-    // Nomad's warning: it lets servers join without a token, but discourages it.
-    private const string AnonymousJoinWarning =
-        "anonymous server join is deprecated and will be removed in a future version of Nomad";
-
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
-        group.Serve("/v1/agent/join", JoinAsync, AclPermissions.None);
+        // Nomad lets anyone join servers. Here that would let a stranger bring back a server that an operator has removed.
+        group.Serve("/v1/agent/join", JoinAsync, AclPermissions.AgentWrite);
         group.Serve("/v1/agent/force-leave", ForceLeaveAsync, AclPermissions.AgentWrite);
         group.Serve("/v1/agent/leave", LeaveAsync, AclPermissions.AgentWrite);
     }
@@ -25,7 +22,17 @@ internal sealed class MembershipApi(ApiPipeline api)
     /// <summary>
     /// <c>PUT</c> or <c>POST /v1/agent/join</c>: joins the queried server and those at the addresses in one cluster.
     /// </summary>
-    private Task JoinAsync(HttpContext context) => WriteAsync(context, request =>
+    private Task JoinAsync(HttpContext context) => api.ServeAsync(context, request => request switch
+    {
+        { Method: not ("PUT" or "POST") } => Task.FromResult(WrongMethod),
+        _ when request.Has(AclPermissions.Unknown) => Task.FromResult(ApiResult.Error(
+            StatusCodes.Status500InternalServerError,
+            "No cluster leader, so this server cannot check tokens. Send its Raft address to a server of the cluster instead")),
+        { Denial: { } denial } => Task.FromResult(denial),
+        _ => JoinAsync(request),
+    });
+
+    private static Task<ApiResult> JoinAsync(ApiRequest request)
     {
         IReadOnlyList<string> addresses = request.Query.All("address");
         if (addresses.Count == 0)
@@ -42,10 +49,8 @@ internal sealed class MembershipApi(ApiPipeline api)
         }
 
         JoinRequest join = new([.. addresses.Select(static address => new ServerAddress(address))]);
-        bool isAnonymous = !request.Has(AclPermissions.AgentWrite);
-        return CallAsync(request, join, (JoinReply reply) =>
-            JoinResponse(request, isAnonymous ? reply with { Warning = Append(reply.Warning, AnonymousJoinWarning) } : reply));
-    });
+        return CallAsync(request, join, (JoinReply reply) => JoinResponse(request, reply));
+    }
 
     /// <summary>
     /// <c>PUT</c> or <c>POST /v1/agent/force-leave</c>: removes a failed server from the Raft configuration, or from those
@@ -99,8 +104,6 @@ internal sealed class MembershipApi(ApiPipeline api)
         ApiResult? rejection = request.Method is "PUT" or "POST" ? request.Denial : WrongMethod;
         return rejection is not null ? Task.FromResult(rejection.Value) : response(request);
     });
-
-    private static string Append(string text, string more) => text.Length == 0 ? more : $"{text}; {more}";
 
     private static ApiResult JoinResponse(ApiRequest request, JoinReply reply) => Json(request, json =>
     {

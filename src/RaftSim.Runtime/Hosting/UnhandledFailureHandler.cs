@@ -31,7 +31,8 @@ internal static class UnhandledFailureHandler
             Environment.Exit(0);
         }
 
-        if (failure is ServerFailedException or OptionsValidationException { OptionsType.Name: nameof(RaftServerOptions) })
+        if (failure is ServerFailedException
+            or OptionsValidationException { OptionsType.Name: nameof(RaftServerOptions) or "OperatorApiOptions" })
         {
             Console.Error.WriteLine($"error: {ServerLog.ToSingleLine(failure)}");
             Environment.Exit(1);

@@ -108,7 +108,8 @@ public sealed class RemoteWatchTests
     [Fact]
     public async Task An_older_server_is_named()
     {
-        await using WebApplication app = BareWebHost.CreateBuilder("127.0.0.1:0", HttpProtocols.Http2).Build();
+        await using WebApplication app =
+            BareWebHost.CreateBuilder(new FakeOperator(), "127.0.0.1:0", HttpProtocols.Http2).Build();
         await app.StartAsync();
         await using RemoteServer remote = new(app.Urls.Single());
         RaftRequestException failure = await FailureOfAsync(ReadAsync(new(remote), new(1), 1));

@@ -25,7 +25,7 @@ public sealed class AccessTests
                 "/v1/status/leader", "/v1/status/peers", "/v1/agent/health", "/v1/regions", "/v1/metrics", "/v1/acl/token/self",
                 "/v1/acl/policies", "/v1/openapi.json", "/v1/vars",
             ]
-            : ["/v1/acl/bootstrap", "/v1/agent/join"];
+            : ["/v1/acl/bootstrap"];
         AccessToken manager = new() { Secret = Secret, IsManagement = true };
         await using ApiServer api = await StartAsync(options => options.Tokens.Add(manager));
         string[] routes = [.. api.Routes];

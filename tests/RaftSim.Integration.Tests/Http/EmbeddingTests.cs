@@ -16,7 +16,7 @@ public sealed class EmbeddingTests
     {
         await using WebApplication app = await StartAsync(new FakeOperator(), app =>
         {
-            app.MapOperatorApi();
+            app.MapOperatorApi().AllowAnonymous();
             app.MapGet("/", () => "my own page");
             app.MapGet("/v1/operator/raft/mine", () => "mine");
             app.MapGet("/{a}/{b}/{c}/{d}", (string d) => d);
@@ -55,7 +55,7 @@ public sealed class EmbeddingTests
                 context.Response.Headers.Vary = "Origin";
                 return next(context);
             });
-            app.MapOperatorApi();
+            app.MapOperatorApi().AllowAnonymous();
         });
         using HttpClient client = app.GetTestClient();
         using HttpResponseMessage wrong = await client.PostAsync("/v1/operator/raft/configuration", null);
@@ -75,7 +75,7 @@ public sealed class EmbeddingTests
     public async Task Api_can_be_put_below_a_prefix()
     {
         await using WebApplication app = await StartAsync(
-            new FakeOperator(), app => app.MapGroup("/nomad").MapOperatorApi());
+            new FakeOperator(), app => app.MapGroup("/nomad").MapOperatorApi().AllowAnonymous());
         using HttpClient client = app.GetTestClient();
         using HttpResponseMessage config = await client.GetAsync("/nomad/operator/autopilot/configuration");
         Assert.Equal(200, (int)config.StatusCode);
@@ -93,8 +93,8 @@ public sealed class EmbeddingTests
     {
         await using WebApplication app = await StartAsync(new FakeOperator(), app =>
         {
-            app.MapGroup("/nomad").MapOperatorPage();
-            app.MapGroup(group).MapVariables();
+            app.MapGroup("/nomad").MapOperatorPage().AllowAnonymous();
+            app.MapGroup(group).MapVariables().AllowAnonymous();
         });
         using HttpClient client = app.GetTestClient();
         Assert.Contains($"\"Variables\":\"{root}\"", await client.GetStringAsync("/nomad/ui/state"), StringComparison.Ordinal);
@@ -105,7 +105,7 @@ public sealed class EmbeddingTests
     public async Task Page_can_be_put_below_a_prefix()
     {
         await using WebApplication app = await StartAsync(
-            new FakeOperator(), app => app.MapGroup("/nomad").MapOperatorPage());
+            new FakeOperator(), app => app.MapGroup("/nomad").MapOperatorPage().AllowAnonymous());
         using HttpClient client = app.GetTestClient();
         using HttpResponseMessage lead = await client.GetAsync("/nomad/ui");
         Assert.Equal("ui/", lead.Headers.Location?.ToString());
@@ -120,7 +120,7 @@ public sealed class EmbeddingTests
     {
         await using WebApplication app = await StartAsync(new FakeOperator(), app =>
         {
-            app.MapOperatorApi().RequireHost("operator.example");
+            app.MapOperatorApi().AllowAnonymous().RequireHost("operator.example");
             app.MapGet("/free", () => "free");
         });
         using HttpClient client = app.GetTestClient();
@@ -139,8 +139,8 @@ public sealed class EmbeddingTests
     {
         await using WebApplication app = await StartAsync(null, app =>
         {
-            app.MapGroup("/one").MapOperatorApi(new FakeOperator { Servers = 1 });
-            app.MapGroup("/three").MapOperatorApi(new FakeOperator { Servers = 3 });
+            app.MapGroup("/one").MapOperatorApi(new FakeOperator { Servers = 1 }).AllowAnonymous();
+            app.MapGroup("/three").MapOperatorApi(new FakeOperator { Servers = 3 }).AllowAnonymous();
         });
         using HttpClient client = app.GetTestClient();
         string one = await client.GetStringAsync("/one/operator/autopilot/health");
@@ -163,7 +163,7 @@ public sealed class EmbeddingTests
     public async Task A_caller_that_disconnects_cancels_the_request()
     {
         HoldingOperator server = new();
-        await using WebApplication app = await StartAsync(server, app => app.MapOperatorApi());
+        await using WebApplication app = await StartAsync(server, app => app.MapOperatorApi().AllowAnonymous());
         using HttpClient client = app.GetTestClient();
         using CancellationTokenSource gone = new();
         Task<HttpResponseMessage> request = client.GetAsync("/v1/operator/autopilot/health", gone.Token);
@@ -178,7 +178,7 @@ public sealed class EmbeddingTests
     {
         await using WebApplication app = await StartAsync(new FakeOperator(), app =>
         {
-            app.MapOperatorApi();
+            app.MapOperatorApi().AllowAnonymous();
             app.MapPost("/echo", (Dictionary<string, int> body) => body);
         });
         using HttpClient client = app.GetTestClient();

@@ -18,7 +18,7 @@ app.MapPut("/size/{mebibytes}", async (long mebibytes, RaftClient raft) =>
     await raft.ApplyAsync(BitConverter.GetBytes(mebibytes));
 });
 app.MapGet("/size", async (RaftClient raft) => BitConverter.ToInt64((await raft.QueryStaleAsync(default)).Span));
-app.MapOperatorApi();
+app.MapOperatorApi().AllowAnonymous();
 app.Run();
 
 internal sealed class Noise : IStateMachine

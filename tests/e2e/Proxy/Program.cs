@@ -41,5 +41,5 @@ app.MapPut("/writes-without-session", async (Stream body, RaftClient raft) =>
 app.MapGet("/writes", async (RaftClient raft) => Results.Bytes(await raft.QueryStaleAsync(default)));
 app.MapGet("/revision", () => settings["Revision"]);
 app.MapRaftWebSockets();
-app.MapOperatorApi();
+app.MapOperatorApi().AllowAnonymous();
 await app.RunAsync();

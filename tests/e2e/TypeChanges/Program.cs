@@ -22,5 +22,5 @@ app.MapPut("/parcels", async (ClientSession session) => Results.Bytes(await sess
 app.MapPut("/parcels/no-session", async (RaftClient raft) => Results.Bytes(await raft.ApplyAsync(client.CommandFor(1))));
 app.MapGet("/total", async (RaftClient raft) => client.ReadTotal(await raft.QueryAsync(client.QueryForTotal())));
 app.MapHealthChecks("/ready");
-app.MapOperatorApi();
+app.MapOperatorApi().AllowAnonymous();
 await app.RunAsync();

@@ -45,8 +45,9 @@ public interface IStateMachine
     bool IsAddedLater => false;
 
     /// <summary>
-    /// Whether the program's custom endpoints enforce their own access control, such as by variable path; a constant. Commands,
-    /// queries and watches over gRPC bypass those rules, so they then need a management token. Default: false.
+    /// Whether the program's endpoints enforce their own access control; a constant. Commands, queries and watches over gRPC
+    /// bypass those rules, so they then need a management token. So they do in any program that calls <c>MapApiPaths</c>.
+    /// Default: false.
     /// </summary>
     bool HasOwnAccessRules => false;
 

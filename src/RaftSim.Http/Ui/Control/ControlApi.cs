@@ -144,7 +144,8 @@ internal static class ControlEndpoints
         ApiPipeline pipeline = OperatorEndpoints.CreatePipeline(endpoints, failover, nameof(MapClusterControl));
         HttpLimits limits = endpoints.ServiceProvider.GetService<IOptions<OperatorApiOptions>>()?.Value.Limits ?? new();
         ControlApi api = new(pipeline, new BodyReader(limits), control);
-        endpoints.MapGroup("").Serve("/ui/lab", api.HandleAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
+        EndpointGuard.MapGroup(endpoints, nameof(MapClusterControl))
+            .Serve("/ui/lab", api.HandleAsync, AclPermissions.OperatorRead, AclPermissions.OperatorWrite);
         return failover;
     }
 }

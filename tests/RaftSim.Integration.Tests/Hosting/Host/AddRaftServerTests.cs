@@ -28,7 +28,7 @@ public sealed class AddRaftServerTests
             TestBed.Configure(options);
         });
         await using WebApplication app = builder.Build();
-        app.MapOperatorApi();
+        app.MapOperatorApi().AllowAnonymous();
         app.MapGet("/sum", async (IOperator server) => $"{SumMachine.SumOf(await server.RequestAsync(SumMachine.Add(20)))}");
         await TestBed.StartHostAsync(app);
         using HttpClient client = app.GetTestClient();

@@ -1,0 +1,38 @@
+using System.Net;
+using Microsoft.AspNetCore.Http;
+
+namespace RaftSim.Http;
+
+/// <summary>
+/// The port of a web server that this library has created. Only there does an address show who a client is: an application's
+/// port is often behind a reverse proxy or a sidecar, whose clients all arrive on loopback.
+/// </summary>
+/// <param name="address">The address at which the web server listens.</param>
+/// <param name="options">The settings of the web server.</param>
+internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
+{
+    /// <summary>The address at which the web server listens.</summary>
+    public IPEndPoint Address => address;
+
+    private bool VerifiesCertificates => options.Certificates is { Options: { Http: true, VerifyHttpsClient: true } };
+
+    /// <summary>Whether a client needs neither a token nor ASP.NET Core's authorization.</summary>
+    /// <param name="connection">
+    /// Its connection, which may have come through a listener that the program has added; <see langword="null"/> for any
+    /// connection to <see cref="Address"/>.
+    /// </param>
+    public bool Admits(ConnectionInfo? connection) => options.Access.AllowAnonymous
+        || (IsLoopback(address.Address) && IsLoopback(connection?.LocalIpAddress ?? address.Address))
+        || (VerifiesCertificates && connection is null or { ClientCertificate: not null });
+
+    /// <summary>Whether a client has a verified certificate, or runs on this machine.</summary>
+    public bool Trusts(ConnectionInfo connection)
+    {
+        IPAddress local = connection.LocalIpAddress ?? address.Address;
+        return IsLoopback(local)
+            || (connection.RemoteIpAddress is { } client && (IsLoopback(client) || client.Equals(local)))
+            || (VerifiesCertificates && connection.ClientCertificate is not null);
+    }
+
+    private static bool IsLoopback(IPAddress ip) => IPAddress.IsLoopback(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip);
+}
