@@ -1,9 +1,12 @@
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Http;
+using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
@@ -28,14 +31,22 @@ internal static class TestWeb
     }
 
     /// <summary>Serves every request with one handler.</summary>
-    public static async Task<WebApplication> ServeAsync(RequestDelegate respond, int ports = 1)
+    public static async Task<WebApplication> ServeAsync(RequestDelegate respond, int ports = 1, bool usesTls = false)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
+        if (usesTls)
+        {
+            using TestAuthority authority = new();
+            X509Certificate2 certificate = TestAuthority.Load(authority.Issue());
+            builder.WebHost.UseKestrelHttpsConfiguration()
+                .ConfigureKestrel(kestrel => kestrel.ConfigureHttpsDefaults(https => https.ServerCertificate = certificate));
+        }
+
         WebApplication web = builder.Build();
         for (int i = 0; i < ports; i++)
         {
-            web.Urls.Add("http://127.0.0.1:0");
+            web.Urls.Add(usesTls ? "https://127.0.0.1:0" : "http://127.0.0.1:0");
         }
 
         web.Run(respond);

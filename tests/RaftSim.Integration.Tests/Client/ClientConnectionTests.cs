@@ -46,6 +46,36 @@ public sealed class ClientConnectionTests
         Assert.Equal("a:2", asked);
     }
 
+    // Behind a forwarded port, the listed port belongs to another program.
+    [Theory]
+    [InlineData("http://a:1", "hush", null, "a:1")]
+    [InlineData("http://a:1", null, "ann:hush", "a:1")]
+    [InlineData("http://ann:hush@a:1", null, null, "a:1")]
+    [InlineData("https://a:1", "hush", null, "a:2")]
+    public async Task Credentials_go_to_another_port_of_a_local_cluster_only_with_TLS(
+        string address, string? token, string? login, string expected)
+    {
+        const string Servers = """{"Servers":[{"State":"killed","Http":"a:1"},{"State":"running","Http":"a:2"}]}""";
+        string? asked = null;
+        using ClusterClient client = new(new ClusterClientOptions
+        {
+            Address = address,
+            Token = token,
+            HttpAuth = login,
+            RetryTime = Wait.Timeout,
+            Handler = () => new StubHandler(target =>
+            {
+                bool isFirst = asked is null;
+                asked = target.Authority;
+                return (isFirst ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, Servers);
+            }),
+        });
+
+        await client.GetVariableAsync("a");
+
+        Assert.Equal(expected, asked);
+    }
+
     [Fact]
     public async Task A_connection_that_is_reset_as_it_opens_is_retried()
     {

@@ -37,7 +37,7 @@ internal static class RollingRestartCommand
             new Argument<string[]>("server")
             {
                 Description = "A server to restart: its name, id or Raft address, optionally followed by =HTTP_ADDRESS. "
-                    + "By default, all servers of the cluster at --address.",
+                    + "By default, all servers of the cluster at --address. A token without TLS needs each HTTP_ADDRESS.",
             },
             ApiOptions.Flag("dry-run", "Checks the cluster and prints the steps, but changes nothing."),
             ApiOptions.Value("timeout", "TIME", "The timeout of each wait for the cluster, COMMAND or a server. Default: 2m."),
@@ -48,7 +48,7 @@ internal static class RollingRestartCommand
             },
             new Option<bool>(
                 AllowOutage) { Description = "Allows a cluster of one or two voters, whose writes pause meanwhile." },
-            new Option<bool>(TlsUpgrade) { Description = "Sends the token unencrypted to servers that have no TLS yet." },
+            new Option<bool>(TlsUpgrade) { Description = "Sends the token unencrypted to listed servers that have no TLS yet." },
         });
         command.SetAction((parsed, _) => RunAsync(parsed, terminal));
         return command;

@@ -53,8 +53,8 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     /// <summary>The restarts and transfers so far.</summary>
     public List<string> Steps { get; } = [];
 
-    /// <summary>The path and the token of each request, by server.</summary>
-    public ConcurrentQueue<(string Server, string Path, string Token)> Requests { get; } = new();
+    /// <summary>The path and the token or login of each request, by server.</summary>
+    public ConcurrentQueue<(string Server, string Path, string Credentials)> Requests { get; } = new();
 
     /// <summary>Called after a server has restarted.</summary>
     public Action<RestartingServer> Restarted { get; set; } = static _ => { };
@@ -68,9 +68,9 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public async Task StartAsync(int count)
+    public async Task StartAsync(int count, bool usesTls = false)
     {
-        _app = await TestWeb.ServeAsync(RespondAsync, ports: count);
+        _app = await TestWeb.ServeAsync(RespondAsync, ports: count, usesTls);
         Servers = [.. _app.Urls.Select(static (url, i) => new RestartingServer($"s{i + 1}", new Uri(url).Port))];
     }
 
@@ -88,10 +88,11 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     private Task RespondAsync(HttpContext context)
     {
         RestartingServer asked = Servers.Single(server => server.Port == context.Connection.LocalPort);
-        Requests.Enqueue((asked.Name, $"{context.Request.Path}", $"{context.Request.Headers["X-Nomad-Token"]}"));
+        IHeaderDictionary headers = context.Request.Headers;
+        Requests.Enqueue((asked.Name, $"{context.Request.Path}", $"{headers["X-Nomad-Token"]}{headers.Authorization}"));
         if (asked.RedirectsTo is { } port)
         {
-            context.Response.Redirect($"http://127.0.0.1:{port}{context.Request.Path}");
+            context.Response.Redirect($"{context.Request.Scheme}://127.0.0.1:{port}{context.Request.Path}");
             return Task.CompletedTask;
         }
 

@@ -14,6 +14,7 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
 {
     private readonly TempDirectory _directory = new();
     private readonly CancellationTokenSource _interruption = new();
+    private readonly Dictionary<string, string> _environment = new(StringComparer.Ordinal);
     private readonly RestartingCluster _cluster;
 
     public RollingRestartTests() => _cluster = new(_directory.Path);
@@ -91,30 +92,87 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s3 s2", Steps);
     }
 
-    // A dry run prints the steps and changes nothing. An address that was only guessed is first asked without the token.
     [Fact]
     public async Task A_dry_run_changes_nothing()
     {
-        string[] lines = (await RunAsync(0, "-dry-run -token hush")).Split('\n');
+        string[] lines = (await RunAsync(0, "-dry-run")).Split('\n');
 
         int port = _cluster.Servers[1].Port;
         Assert.Equal($"s2: would run echo s2 >> restarts, and wait until it is back at http://127.0.0.1:{port}", lines[0]);
         Assert.Equal("s1: would transfer leadership to s2", lines[2]);
         Assert.False(File.Exists(Path.Combine(_directory.Path, "restarts")));
+    }
+
+    [Theory]
+    [InlineData("-token hush", "")]
+    [InlineData("-token hush -dry-run", "")]
+    [InlineData("-token hush -skip s2,s3", "")]
+    [InlineData("-token hush s1=FIRST s2 s3", "")]
+    [InlineData("", "NOMAD_TOKEN")]
+    [InlineData("", "NOMAD_HTTP_AUTH")]
+    [InlineData("-token hush -insecure -tls-upgrade s1=FIRST s2 s3", "")]
+    [InlineData("-insecure -tls-upgrade s1=FIRST s2 s3", "NOMAD_HTTP_AUTH")]
+    public async Task No_credential_goes_to_an_inferred_address_without_TLS(string arguments, string variable)
+    {
+        _environment[variable] = "hush";
+
+        string line = await RunAsync(1, arguments);
+
+        Assert.StartsWith("error: nothing was restarted: the HTTP address of s2 is only", line, StringComparison.Ordinal);
+        Assert.Contains("the servers as s1=HTTP_ADDRESS s2=HTTP_ADDRESS s3=HTTP_ADDRESS,", line, StringComparison.Ordinal);
+        Assert.Equal(["s1"], _cluster.Requests.Select(static request => request.Server).Distinct());
+        Assert.Empty(Steps);
+    }
+
+    // Following the advice must not restart more servers than the user has chosen.
+    [Fact]
+    public async Task The_advice_lists_only_the_chosen_servers() =>
+        Assert.Contains("the servers as s3=HTTP_ADDRESS,", await RunAsync(1, "-token hush id-s3"), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("s1=FIRST s2=SECOND s3=THIRD")]
+    [InlineData("-insecure s1=http://FIRST s2=http://SECOND s3=http://THIRD")]
+    [InlineData("-insecure -tls-upgrade s1=FIRST s2=SECOND s3=THIRD")]
+    [InlineData("-address FIRST,SECOND,THIRD")]
+    public async Task A_token_goes_to_the_addresses_that_the_user_gave(string arguments)
+    {
+        await RunAsync(0, $"-token hush {arguments}");
+        Assert.Equal("s2 s3 to:s2 s1", Steps);
+        Assert.Contains(("s3", "/v1/agent/self", "hush"), _cluster.Requests);
+    }
+
+    [Fact]
+    public async Task A_login_in_an_address_goes_only_there()
+    {
+        await RunAsync(0, "-address http://ann:hush@FIRST");
+        Assert.Equal(
+            ["s1"], _cluster.Requests.Where(static sent => sent.Credentials is not "").Select(sent => sent.Server).Distinct());
+    }
+
+    [Fact]
+    public async Task With_TLS_an_inferred_address_is_first_asked_without_the_token()
+    {
+        await _cluster.DisposeAsync();
+        await _cluster.StartAsync(3, usesTls: true);
+
+        await RunAsync(0, "-address https://FIRST -insecure -token hush");
+
         Assert.Equal(("s2", "/v1/status/peers", ""), _cluster.Requests.First(static request => request.Server is "s2"));
         Assert.Contains(("s2", "/v1/agent/self", "hush"), _cluster.Requests);
     }
 
-    // Otherwise any program at a guessed address could pass for a member by redirecting to one.
+    // Otherwise any program at an inferred address could pass for a member by redirecting to one.
     [Fact]
-    public async Task A_guessed_address_that_redirects_gets_no_token()
+    public async Task An_inferred_address_that_redirects_gets_no_token()
     {
+        await _cluster.DisposeAsync();
+        await _cluster.StartAsync(3, usesTls: true);
         _cluster.Servers[2].RedirectsTo = _cluster.Servers[0].Port;
 
-        string line = await RunAsync(1, "-token hush");
+        string line = await RunAsync(1, "-address https://FIRST -insecure -token hush");
 
         Assert.Equal([("s3", "/v1/status/peers", "")], _cluster.Requests.Where(static request => request.Server is "s3"));
-        Assert.Contains($"redirect to http://127.0.0.1:{_cluster.Servers[0].Port} is refused", line, StringComparison.Ordinal);
+        Assert.Contains($"redirect to https://127.0.0.1:{_cluster.Servers[0].Port} is refused", line, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -250,15 +308,19 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     // Returns the output of a run that succeeds, and the error of one that fails.
     private async Task<string> RunAsync(int exit, string arguments, string command = RestartingCluster.Command)
     {
-        string first = $"127.0.0.1:{_cluster.Servers[0].Port}";
+        string address = arguments.Contains("-address", StringComparison.Ordinal) ? "" : "-address http://FIRST";
         string timeout = arguments.Contains("-timeout", StringComparison.Ordinal) ? "" : "-timeout 2s";
-        string[] words = $"-address http://{first} {timeout} {arguments.Replace("FIRST", first, StringComparison.Ordinal)}"
+        string[] words = $"{address} {timeout} {arguments}"
+            .Replace("FIRST", $"127.0.0.1:{_cluster.Servers[0].Port}", StringComparison.Ordinal)
+            .Replace("SECOND", $"127.0.0.1:{_cluster.Servers[1].Port}", StringComparison.Ordinal)
+            .Replace("THIRD", $"127.0.0.1:{_cluster.Servers[2].Port}", StringComparison.Ordinal)
             .Split(' ', StringSplitOptions.RemoveEmptyEntries);
         CancellationToken interrupted = _interruption.IsCancellationRequested ? CancellationToken.None : _interruption.Token;
         (string output, string error) =
             await InProcess.EndAsync(exit, _directory.Path, With, ["operator", "rolling-restart", command, .. words]);
         return exit == 0 ? output : error;
 
-        Terminal With(Terminal terminal) => terminal with { Time = _cluster, CatchInterruption = () => interrupted };
+        Terminal With(Terminal terminal) =>
+            terminal with { Time = _cluster, Environment = _environment, CatchInterruption = () => interrupted };
     }
 }
