@@ -27,7 +27,7 @@ internal static class SourceTree
     public static IReadOnlyList<string> FindAll(string pattern) =>
     [
         .. new DirectoryInfo(Root).EnumerateFiles(pattern).Select(static file => file.Name).Order(StringComparer.Ordinal),
-        .. Find(pattern, ".ci", "benchmarks", "docs", "examples", "scripts", "src", "tests"),
+        .. Find(pattern, ".ci", "benchmarks", "docs", "examples", "src", "tests"),
     ];
 
     /// <summary>Reads the lines of a file, given its path relative to the root.</summary>

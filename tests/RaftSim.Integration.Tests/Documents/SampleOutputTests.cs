@@ -152,7 +152,7 @@ public sealed partial class SampleOutputTests(ITestOutputHelper log)
 
     // Matches a line that starts a known program or a script of the repository, or that sets a variable.
     [GeneratedRegex(
-        @"^(\(?(apt|cd|curl|dotnet|echo|export|mkdir|mv|openssl|raftsim|sudo) |(\.ci|scripts|tests)/|\w+=)",
+        @"^(\(?(apt|cd|curl|dotnet|echo|export|mkdir|mv|openssl|raftsim|sudo) |(\.ci|tests)/|\w+=)",
         RegexOptions.ExplicitCapture)]
     private static partial Regex Command();
 
