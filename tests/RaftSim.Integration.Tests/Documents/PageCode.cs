@@ -12,18 +12,6 @@ namespace RaftSim.Integration.Tests.Documents;
 /// </summary>
 internal sealed class PageCode
 {
-    // What a project has without a line of its own.
-    private const string ProjectUsings = """
-        global using System; global using System.Collections.Generic; global using System.IO; global using System.Linq;
-        global using System.Net.Http; global using System.Threading; global using System.Threading.Tasks;
-        """;
-
-    private const string WebUsings = """
-        global using Microsoft.AspNetCore.Builder; global using Microsoft.AspNetCore.Http;
-        global using Microsoft.Extensions.Configuration; global using Microsoft.Extensions.DependencyInjection;
-        global using Microsoft.Extensions.Hosting; global using Microsoft.Extensions.Logging;
-        """;
-
     // A block without its own usings continues a program, which has these and the variables of GivenValues.
     private const string PartUsings = """
         global using System.Buffers; global using System.Collections.Concurrent; global using System.Collections.Immutable;
@@ -38,26 +26,20 @@ internal sealed class PageCode
         global using static RaftSim.Integration.Tests.Documents.GivenValues;
         """;
 
-    private static readonly CSharpParseOptions _language = new(LanguageVersion.Latest);
-
-    private static readonly MetadataReference[] _references =
-    [
-        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(path => MetadataReference.CreateFromFile(path)),
-    ];
-
     private readonly string _page;
     private readonly List<Block> _blocks;
 
     /// <summary>Reads a page, given its path from the root of the repository, and optionally edits its code.</summary>
     public PageCode(string page, Func<string, string>? edit = null)
+        : this(page, PageBlock.Of(page).Select(block => block with { Text = edit?.Invoke(block.Text) ?? block.Text }))
+    {
+    }
+
+    /// <summary>Takes the C# blocks from those of a page.</summary>
+    public PageCode(string page, IEnumerable<PageBlock> blocks)
     {
         _page = page;
-        _blocks =
-        [
-            .. PageBlock.Of(page).Where(static block => block.Language is "csharp")
-                .Select(block => Read(edit?.Invoke(block.Text) ?? block.Text, block.Line)),
-        ];
+        _blocks = [.. blocks.Where(static block => block.Language is "csharp").Select(block => Read(block.Text, block.Line))];
     }
 
     /// <summary>Returns the text of the blocks of a page in another language; the empty one for commands.</summary>
@@ -118,7 +100,7 @@ internal sealed class PageCode
     // Splits a block, because a page may show a type before the statements that use it.
     private static Block Read(string code, int line)
     {
-        SyntaxTree tree = CSharpSyntaxTree.ParseText(code, _language);
+        SyntaxTree tree = UserProject.Parse(code);
         CompilationUnitSyntax unit = tree.GetCompilationUnitRoot();
         IEnumerable<(string? Type, string Code)> parts = unit.Members.Select(member => (
             (member as BaseTypeDeclarationSyntax)?.Identifier.Text,
@@ -131,24 +113,16 @@ internal sealed class PageCode
         Block block = _blocks[number];
         bool isProgram = block.Usings.Length > 0;
         bool isWeb = !isProgram || block.Usings.Contains("RaftSim.Http;", StringComparison.Ordinal);
-        string usings = ProjectUsings + (isWeb ? WebUsings : "") + (isProgram ? "" : PartUsings);
         ILookup<bool, (string? Type, string Code)> members = block.Members.ToLookup(static member => member.Type is null);
         string[] code =
         [
-            usings,
+            isProgram ? "" : PartUsings,
             block.Usings + string.Concat(members[true].Concat(members[false]).Select(static member => member.Code)),
             .. _blocks.Take(number).Select(earlier => earlier.Usings + string.Concat(earlier.Members
                 .Where(member => member.Type is not null && block.Members.All(own => own.Type != member.Type))
                 .Select(static member => member.Code))),
         ];
-        OutputKind kind = members[true].Any() ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary;
-        return JsonGenerator.Run(_language, CSharpCompilation.Create(
-            "Page",
-            code.Select(text => CSharpSyntaxTree.ParseText(text, _language)),
-            _references,
-            new CSharpCompilationOptions(kind)
-                .WithNullableContextOptions(NullableContextOptions.Enable)
-                .WithOptimizationLevel(OptimizationLevel.Release)));
+        return UserProject.Compile("Page", isWeb, [.. code.Select(static text => UserProject.Parse(text))]);
     }
 
     // The members are types and, without a name, statements.

@@ -7,7 +7,7 @@ namespace RaftSim.Integration.Tests.Tidy;
 [Deterministic]
 public sealed class TidySurfaceTests
 {
-    // The plumbing that earlier releases made public. It cannot become internal, and no type may join it.
+    // The plumbing that earlier releases made public. No type may join it; lower the number when one becomes internal.
     private const int HiddenTypes = 187;
 
     // Every public type is listed for users, or is old plumbing that completion does not offer.
