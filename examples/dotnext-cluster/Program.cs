@@ -1,4 +1,4 @@
-// Three DotNext nodes with autopilot and the operator API, each on one port. One of them dies, and autopilot prunes it.
+// Three DotNext nodes with autopilot, each on one port. One of them dies, and autopilot prunes it.
 using RaftSim.Autopilot;
 using RaftSim.DotNext;
 using RaftSim.Http;
@@ -36,8 +36,12 @@ WebApplication CreateNode(int number)
     WebApplication app = builder.Build();
     app.MapRaftWebSockets();
 
-    // Anyone who reaches this port can download or replace the state, and remove servers.
-    app.MapOperatorApi();
+    // Whoever may call this API can download or replace the state, and remove servers. The example seats protects it with tokens.
+    if (app.Environment.IsDevelopment())
+    {
+        app.MapOperatorApi().AllowAnonymous();
+    }
+
     return app;
 }
 

@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Authentication;
 using RaftSim.Http;
 using RaftSim.Runtime;
 
@@ -7,22 +6,23 @@ builder.Services.AddRaftStateMachine<SeatMachine>();
 builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
 builder.Services.AddLeaderJob<Reaper>();
 builder.Services.AddSingleton<BoxOffice>();
-builder.Services.AddProblemDetails();
-builder.Services.AddAuthentication().AddScheme<AuthenticationSchemeOptions, OperatorAuthentication>("operator", null);
-builder.Services.AddAuthorization();
+builder.Services.AddSingleton<SeatApi>();
+builder.Services.AddHealthChecks().AddRaft();
+
+// The management token may do everything, and creates the other tokens. Without its file, the program does not start.
+string secret = File.ReadAllText(builder.Configuration.GetRequiredSection("ManagementTokenFile").Value!).Trim();
+builder.Services.Configure<OperatorApiOptions>(api =>
+{
+    api.Access.Enabled = true;
+    api.Access.Tokens.Add(new AccessToken { Name = "management", Secret = secret, IsManagement = true });
+});
 
 var app = builder.Build();
-app.UseExceptionHandler(new ExceptionHandlerOptions
-{
-    StatusCodeSelector = error => (error as RaftRequestException)?.HttpStatus ?? 500,
-});
-app.MapPost("/hold", (int seat, string customer, BoxOffice office) => office.SendAsync(new Hold(seat, customer)));
-app.MapPost("/pay", (int seat, string customer, BoxOffice office) => office.SendAsync(new Pay(seat, customer)));
-app.MapPost("/release", (int seat, string customer, BoxOffice office) => office.SendAsync(new Release(seat, customer)));
-app.MapGet("/reservations", (IRaftClient<SeatMachine> seats) => seats.QueryAsync(new ListReservations()));
+app.MapApiPaths(app.Services.GetRequiredService<SeatApi>().Paths);
+app.MapOperatorApi();
+app.MapOperatorPage();
 
-// These let their callers download or replace the state, and remove servers. Map all of RaftSim's endpoints in this group.
-var operators = app.MapGroup("").RequireAuthorization();
-operators.MapOperatorApi();
-operators.MapOperatorPage();
+// An ordinary endpoint of ASP.NET Core checks no token. Add those that need one to SeatApi.
+app.MapHealthChecks("/ready");
+app.MapHealthChecks("/live", new() { Predicate = _ => false });
 app.Run();

@@ -15,6 +15,10 @@ app.MapPut("/values/{key}", async (string key, Stream body, RaftClient raft) =>
 });
 app.MapGet("/values/{key}", async (string key, RaftClient raft) => Results.Bytes(await raft.QueryAsync(UTF8.GetBytes(key))));
 
-// Anyone who reaches this port can download or replace the state, and remove servers.
-app.MapOperatorApi();
+// Whoever may call this API can download or replace the state, and remove servers. The example seats protects it with tokens.
+if (app.Environment.IsDevelopment())
+{
+    app.MapOperatorApi().AllowAnonymous();
+}
+
 app.Run();

@@ -1,0 +1,1 @@
+operator { capabilities = ["snapshot-save"] }

@@ -1,0 +1,5 @@
+namespace "default" {
+  variables {
+    path "seats" { capabilities = ["read", "write"] }
+  }
+}
