@@ -34,5 +34,9 @@ public sealed class SeatApi(BoxOffice office, IRaftClient<SeatMachine> seats)
         {
             return ApiCall.Error(error.HttpStatus, error.Message);
         }
+        catch (OperationCanceledException)
+        {
+            return ApiCall.Error(StatusCodes.Status504GatewayTimeout, "outcome unknown: the cluster did not respond in time");
+        }
     }
 }
