@@ -34,17 +34,15 @@ public sealed class RaftWebSocketOptions
 
     /// <summary>
     /// The client certificate, with its private key, that this server presents to the others (mTLS). They must in turn present
-    /// one signed by <see cref="CertificateAuthority"/>. The web server must request client certificates.
+    /// one signed by <see cref="CertificateAuthority"/>. Each must have the name <c>server.REGION.nomad</c>, unless the server's
+    /// <see cref="Runtime.TlsOptions.VerifyServerHostname"/> is off. The web server must request client certificates.
     /// </summary>
     public X509Certificate2? ClientCertificate { get; set; }
 
     /// <summary>The intermediate CAs between <see cref="ClientCertificate"/> and its root, which are presented with it.</summary>
     public X509Certificate2Collection IntermediateCertificates { get; } = [];
 
-    /// <summary>
-    /// The CA of the other servers' HTTPS and client certificates, used instead of the system trust store. Anyone with a client
-    /// certificate from this CA is trusted as a server.
-    /// </summary>
+    /// <summary>The CA of the other servers' HTTPS and client certificates, used instead of the system trust store.</summary>
     public X509Certificate2? CertificateAuthority { get; set; }
 
     /// <summary>CAs that are trusted like <see cref="CertificateAuthority"/>, for example while it is rotated.</summary>

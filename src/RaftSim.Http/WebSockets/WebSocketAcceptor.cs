@@ -11,15 +11,19 @@ namespace RaftSim.Http;
 /// <summary>Authenticates the upgrade requests of other servers, and passes their WebSockets to the transport.</summary>
 /// <param name="transport">The transport.</param>
 /// <param name="self">The address that this server advertises.</param>
+/// <param name="serverName">The name that client certificates must have; <see langword="null"/> for any.</param>
 /// <param name="legacy">The policy for servers of version 0.4.0; <see langword="null"/> if they are refused.</param>
-internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress self, LegacySecretPolicy? legacy)
+internal sealed class WebSocketAcceptor(
+    TcpTransport transport, ServerAddress self, string? serverName, LegacySecretPolicy? legacy)
 {
     /// <summary>Serves a request until its connection ends.</summary>
     public Task AcceptAsync(HttpContext context, WebSocketCredentials credentials)
     {
         // Browsers always send Origin, and would present the user's client certificate on behalf of any web page.
         IHeaderDictionary headers = context.Request.Headers;
-        string? error = headers.Origin.Count > 0 ? "it comes from a browser" : credentials.FindClientCertificateError(context);
+        string? error = headers.Origin.Count > 0
+            ? "it comes from a browser"
+            : credentials.FindClientCertificateError(context, serverName);
         if (error is not null)
         {
             return Refuse(context, error);

@@ -63,7 +63,9 @@ internal sealed class WebSocketCredentials
         : null;
 
     /// <summary>Returns why a request's client certificate is not accepted; <see langword="null"/> if it is.</summary>
-    public string? FindClientCertificateError(HttpContext context)
+    /// <param name="context">The request.</param>
+    /// <param name="serverName">The name that the certificate must have; <see langword="null"/> for any.</param>
+    public string? FindClientCertificateError(HttpContext context, string? serverName)
     {
         if (_client is null)
         {
@@ -81,7 +83,8 @@ internal sealed class WebSocketCredentials
             sent.AddRange(context.Request.Headers[WebSocketHeaders.Intermediates].ToString()
                 .Split(' ', StringSplitOptions.RemoveEmptyEntries).Take(IntermediatesMax)
                 .Select(static text => X509CertificateLoader.LoadCertificate(Convert.FromBase64String(text))));
-            return TrustError(presented, sent, TlsChain.ClientAuthentication);
+            return TrustError(presented, sent, TlsChain.ClientAuthentication)
+                ?? (serverName is null ? null : TlsTrust.HostnameError(presented, serverName));
         }
         catch (Exception e) when (e is FormatException or CryptographicException)
         {

@@ -50,6 +50,8 @@ internal sealed class WebSocketEndpoint(
 
     private TcpTransport Open(RaftServerOptions options, Action<Envelope> received)
     {
+        string? serverName = options.Tls.VerifyServerHostname ? TlsFiles.ServerName(options.Region) : null;
+        settings.RequireServerName(serverName);
         ILogger logger = WebSocketLog.LoggerOf(loggers);
         ServerHost? server = services.GetService<ServerHost>();
         LegacySecretPolicy? legacy =
@@ -64,7 +66,7 @@ internal sealed class WebSocketEndpoint(
             legacy is null ? received : RecordLeaderAndReceive,
             logger: logger);
         transport.StartWithoutListener();
-        _acceptor = new(transport, options.Address, legacy);
+        _acceptor = new(transport, options.Address, serverName, legacy);
         transport.Closing.Register(() => _acceptor = null);
         if (legacy is not null && server is not null)
         {

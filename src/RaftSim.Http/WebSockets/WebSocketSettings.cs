@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
@@ -10,6 +11,7 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
     private readonly ILogger _logger = WebSocketLog.LoggerOf(loggers);
     private IDisposable? _subscription;
     private volatile WebSocketCredentials? _current;
+    private volatile string? _serverName;
 
     /// <summary>The path at which the endpoint is mapped. A reload does not change it.</summary>
     public string Path => field ??= monitor.CurrentValue.Path;
@@ -25,7 +27,7 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
             if (_current is null && monitor.CurrentValue.Validate() is { } problem)
             {
                 throw new OptionsValidationException(
-                    Options.DefaultName, typeof(Runtime.RaftServerOptions), [$"WebSockets: {problem}"]);
+                    Options.DefaultName, typeof(RaftServerOptions), [$"WebSockets: {problem}"]);
             }
 
             _subscription ??= monitor.OnChange(Reload);
@@ -40,7 +42,27 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
         }
     }
 
+    /// <summary>
+    /// Requires a name of this server's client certificate, now and at each reload, because the other servers require it, too.
+    /// Throws <see cref="ServerFailedException"/> if the certificate lacks it.
+    /// </summary>
+    /// <param name="name">The name; <see langword="null"/> for any.</param>
+    public void RequireServerName(string? name)
+    {
+        _serverName = name;
+        if (FindNameProblem(Current.Options) is { } problem)
+        {
+            throw new ServerFailedException($"WebSockets: {problem}");
+        }
+    }
+
     public void Dispose() => _subscription?.Dispose();
+
+    private string? FindNameProblem(RaftWebSocketOptions options) =>
+        _serverName is { } name && options.ClientCertificate is { } own && TlsTrust.HostnameError(own, name) is not null
+            ? $"ClientCertificate \"{own.Subject}\": must be a certificate for {name}. Or, if only servers have certificates "
+                + "from its CA, set Tls:VerifyServerHostname to false in the settings of every server"
+            : null;
 
     private void Reload(RaftWebSocketOptions options, string? name)
     {
@@ -49,7 +71,7 @@ internal sealed class WebSocketSettings(IOptionsMonitor<RaftWebSocketOptions> mo
             return;
         }
 
-        if (options.Validate() is { } problem)
+        if ((options.Validate() ?? FindNameProblem(options)) is { } problem)
         {
             WebSocketLog.ReloadRefused(_logger, problem);
             return;

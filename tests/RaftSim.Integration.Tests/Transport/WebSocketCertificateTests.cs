@@ -1,8 +1,10 @@
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Transport;
 
@@ -10,6 +12,7 @@ namespace RaftSim.Integration.Tests.Transport;
 public sealed class WebSocketCertificateTests : IDisposable
 {
     private const string Untrusted = "not signed by a CA";
+    private const string User = "cli.global.nomad";
 
     private readonly TestAuthority _authority = new();
     private readonly TestAuthority _other = new("other authority");
@@ -28,6 +31,42 @@ public sealed class WebSocketCertificateTests : IDisposable
         await hosts.StartAsync(1, MutualTls(_other, _authority) with { Listen = Https(_authority).Listen });
 
         await hosts.Log.LineWithAsync($"its certificate is {Untrusted} in CertificateAuthority");
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task A_client_certificate_that_names_no_server_is_refused(string engine)
+    {
+        await using WebHosts hosts = new(engine: engine);
+        await hosts.StartAsync(0, MutualTls(_authority, _authority));
+        await hosts.StartAsync(1, WithName(User, static server => server.Tls.VerifyServerHostname = false));
+
+        await hosts.Log.LineWithAsync($"its certificate is for {User}, localhost, not for server.global.nomad");
+    }
+
+    [Fact]
+    public async Task A_server_whose_own_certificate_lacks_the_name_of_its_region_does_not_start()
+    {
+        await using WebHosts hosts = new(usesDisk: true);
+
+        ServerFailedException refusal = await Assert.ThrowsAsync<ServerFailedException>(
+            () => hosts.StartAsync(0, WithName("server.global.nomad", static server => server.Region = "west")));
+
+        Assert.Contains("must be a certificate for server.west.nomad", refusal.Message, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(hosts.DirectoryOf(0)));
+    }
+
+    [Fact]
+    public async Task Certificates_get_the_name_of_a_server_by_two_rolling_restarts()
+    {
+        await using WebHosts hosts = new(usesDisk: true);
+        await hosts.StartAllAsync(WithName(User, static server => server.Tls.VerifyServerHostname = false));
+
+        await hosts.RestartEachAsync(WithName("server.global.nomad", static server => server.Tls.VerifyServerHostname = false));
+        await hosts.RestartEachAsync(MutualTls(_authority, _authority));
+
+        Assert.Null(hosts.Log.Find("not for server.global.nomad"));
     }
 
     [Theory]
@@ -79,6 +118,16 @@ public sealed class WebSocketCertificateTests : IDisposable
         await hosts.RestartEachAsync(MutualTls(_other, _other));
 
         Assert.Null(hosts.Log.Find(Untrusted));
+    }
+
+    private WebHostSetup WithName(string name, Action<RaftServerOptions> configure)
+    {
+        WebHostSetup setup = MutualTls(_authority, _authority);
+        return setup with
+        {
+            WebSockets = setup.WebSockets + (options => options.ClientCertificate = TestAuthority.Load(_authority.Issue(name))),
+            Builder = builder => builder.Services.Configure(configure),
+        };
     }
 
     private static X509Certificate2 CertificateOf(TestAuthority authority) =>
