@@ -34,7 +34,8 @@ public sealed class ApiCaller
     public bool IsManagement => _client.Has(AclPermissions.Management);
 
     /// <summary>
-    /// Whether the client has all these capabilities on a path. The most specific rule of its policies applies.
+    /// Whether the client has all these capabilities on a path. The most specific rule of its policies applies, and among
+    /// equally specific rules, <c>deny</c> wins.
     /// </summary>
     /// <param name="capabilities">The required capabilities.</param>
     /// <param name="space">The namespace, usually <c>default</c>.</param>

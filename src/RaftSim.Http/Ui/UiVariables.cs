@@ -2,7 +2,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using RaftSim.Http.Access;
 
 namespace RaftSim.Http.Ui;
 
@@ -44,16 +43,15 @@ internal sealed class UiVariables(ApiPipeline api)
             return rejection.Value;
         }
 
-        ClientIdentity client =
-            await api.Access.IdentifyAsync(context, request.Server, null, isWrite: false).ConfigureAwait(false);
+        ApiCaller caller =
+            new(await api.Access.IdentifyAsync(context, request.Server, null, isWrite: false).ConfigureAwait(false));
         PermissionsView permissions = new(
-            MayCreate: client.Has(AclPermissions.Management) || client.Paths.Any(static rule => rule.AllowsWriting),
+            MayCreate: caller.RulesFor(PathCapabilities.Write, "default").Any(static rule => rule.IsAllowed),
             IsAllowed(PathCapabilities.Read),
             IsAllowed(PathCapabilities.Write),
             IsAllowed(PathCapabilities.Destroy));
         return ApiResult.Json(JsonSerializer.SerializeToUtf8Bytes(permissions, UiJsonContext.Default.PermissionsView));
 
-        bool IsAllowed(PathCapabilities needed) =>
-            new ApiCaller(client).May(needed, "default", request.Query.First("path") ?? "");
+        bool IsAllowed(PathCapabilities needed) => caller.May(needed, "default", request.Query.First("path") ?? "");
     });
 }

@@ -23,7 +23,10 @@ public sealed class VariableAccessTests
     [InlineData("default app/* write; default app/d* deny", None)]
     [InlineData("default app/db list; default app/db* write", List)]
     [InlineData("default app/* list; default app/* destroy", List | Destroy)]
-    [InlineData("default app/* list; default app/* deny", List)]
+    [InlineData("default app/* list; default app/* deny", None)]
+    [InlineData("default app/db read; default app/db deny; default app/db write", None)]
+    [InlineData("default a* write; default *b deny", None)]
+    [InlineData("default app/* deny; default app/d* write", Write)]
     [InlineData("default a* write; default *b list", Write)]
     [InlineData("default * write; * app/db list", Write)]
     public void The_closest_rule_decides(string rules, PathCapabilities expected)
@@ -44,6 +47,26 @@ public sealed class VariableAccessTests
     [InlineData("""dynamic_host_volume "x" { } namespace "*" { variables { path "*" { capabilities = ["list"] } } }""", List)]
     public void Stored_policies_have_their_rules(string text, PathCapabilities expected) =>
         Assert.Equal(expected, PathRule.CapabilitiesOf(PolicyParser.ReadPaths(text), "default", "a"));
+
+    [Fact]
+    public async Task A_deny_in_one_policy_overrides_the_grants_of_another_on_every_route()
+    {
+        await using ServerHost host = await VariableApiTests.SingleAsync();
+        await using GuardedApi api = await OfAsync(host);
+        await api.BootstrapAsync();
+        await api.PutAsync("/v1/var/a", Secret);
+        await api.PutPolicyAsync("ops", Policy("a", "read") + Policy("a", "write"));
+        await api.PutPolicyAsync("none", Policy("a", "deny") + "operator { policy = \"read\" }");
+        Reply created = await api.PutAsync("/v1/acl/token", """{"Type":"client","Policies":["ops","none"]}""");
+        string token = (string)JsonNode.Parse(created.Bytes)!["SecretID"]!;
+
+        Assert.Equal(403, (await api.GetAsync("/v1/var/a", token)).Status);
+        Assert.Equal(403, (await api.SendAsync("PUT", "/v1/var/a", token, Secret)).Status);
+        Assert.Equal("", AllOf(await api.GetAsync("/v1/vars", token), "Path"));
+        Assert.Equal(
+            """{"MayCreate":false,"MayRead":false,"MayWrite":false,"MayDestroy":false}""",
+            (await api.GetAsync("/ui/rights?path=a", token)).Text);
+    }
 
     [Theory]
     [InlineData("deny", "403 403 403 403", "")]
