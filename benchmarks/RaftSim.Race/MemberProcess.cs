@@ -21,6 +21,7 @@ internal static class MemberProcess
         using TlsCertificates? tls = certificates is null ? null : RaceCertificate.Open(certificates);
         RaftServerOptions options = OptionsOf(name, peers, directory);
         options.Certificates = tls;
+        options.Tls.Rpc = tls is not null;
         options.Engine = engine;
         await using ServerHost server = new(options, new KeyValueStore());
         await using WebApplication port = StateMachineWebHost.Create(
@@ -73,6 +74,7 @@ internal static class MemberProcess
 
     private static void Secure(OperatorApiOptions api, TlsCertificates? certificates)
     {
+        api.Access.AllowAnonymous = certificates is null;
         if (certificates is not null)
         {
             api.Certificates = certificates;

@@ -22,8 +22,11 @@ public sealed class TlsOptions
     [Description("PEM file with the certificate's unencrypted private key")]
     public string KeyFile { get; set; } = "";
 
-    /// <summary>Whether the connections between servers use mutual TLS (mTLS). Default: yes.</summary>
-    [Description("Whether servers use mutual TLS (mTLS) among themselves")]
+    /// <summary>
+    /// Whether the connections between servers use mutual TLS (mTLS). While this is on, a server without a certificate starts
+    /// only if its Raft port is on loopback. Off, anyone who reaches that port can join the cluster. Default: yes.
+    /// </summary>
+    [Description("Whether servers use mutual TLS (mTLS) among themselves. Beyond loopback, Raft needs a certificate, or false")]
     public bool Rpc { get; set; } = true;
 
     /// <summary>
@@ -35,7 +38,7 @@ public sealed class TlsOptions
 
     /// <summary>
     /// Whether the certificate of another server must have the name <c>server.REGION.nomad</c>. Otherwise any certificate
-    /// signed by the CAs can act as a server. Default: yes.
+    /// signed by the CAs can act as a server. It also applies to the client certificates of WebSockets. Default: yes.
     /// </summary>
     [Description("Whether server certificates must have the name server.REGION.nomad")]
     public bool VerifyServerHostname { get; set; } = true;

@@ -68,7 +68,7 @@ public sealed class TlsCommandTests : IDisposable
         using StringWriter error = new() { NewLine = "\n" };
         Terminal terminal = new() { Out = TextWriter.Null, Error = error, CurrentDirectory = _directory.Path };
         SettingValues values = SettingValues.Read(hasTokens ? [new(KnownSettings.Acl, "true")] : [], terminal);
-        TlsSettings.Warn(values, terminal, new(IPAddress.Parse(http), 1), new(IPAddress.Parse(rpc), 2), certificates: null);
+        PortProtection.Warn(values, terminal, new(IPAddress.Parse(http), 1), new(IPAddress.Parse(rpc), 2), certificates: null);
         string line = $"warning: other machines can reach this server, which has no {missing}{error.NewLine}";
         Assert.Equal(missing.Length == 0 ? "" : line, error.ToString());
     }

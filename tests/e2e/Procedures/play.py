@@ -53,7 +53,7 @@ def bootstrap_access_control():
 
 
 def with_scheme(text):
-    return text.replace("http://", "https://") if IS_PRODUCTION else text
+    return re.sub("https?://", "https://" if IS_PRODUCTION else "http://", text)
 
 
 def start(server, options):
@@ -94,11 +94,14 @@ def do(line, server=None):
     assert line in MANUAL, f"the manual lacks: {line}"
     line = line.removeprefix("kubectl exec raftsim-0 -- ").replace("raftsim-1.raftsim-peers", "10.0.0.4")
     line = line.replace("10.0.0.1", hosts[min(running)]).replace("10.0.0.4", hosts.get(server, ""))
+
+    # The header with the token comes from .curlrc.
+    line = line.replace(" -H @-", "")
     shell(re.sub(r"\b(s[24]|raftsim-2)\b", f"s{server}", line))
 
 
 def ready(server):
-    do("curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://10.0.0.4:4646/ready", server)
+    do("curl --fail --retry 120 --retry-delay 1 --retry-all-errors https://10.0.0.4:4646/ready", server)
 
 
 def await_response(server, path="regions"):
@@ -134,7 +137,7 @@ def grow_and_shrink():
     ready(5)
     check("two servers are added")
     do("raftsim operator raft transfer-leadership s2", 5)
-    do("raftsim server leave -address http://10.0.0.4:4646", 5)
+    do("raftsim server leave -address https://10.0.0.4:4646", 5)
     running.pop(5).wait()
     stop(4, how=signal.SIGKILL)
     do("raftsim server force-leave s4", 4)
@@ -142,7 +145,7 @@ def grow_and_shrink():
     start(4, join())
     ready(4)
     check("a removed server returns")
-    do("raftsim server leave -address http://10.0.0.4:4646", 4)
+    do("raftsim server leave -address https://10.0.0.4:4646", 4)
     running.pop(4).wait()
 
 
@@ -153,7 +156,7 @@ def replace_and_move():
         ready(server)
     check("all disks are replaced")
     for server in (1, 2, 3):
-        do("curl --fail --retry 300 --retry-delay 1 'http://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
+        do("curl -H @- --fail --retry 300 --retry-delay 1 'https://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
         stop(server)
         hosts[server] = f"{NETWORK}{server + 10}"
         start(server, peers(1, 2, 3))

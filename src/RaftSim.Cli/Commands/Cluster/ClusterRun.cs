@@ -32,6 +32,11 @@ internal sealed class ClusterRun : IAsyncDisposable
             ? null
             : OptionFile.PathOf(values.Text(KnownSettings.ClusterDataDir), terminal.CurrentDirectory);
         _layout = ClusterLayout.Resolve(values, DataDir);
+        PortProtection.Require(
+            values,
+            _layout.Http.Select(IPEndPoint.Parse),
+            _layout.Raft.Select(IPEndPoint.Parse),
+            generatesCertificates: values.Flag(KnownSettings.ClusterTls));
 
         // One engine for all servers, including those that are added later or whose directory was emptied.
         Engine = ServerSettings.EngineOf(values, Directory.Exists(DataDir) ? Directory.EnumerateDirectories(DataDir, "s?") : []);

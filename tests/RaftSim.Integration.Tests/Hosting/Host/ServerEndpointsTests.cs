@@ -51,7 +51,9 @@ public sealed class ServerEndpointsTests
     [Fact]
     public async Task A_server_is_reached_where_the_list_says()
     {
-        await using ServerHost host = new(Options("s1=localhost:4647", "0.0.0.0:0", ""));
+        RaftServerOptions options = Options("s1=localhost:4647", "0.0.0.0:0", "");
+        options.Tls.Rpc = false;
+        await using ServerHost host = new(options);
 
         await TestReport.Current.Add(host).StartAsync().DefaultTimeout();
 
