@@ -393,7 +393,7 @@ def play_upgrade(has_zones):
     add([11, 12])
     assert not is_safe_to_stop(1, 2), "ready servers without a vote count as voters"
     add([13, 14])
-    line = "raftsim operator safe-to-stop -wait 5m -address http://10.0.0.4:4646 s1 s2 s3"
+    line = "raftsim operator safe-to-stop -wait 5m -address https://10.0.0.4:4646 s1 s2 s3"
     assert line in MANUAL
     shell(f"{line.replace('10.0.0.4', hosts[11])} s4")
     stop(1, 2, 3, 4)
