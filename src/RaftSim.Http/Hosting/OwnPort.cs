@@ -11,6 +11,9 @@ namespace RaftSim.Http;
 /// <param name="options">The settings of the web server.</param>
 internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
 {
+    // A proxy on this machine that sets one of these says that its client may be elsewhere.
+    private static readonly string[] _proxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Real-IP"];
+
     /// <summary>The address at which the web server listens.</summary>
     public IPEndPoint Address => address;
 
@@ -26,12 +29,14 @@ internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
         || (VerifiesCertificates && connection is null or { ClientCertificate: not null });
 
     /// <summary>Whether a client has a verified certificate, or runs on this machine.</summary>
-    public bool Trusts(ConnectionInfo connection)
+    public bool Trusts(HttpContext context)
     {
+        ConnectionInfo connection = context.Connection;
         IPAddress local = connection.LocalIpAddress ?? address.Address;
-        return IsLoopback(local)
-            || (connection.RemoteIpAddress is { } client && (IsLoopback(client) || client.Equals(local)))
-            || (VerifiesCertificates && connection.ClientCertificate is not null);
+        bool isLocal =
+            IsLoopback(local) || (connection.RemoteIpAddress is { } client && (IsLoopback(client) || client.Equals(local)));
+        bool isForwarded = _proxyHeaders.Any(context.Request.Headers.ContainsKey);
+        return (isLocal && !isForwarded) || (VerifiesCertificates && connection.ClientCertificate is not null);
     }
 
     private static bool IsLoopback(IPAddress ip) => IPAddress.IsLoopback(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip);

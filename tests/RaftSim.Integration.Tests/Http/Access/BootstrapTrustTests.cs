@@ -41,6 +41,17 @@ public sealed class BootstrapTrustTests : IAsyncLifetime
         Assert.Equal("400 ACL bootstrap already done", await BootstrapAsync(port, Stranger));
     }
 
+    [Theory]
+    [InlineData("Forwarded")]
+    [InlineData("X-Forwarded-For")]
+    [InlineData("X-Real-IP")]
+    public async Task The_client_of_a_proxy_that_says_so_is_not_on_the_machine_of_the_server(string header)
+    {
+        await using WebApplication port = await StartOwnPortAsync(hasManager: false);
+
+        Assert.Matches("^403 .*without a proxy", await BootstrapAsync(port, "127.0.0.1", Stranger, header));
+    }
+
     [Fact]
     public async Task If_the_settings_have_a_management_token_only_that_counts()
     {
@@ -80,13 +91,14 @@ public sealed class BootstrapTrustTests : IAsyncLifetime
         });
     }
 
-    private static async Task<string> BootstrapAsync(WebApplication web, string client, string secret = "")
+    private static async Task<string> BootstrapAsync(
+        WebApplication web, string client, string value = "", string header = "X-Nomad-Token")
     {
         HttpContext done = await web.GetTestServer().SendAsync(context =>
         {
             context.Request.Method = "PUT";
             context.Request.Path = "/v1/acl/bootstrap";
-            context.Request.Headers["X-Nomad-Token"] = secret;
+            context.Request.Headers[header] = value;
             context.Connection.LocalIpAddress = IPAddress.Parse(Own);
             context.Connection.RemoteIpAddress = IPAddress.Parse(client);
         }).DefaultTimeout();

@@ -76,7 +76,19 @@ public sealed class EndpointProtectionTests
 
         ServerFailedException refusal = await Assert.ThrowsAsync<ServerFailedException>(() => app.StartAsync());
 
-        Assert.Contains("through MapOperatorPage and MapStateMachine. ", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "through MapOperatorPage, MapStateMachine. Append .RequireAuthorization()", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_secret_from_a_missing_setting_is_named()
+    {
+        await using WebApplication app = Build(services => AddOperators(
+            services.Configure<OperatorApiOptions>(api => api.Access.Tokens.Add(new() { Secret = null!, IsManagement = true }))));
+
+        OptionsValidationException refusal = Assert.Throws<OptionsValidationException>(() => app.MapOperatorApi());
+
+        Assert.Equal("Access: token 1: must have either Secret or SecretSha256", refusal.Message);
     }
 
     [Theory]
