@@ -1,6 +1,6 @@
 # Saves an archive of the cluster of raftsim.yaml every hour, and keeps the newest 48. Put your registry in place of REGISTRY:
 #   kubectl apply -f backup.yaml
-# docs/guides/OPERATIONS.md shows how to restore one, and the secret for a cluster with TLS and access control.
+# Its token comes from create-secrets, and can only save archives. docs/guides/OPERATIONS.md shows how to restore one.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -10,13 +10,6 @@ spec:
   resources:
     # It must hold 49 archives, because the oldest is deleted after the save.
     requests: { storage: 2Gi }
----
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: raftsim-backup
-data:
-  NOMAD_ADDR: http://raftsim:4646
 ---
 apiVersion: batch/v1
 kind: CronJob
@@ -53,10 +46,12 @@ spec:
                   rm -f raftsim-????????T??????Z*.snap.tmp
                   raftsim operator snapshot save "raftsim-$(date -u +%Y%m%dT%H%M%SZ).snap"
                   ls -r raftsim-????????T??????Z.snap | sed 1,48d | xargs -r rm
-              # The secret's variables override the config map's.
-              envFrom:
-                - configMapRef: { name: raftsim-backup }
-                - secretRef: { name: raftsim-backup, optional: true }
+              env:
+                - { name: NOMAD_ADDR, value: "https://raftsim:4646" }
+                - { name: NOMAD_CACERT, value: /ca/nomad-agent-ca.pem }
+                - name: NOMAD_TOKEN
+                  valueFrom:
+                    secretKeyRef: { name: raftsim-backup, key: NOMAD_TOKEN }
               resources:
                 requests: { cpu: 100m, memory: 128Mi }
               securityContext:
@@ -74,6 +69,5 @@ spec:
             - name: ca
               secret:
                 secretName: raftsim
-                optional: true
                 items: [{ key: nomad-agent-ca.pem, path: nomad-agent-ca.pem }]
             - { name: tmp, emptyDir: {} }

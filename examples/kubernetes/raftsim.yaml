@@ -1,8 +1,11 @@
-# A cluster of raftsim server. Put your registry in place of REGISTRY:
+# A cluster of raftsim server, with TLS and access control. Put your registry in place of REGISTRY:
 #   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
+#   ./create-secrets ~/raftsim-secrets
 #   kubectl apply -f raftsim.yaml
+#   kubectl rollout status statefulset raftsim
 #   kubectl exec raftsim-0 -- raftsim status
-# Clients use http://raftsim:4646. Every pod can, unless you add TLS and access control with kustomization.yaml.
+# Clients use https://raftsim:4646, with the CA's certificate and a token. docs/guides/OPERATIONS.md shows how to create a token,
+# and the steps for a cluster that already runs without TLS.
 apiVersion: v1
 kind: Service
 metadata:
@@ -78,7 +81,11 @@ spec:
               valueFrom:
                 fieldRef: { fieldPath: metadata.name }
             # For commands in the pod. The service responds if this server does not.
-            - { name: NOMAD_ADDR, value: "http://127.0.0.1:4646,http://raftsim:4646" }
+            - { name: NOMAD_ADDR, value: "https://127.0.0.1:4646,https://raftsim:4646" }
+            - { name: NOMAD_CACERT, value: /secrets/nomad-agent-ca.pem }
+            - name: NOMAD_TOKEN
+              valueFrom:
+                secretKeyRef: { name: raftsim, key: hook-token }
           args:
             - server
             - --name=$(POD)
@@ -92,6 +99,10 @@ spec:
             - --peers=raftsim-0=raftsim-0.raftsim-peers:4647,raftsim-1=raftsim-1.raftsim-peers:4647,raftsim-2=raftsim-2.raftsim-peers:4647
             - --join=raftsim:4647
             - --min-quorum=3
+            - --tls-ca-file=/secrets/nomad-agent-ca.pem
+            - --tls-cert-file=/secrets/global-server-nomad.pem
+            - --tls-key-file=/secrets/global-server-nomad-key.pem
+            - --acl-file=/secrets/acl.json
           ports:
             - { name: http, containerPort: 4646 }
             - { name: raft, containerPort: 4647 }
@@ -102,18 +113,19 @@ spec:
                 command: [sh, -c, 'raftsim operator safe-to-stop -pre-stop -wait 570s $POD']
           # A restart cannot bring back a majority, so only readiness depends on the other servers. The hook also runs before
           # the restart for a failed probe, and must not delay that repair.
+          # The kubelet verifies no certificate, and these paths need no token.
           startupProbe:
-            httpGet: { path: /v1/regions, port: http }
+            httpGet: { path: /v1/regions, port: http, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 300
             terminationGracePeriodSeconds: 10
           livenessProbe:
-            httpGet: { path: /v1/regions, port: http }
+            httpGet: { path: /v1/regions, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
             terminationGracePeriodSeconds: 10
           readinessProbe:
-            httpGet: { path: /ready, port: http }
+            httpGet: { path: /ready, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
           # A limit for the processor would pause the leader, and cause elections.
@@ -126,8 +138,12 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
+            - { name: secrets, mountPath: /secrets, readOnly: true }
             - { name: tmp, mountPath: /tmp }
       volumes:
+        # No pod starts without this secret.
+        - name: secrets
+          secret: { secretName: raftsim, defaultMode: 0440 }
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata:

@@ -1,5 +1,5 @@
-# An idle pod with the archives and the variables of backup.yaml, in which to restore an archive as docs/guides/OPERATIONS.md
-# shows. Put your registry in place of REGISTRY. Delete the pod afterwards: while it runs, no other node can mount the volume.
+# An idle pod with the archives of backup.yaml, in which to restore one as docs/guides/OPERATIONS.md shows. It has no token. Put
+# your registry in place of REGISTRY. Delete the pod afterwards: while it runs, no other node can mount the volume.
 apiVersion: v1
 kind: Pod
 metadata:
@@ -18,9 +18,9 @@ spec:
       image: REGISTRY/raftsim:1
       workingDir: /backups
       command: [sleep, infinity]
-      envFrom:
-        - configMapRef: { name: raftsim-backup }
-        - secretRef: { name: raftsim-backup, optional: true }
+      env:
+        - { name: NOMAD_ADDR, value: "https://raftsim:4646" }
+        - { name: NOMAD_CACERT, value: /ca/nomad-agent-ca.pem }
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
@@ -35,6 +35,5 @@ spec:
     - name: ca
       secret:
         secretName: raftsim
-        optional: true
         items: [{ key: nomad-agent-ca.pem, path: nomad-agent-ca.pem }]
     - { name: tmp, emptyDir: {} }

@@ -38,8 +38,6 @@ class Manifest:
     def __init__(self, file):
         pod = pod_of(file)
         self.container = pod["containers"][0]
-        self.scheme = "HTTPS" if self.variables(0)["NOMAD_ADDR"].startswith("https:") else "HTTP"
-        self.management_token = None
         for mount in self.container["volumeMounts"]:
             volume = next((volume for volume in pod["volumes"] if volume["name"] == mount["name"]), {})
             for key, text in secret_of(volume["secret"]["secretName"]).items() if "secret" in volume else ():
@@ -59,12 +57,9 @@ class Manifest:
         return os.environ | {variable["name"]: value_of(variable) for variable in self.container["env"]}
 
 
-def send(pod, scheme, token, path, method="GET", body=None):
+def send(pod, token, path, method="GET", body=None):
     """Returns the status and the body of the reply. Like the kubelet, it verifies no certificate."""
-    if scheme == "HTTPS":
-        link = http.client.HTTPSConnection(f"{NETWORK}{pod}", 4646, timeout=15, context=ssl._create_unverified_context())
-    else:
-        link = http.client.HTTPConnection(f"{NETWORK}{pod}", 4646, timeout=15)
+    link = http.client.HTTPSConnection(f"{NETWORK}{pod}", 4646, timeout=15, context=ssl._create_unverified_context())
     with contextlib.suppress(OSError), contextlib.closing(link):
         link.request(method, path, body, {"X-Nomad-Token": token} if token else {})
         reply = link.getresponse()
@@ -74,13 +69,14 @@ def send(pod, scheme, token, path, method="GET", body=None):
 
 def ask(pod, *request):
     """Returns the body of a reply with status 200."""
-    status, body = send(pod, manifest.scheme, manifest.management_token, *request)
+    status, body = send(pod, management_token, *request)
     return body if status == 200 else None
 
 
 def passes(pod, probe):
     request = manifest.container[probe + "Probe"]["httpGet"]
-    status, body = send(pod, request["scheme"], None, request["path"])
+    assert request["scheme"] == "HTTPS", f"the {probe} probe does not use TLS"
+    status, body = send(pod, None, request["path"])
     assert status not in (400, 403), f"the {probe} probe is refused with {status}: {body}"
     if probe == "readiness":
         ready[pod] = status == 200
@@ -118,7 +114,7 @@ def start(line, *pods):
     for pod in pods:
         own = line.replace("$(POD)", f"raftsim-{pod}").replace("$n", str(pod)).replace("0.0.0.0", f"{NETWORK}{pod}")
         own = re.sub(r"(?:raftsim-|s)(\d)(?:\.raftsim-peers)?:", rf"{NETWORK}\1:", own)
-        own = own.replace("=raftsim:", f"={SERVICE}:").replace("/data", f"volume{pod}")
+        own = own.replace("=raftsim:", f"={SERVICE}:").replace("/data", f"volume{pod}").replace("/secrets", "secrets")
         with open(f"pod{pod}.log", "ab") as log:
             running[pod] = subprocess.Popen(
                 ["dotnet", PROGRAM, *own.split()], env=manifest.variables(pod), stdout=log, stderr=log)
@@ -132,11 +128,6 @@ def stop(*pods, loses_volume=False):
         assert process.wait() == 0
         if loses_volume:
             shutil.rmtree(f"volume{pod}")
-
-
-def execute(pod, *arguments):
-    """Like kubectl exec. Returns the output."""
-    return subprocess.check_output(["dotnet", PROGRAM, *arguments], env=manifest.variables(pod), text=True)
 
 
 def start_hook(pod):
@@ -199,24 +190,21 @@ def play_dead_server(line):
     settle("the hook of a dead server asks the service")
 
 
-def bootstrap_access_control():
-    wait_until("the pods are ready", lambda: all(passes(pod, "readiness") for pod in running))
-    manifest.management_token = re.search(r"Secret ID\s*= (\S+)", execute(0, "acl", "bootstrap"))[1]
-    for token in (None, manifest.variables(0)["NOMAD_TOKEN"]):
-        assert send(0, "HTTPS", token, "/v1/var/refused", "PUT", '{"Items":{"k":"v"}}')[0] == 403
+def require_refusal(pod, token):
+    assert send(pod, token, "/v1/var/refused", "PUT", '{"Items":{"k":"v"}}')[0] == 403
 
 
-def play_set(line, is_secure):
+def play_set(line):
     start(line, 0)
     wait_until("a lone pod is alive", lambda: passes(0, "startup") and passes(0, "liveness"))
     assert not passes(0, "readiness")
 
     # A server that has never had a leader cannot check the hook's token. The hook then gives up.
-    run_pre_stop_hook(0, exit_code=int(is_secure))
+    run_pre_stop_hook(0, exit_code=1)
     start(line, 1, 2)
-    if is_secure:
-        bootstrap_access_control()
     settle("three pods form a cluster")
+    require_refusal(0, None)
+    require_refusal(0, manifest.variables(0)["NOMAD_TOKEN"])
     wait_until("it stores a value", lambda: ask(0, "/v1/var/kept", "PUT", '{"Items":{"k":"v"}}'))
     play_dead_server(line)
     play_concurrent_hooks(line)
@@ -240,6 +228,17 @@ def play_set(line, is_secure):
     assert all(ask(pod, "/v1/var/kept?stale") for pod in running)
 
 
+def play_containers():
+    """Starts the servers of the Dockerfile, and returns their management token."""
+    line = re.search(r"server --name.*?(?=\n#   done)", Path(DOCKERFILE).read_text(), re.DOTALL)[0]
+    start(line.replace("\\\n#", ""), 1, 2, 3)
+    wait_until("the containers are ready", lambda: all(passes(pod, "readiness") for pod in running))
+    require_refusal(1, None)
+    variables = manifest.variables(1) | {"NOMAD_TOKEN": ""}
+    output = subprocess.check_output(["dotnet", PROGRAM, "acl", "bootstrap"], env=variables, text=True)
+    return re.search(r"Secret ID\s*= (\S+)", output)[1]
+
+
 def play_job():
     job = json.loads(Path("job.json").read_text())["spec"]
     assert job["backoffLimitPerIndex"] > 0 and job["podFailurePolicy"]["rules"], "a lost shard would not run again"
@@ -252,13 +251,13 @@ def play_job():
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 threading.Thread(target=serve, args=[socket.create_server((SERVICE, 4647))], daemon=True).start()
 try:
-    for file in ("secure-set.json", "set.json"):
-        for engine in ENGINES:
-            print(f"{file}, {engine}:", flush=True)
-            manifest = Manifest(file)
-            play_set(" ".join([*manifest.container["args"], "--engine", engine]), is_secure=file == "secure-set.json")
-            stop(*running, loses_volume=True)
-    start(re.search(r"server --name[^;]*", Path(DOCKERFILE).read_text())[0], 1, 2, 3)
+    manifest = Manifest("set.json")
+    management_token = Path("operator/management.token").read_text()
+    for engine in ENGINES:
+        print(f"{engine}:", flush=True)
+        play_set(" ".join([*manifest.container["args"], "--engine", engine]))
+        stop(*running, loses_volume=True)
+    management_token = play_containers()
     settle("the example of the Dockerfile forms a cluster")
     play_job()
 finally:

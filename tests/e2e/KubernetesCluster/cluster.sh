@@ -9,6 +9,20 @@ manual=$root/docs/guides/OPERATIONS.md
 # The manual's commands call this function, too.
 kubectl() { command kubectl --context "$KUBE_CONTEXT" --namespace "$namespace" "$@"; }
 
+# in_directory PROGRAM ARGUMENT...: runs a program of the image on a copy of the current directory, and copies the result back.
+# shellcheck disable=SC2016 # The pod's shell expands them.
+in_directory() {
+  tar -c . | kubectl exec --stdin client -- sh -ec \
+    'cd "$(mktemp -d)"; tar -xm; "$@" > ../output; tar -cf ../files.tar .; cat ../output' sh "$@"
+  kubectl exec client -- cat files.tar | tar -xm
+}
+
+# These stand for the programs on the operator's machine, also in create-secrets.
+raftsim() { in_directory raftsim "$@"; }
+openssl() { in_directory openssl "$@"; }
+export -f kubectl in_directory raftsim openssl
+export namespace
+
 fail() {
   echo "FAILED: $engine: $1" >&2
   exit 1
@@ -61,13 +75,14 @@ delete_workloads() {
   kubectl delete statefulsets --all --cascade=orphan
   kubectl delete cronjobs,jobs --all
   kubectl delete pods --all --grace-period 1 "$@"
-  kubectl delete persistentvolumeclaims --all "$@"
+  kubectl delete secrets,persistentvolumeclaims --all "$@"
 } > /dev/null
 
 # The copies have the image and the engine. Their CronJob is suspended, so that only the test changes the archives.
 copy_manifests() {
   local file
   cd "$work" || exit
+  cp "$root/examples/kubernetes/create-secrets" .
   for file in "$root"/examples/kubernetes/*.yaml "$here/client.yaml"; do
     sed -e "s|REGISTRY/raftsim:1|$KUBE_IMAGE|" -e "s/- --min-quorum=3/&\n            - --engine=$engine/" \
       -e 's/suspend: false/suspend: true/' "$file" > "${file##*/}"
@@ -83,10 +98,10 @@ block() {
     END { exit found != 1 }' "$manual" || fail "OPERATIONS.md must have exactly one block with: $1"
 }
 
-# follow TEXT [SED_SCRIPT]: runs that block, after the script has replaced its placeholders.
+# follow TEXT [SED_SCRIPT]: runs that block, after the script has replaced its placeholders. The home directory is $work.
 follow() {
   local commands
-  commands=$(block "$1" | sed "${2:-}") || exit
+  commands=$(block "$1" | sed -e "s|~/|$work/|" -e "${2:-}") || exit
   eval "$commands"
 }
 
@@ -110,6 +125,8 @@ start_client() {
   : > may-be-lost
   kubectl apply -f client.yaml
   kubectl wait --for=condition=Ready pod/client --timeout "${wait_limit}s"
+  upload "$here/request"
+  upload "$here/writer"
 }
 
 in_client() { kubectl exec client -- env "${connection[@]}" "$@"; }
@@ -117,11 +134,19 @@ in_client() { kubectl exec client -- env "${connection[@]}" "$@"; }
 # download FILE [NAME]: copies a file from the client's pod.
 download() { in_client cat "$1" > "${2:-$1}"; }
 
-# start_writer [VARIABLE=VALUE...]: the variables apply to all later commands in the client's pod.
+upload() { kubectl exec --stdin client -- tee "${1##*/}" < "$1" > /dev/null; }
+
+# All later commands in the client's pod use TLS and the management token.
+use_secrets() {
+  upload raftsim-secrets/nomad-agent-ca.pem
+  connection=(NOMAD_ADDR=https://raftsim:4646 NOMAD_CACERT=nomad-agent-ca.pem "NOMAD_TOKEN=$(< raftsim-secrets/management.token)")
+}
+
+# A writer that already runs is replaced, and its numbers are continued.
+# shellcheck disable=SC2016 # The pod's shell expands it.
 start_writer() {
-  connection+=("$@")
-  kubectl exec --stdin client -- sh -c 'cat > writer && touch acknowledged' < "$here/writer"
-  in_client sh -c 'setsid --fork bash writer < /dev/null > writer.log 2>&1'
+  in_client sh -c '[ ! -e writer.pid ] || kill "$(cat writer.pid)"; touch acknowledged
+    setsid --fork bash writer < /dev/null >> writer.log 2>&1'
 }
 
 last_acknowledged() { in_client tail -n 1 acknowledged; }

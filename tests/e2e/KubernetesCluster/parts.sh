@@ -10,16 +10,76 @@ require_engine() {
 
 form() {
   start_client
+  follow './create-secrets'
+  use_secrets
   start_writer
-  kubectl apply -f raftsim.yaml
   check 3 forming
   require_engine
 }
 
+# is_refused TOKEN METHOD PATH [BODY]
+is_refused() {
+  in_client "NOMAD_TOKEN=$1" bash request https://raftsim:4646 "${@:2}" > response
+  grep -q '^HTTP/1.1 403 ' response || fail "$2 $3 was not refused: $(head -n 1 response)"
+}
+
+# A server without a certificate from the CA tries to join for that long. A member would have a copy of the data by then.
+is_kept_out() {
+  # shellcheck disable=SC2016 # The pod's shell expands it.
+  in_client sh -c 'timeout 20 raftsim server --name stranger --ephemeral --tls-rpc=false --rpc 0.0.0.0:4647 \
+    --advertise "$(hostname -i):4647" --join raftsim:4647 "$@"' sh "--engine=$engine" &> stranger.log || true
+  grep -q 'raftsim:4647.*TLS' stranger.log || fail "the stranger was not refused for its lack of TLS: $(< stranger.log)"
+  has_voters 3 || fail "a server without a certificate has joined"
+}
+
+require_closed_ports() {
+  local path
+  path=/v1/var/$(last_acknowledged)
+  is_refused '' GET "$path"
+  is_refused '' PUT "$path" '{"Items":{"k":"v"}}'
+  is_refused '' GET /v1/operator/snapshot
+  is_refused '' PUT /v1/acl/bootstrap
+  is_kept_out
+}
+
+secret_id() { sed -n 's/^Secret ID *= //p' | grep .; }
+
+play_access() {
+  local token path
+  path=/v1/var/$(last_acknowledged)
+  require_closed_ports
+  is_refused "$(< raftsim-secrets/hook.token)" GET "$path"
+  is_refused "$(< raftsim-secrets/hook.token)" GET /v1/operator/snapshot
+  is_refused "$(< raftsim-secrets/backup.token)" PUT "$path" '{"Items":{"k":"v"}}'
+  is_refused "$(< raftsim-secrets/backup.token)" PUT /v1/operator/snapshot
+
+  token=$(follow 'acl token create' | secret_id)
+  in_client "NOMAD_TOKEN=$token" raftsim var put -out none app/greeting k=v
+  is_refused "$token" GET "$path"
+  check 3 "refusing strangers"
+}
+
+# presents_certificate POD: it is the one in the directory of the secrets.
+presents_certificate() {
+  in_client sh -c "openssl s_client -connect $1.raftsim-peers:4646 | openssl x509" |
+    diff --ignore-blank-lines - raftsim-secrets/global-server-nomad.pem
+}
+
+play_renewal() {
+  local pod
+  cp raftsim-secrets/global-server-nomad.pem previous.pem
+  (follow 'patch secret')
+  if cmp -s previous.pem raftsim-secrets/global-server-nomad.pem; then fail "the certificate was not renewed"; fi
+  for pod in raftsim-{0,1,2}; do await "$pod has the new certificate" presents_certificate "$pod"; done
+  check 3 "renewing the certificate"
+}
+
+await_rollout() { kubectl rollout status statefulset raftsim --timeout "${wait_limit}s"; }
+
 play_rollout() {
   forget_failed_hooks
   kubectl rollout restart statefulset raftsim
-  kubectl rollout status statefulset raftsim --timeout "${wait_limit}s"
+  await_rollout
   check 3 "a rollout"
   require_passed_hooks
 }
@@ -105,10 +165,7 @@ play_stopping() {
 }
 
 # has_write POD PATH: asks for that server's own copy, which raftsim var get cannot do.
-has_write() {
-  printf 'GET /v1/var/%s?stale HTTP/1.0\r\nHost: raftsim:4646\r\n\r\n' "$2" |
-    kubectl exec --stdin "$1" -- bash -c 'exec 3<> /dev/tcp/127.0.0.1/4646 && cat >&3 && cat <&3' | grep '^HTTP/1.1 200 '
-}
+has_write() { in_client bash request "https://$1.raftsim-peers:4646" GET "/v1/var/$2?stale" | grep '^HTTP/1.1 200 '; }
 
 # The three initial peers of five servers lose their volumes, and restart empty.
 # The file before-loss then has writes that both survivors have.
@@ -163,7 +220,7 @@ play_recovery() {
   # The manifest brings --peers back, for the parts that follow.
   shrink_to 4 3
   kubectl apply -f raftsim.yaml
-  kubectl rollout status statefulset raftsim --timeout "${wait_limit}s"
+  await_rollout
   check 3 "applying the manifest again"
 }
 
@@ -185,7 +242,7 @@ log_of() { kubectl logs --selector "job-name=$1"; }
 # The job's own pod has no server, so the save fails.
 fail_a_backup() {
   kubectl create job failing --from cronjob/raftsim-backup --dry-run=client --output yaml |
-    kubectl set env --local -f - NOMAD_ADDR=http://127.0.0.1:4646 --output yaml | kubectl create -f -
+    kubectl set env --local -f - NOMAD_ADDR=https://127.0.0.1:4646 --output yaml | kubectl create -f -
   await "the backup without a server ends" has_ended failing
   if has_succeeded failing; then fail "a backup without a server succeeded"; fi
   [[ $(log_of failing) == *'cannot be reached'* ]] || fail "the backup failed for another reason: $(log_of failing)"
@@ -215,12 +272,12 @@ back_up() {
   with_archives 'ls -d raftsim-2*' > archives
 }
 
-# restore [OPTION...]: restores the newest archive. That must lose a write from after the backup, which also tests the check.
+# Restores the newest archive. That must lose a write from after the backup, which also tests the check.
 restore() {
   local after_backup
   await_new_write
   after_backup=$(last_acknowledged)
-  follow 'snapshot restore' "s/FILE/$* $(tail -n 1 archives)/"
+  follow 'snapshot restore' "s/FILE/$(tail -n 1 archives)/"
   await_new_write
   find_lost_writes
   grep -qxF "$after_backup" lost || fail "$after_backup was written after the backup, but is not lost after its restore"
@@ -230,41 +287,43 @@ restore() {
   check 3 "restoring the CronJob's archive"
 }
 
-# The manual's commands create the certificates in the client's pod, from where they are copied.
-create_tls_cluster() (
-  # shellcheck disable=SC2317 # The manual's commands call it.
-  raftsim() {
-    local file
-    in_client raftsim "$@"
-    for file in $(in_client sh -c 'ls *.pem'); do download "$file"; done
-  }
+# Prints the manifest without TLS, access control and secrets.
+unprotected_manifest() {
+  sed -e '/- --tls-/d; s/- --acl-file=.*/- --tls-rpc=false\n            - --acl=false/; s/, scheme: HTTPS//; s/https:/http:/g' \
+    -e '/name: NOMAD_CACERT/,/hook-token/d; /name: secrets/d; /secretName/d' raftsim.yaml
+}
 
-  follow 'tls ca create' 's/openssl rand -hex 16/od -An -N16 -tx1 \/dev\/urandom | tr -d " "/'
-)
+has_event() { kubectl get events --field-selector "involvedObject.name=$1,reason=$2" --output name | grep .; }
 
-secret_id() { sed -n 's/^Secret ID *= //p' | grep .; }
+has_logged() { kubectl logs "$1" | grep -- "$2"; }
 
-is_ready() { kubectl wait --for=condition=Ready pod/raftsim-{0,1,2} --timeout 0; }
-
-play_tls() {
-  local management_token backup_token
+# The manifest is first applied without the manual's steps: without the secrets, and then with them.
+play_protection() {
   delete_workloads --timeout "${wait_limit}s"
+  rm -rf raftsim-secrets
   start_client
-  create_tls_cluster
-  await "the pods with TLS are ready" is_ready
-  management_token=$(documented kubectl exec raftsim-0 -- raftsim acl bootstrap | secret_id)
-  start_writer NOMAD_ADDR=https://raftsim:4646 NOMAD_CACERT=nomad-agent-ca.pem "NOMAD_TOKEN=$management_token"
-  check 3 "forming with TLS"
-  require_engine
+  start_writer
+  unprotected_manifest | kubectl apply -f -
+  check 3 "forming without TLS"
 
-  # Commands in a server's pod have the hook's token.
-  if kubectl exec raftsim-0 -- raftsim var put refused k=v &> refusal; then fail "the hook's token can write"; fi
-  grep -q 'Permission denied' refusal || fail "a write with the hook's token failed for another reason: $(< refusal)"
-  play_eviction
+  kubectl delete events --all > /dev/null
+  kubectl apply -f raftsim.yaml
+  await "raftsim-2 waits for its secret" has_event raftsim-2 FailedMount
+  await_new_write
+  ./create-secrets raftsim-secrets
+  await "raftsim-2 is refused by the others" has_logged raftsim-2 'raftsim-peers:4647.*TLS'
+  await_new_write
 
-  backup_token=$(follow 'acl token create' "s/MANAGEMENT_TOKEN/$management_token/" | secret_id)
-  follow 'secret generic raftsim-backup' "s/BACKUP_TOKEN/$backup_token/"
-  kubectl apply -f backup.yaml
-  back_up
-  restore -token "$management_token"
+  sed 's/- --min-quorum=3/&\n            - --tls-rpc-upgrade-mode/' raftsim.yaml | kubectl apply -f -
+  await_rollout
+  use_secrets
+  start_writer
+  check 3 "the first rollout to TLS"
+
+  forget_failed_hooks
+  documented kubectl apply -f raftsim.yaml
+  await_rollout
+  check 3 "the second rollout to TLS"
+  require_passed_hooks
+  require_closed_ports
 }

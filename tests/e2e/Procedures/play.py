@@ -92,7 +92,7 @@ def shell(line):
 def do(line, server=None):
     """Runs a command that the manual must have. Its server 4, or pod 2, stands for the given one."""
     assert line in MANUAL, f"the manual lacks: {line}"
-    line = line.removeprefix("kubectl exec raftsim-0 -- ").replace("raftsim-1.raftsim-peers", "10.0.0.4")
+    line = line.replace("manage raftsim-0", "raftsim").replace("https://raftsim-1.raftsim-peers", "http://10.0.0.4")
     line = line.replace("10.0.0.1", hosts[min(running)]).replace("10.0.0.4", hosts.get(server, ""))
 
     # The header with the token comes from .curlrc.
@@ -228,11 +228,11 @@ def recover():
 
 def shrink_pods():
     """Scaling runs the preStop hook, and then stops the pod."""
-    do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=2")
+    do("manage raftsim-0 operator autopilot set-config -min-quorum=2")
     stop_safely(3)
-    do("kubectl exec raftsim-0 -- raftsim server force-leave raftsim-2", 3)
+    do("manage raftsim-0 server force-leave raftsim-2", 3)
     assert not is_safe_to_stop(2)
-    do("kubectl exec raftsim-0 -- raftsim server leave -address http://raftsim-1.raftsim-peers:4646", 2)
+    do("manage raftsim-0 server leave -address https://raftsim-1.raftsim-peers:4646", 2)
     running.pop(2).wait()
     check("three pods shrink to one")
     assert shell("raftsim operator raft list-peers").count(":4647") == 1
@@ -325,7 +325,7 @@ def play_pruned():
     form(lambda _: "")
     stop(3, how=signal.SIGKILL)
     if IS_PRODUCTION:
-        do("kubectl exec raftsim-0 -- raftsim operator autopilot set-config -min-quorum=2")
+        do("manage raftsim-0 operator autopilot set-config -min-quorum=2")
         do("raftsim server force-leave s4", 3)
     await_tolerance()
     check("s3 is pruned")
