@@ -9,18 +9,13 @@ manual=$root/docs/guides/OPERATIONS.md
 # The manual's commands call this function, too.
 kubectl() { command kubectl --context "$KUBE_CONTEXT" --namespace "$namespace" "$@"; }
 
-# in_directory PROGRAM ARGUMENT...: runs a program of the image on a copy of the current directory, and copies the result back.
+# It stands for the command on the operator's machine, also in create-secrets, and runs on a copy of the current directory.
 # shellcheck disable=SC2016 # The pod's shell expands them.
-in_directory() {
-  tar -c . | kubectl exec --stdin client -- sh -ec \
-    'cd "$(mktemp -d)"; tar -xm; "$@" > ../output; tar -cf ../files.tar .; cat ../output' sh "$@"
+raftsim() {
+  tar -c . | kubectl exec --stdin client -- sh -ec 'cd "$(mktemp -d)"; tar -xm; raftsim "$@" >&2; tar -cf ../files.tar .' sh "$@"
   kubectl exec client -- cat files.tar | tar -xm
 }
-
-# These stand for the programs on the operator's machine, also in create-secrets.
-raftsim() { in_directory raftsim "$@"; }
-openssl() { in_directory openssl "$@"; }
-export -f kubectl in_directory raftsim openssl
+export -f kubectl raftsim
 export namespace
 
 fail() {
