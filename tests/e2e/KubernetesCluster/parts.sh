@@ -68,7 +68,7 @@ presents_certificate() {
 play_renewal() {
   local pod
   cp raftsim-secrets/global-server-nomad.pem previous.pem
-  (follow 'patch secret')
+  follow 'patch secret'
   if cmp -s previous.pem raftsim-secrets/global-server-nomad.pem; then fail "the certificate was not renewed"; fi
   for pod in raftsim-{0,1,2}; do await "$pod has the new certificate" presents_certificate "$pod"; done
   check 3 "renewing the certificate"
