@@ -23,12 +23,12 @@ is_refused() {
   grep -q '^HTTP/1.1 403 ' response || fail "$2 $3 was not refused: $(head -n 1 response)"
 }
 
-# A server without a certificate from the CA tries to join for that long. A member would have a copy of the data by then.
+# A server without a certificate tries to join. It never gives up, so the timeout ends it.
 is_kept_out() {
   # shellcheck disable=SC2016 # The pod's shell expands it.
   in_client sh -c 'timeout 20 raftsim server --name stranger --ephemeral --tls-rpc=false --rpc 0.0.0.0:4647 \
     --advertise "$(hostname -i):4647" --join raftsim:4647 "$@"' sh "--engine=$engine" &> stranger.log || true
-  grep -q 'raftsim:4647.*TLS' stranger.log || fail "the stranger was not refused for its lack of TLS: $(< stranger.log)"
+  grep -q 'accepts only connections with TLS' stranger.log || fail "the stranger was not asked for TLS: $(< stranger.log)"
   has_voters 3 || fail "a server without a certificate has joined"
 }
 
