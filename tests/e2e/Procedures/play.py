@@ -92,7 +92,7 @@ def shell(line):
 def do(line, server=None):
     """Runs a command that the manual must have. Its server 4, or pod 2, stands for the given one."""
     assert line in MANUAL, f"the manual lacks: {line}"
-    line = line.replace("manage raftsim-0", "raftsim").replace("https://raftsim-1.raftsim-peers", "http://10.0.0.4")
+    line = line.replace("manage raftsim-0", "raftsim").replace("raftsim-1.raftsim-peers", "10.0.0.4")
     line = line.replace("10.0.0.1", hosts[min(running)]).replace("10.0.0.4", hosts.get(server, ""))
 
     # The header with the token comes from .curlrc.
