@@ -76,8 +76,7 @@ public sealed class EndpointProtectionTests
 
         ServerFailedException refusal = await Assert.ThrowsAsync<ServerFailedException>(() => app.StartAsync());
 
-        Assert.Contains(
-            "through MapOperatorPage, MapStateMachine. Append .RequireAuthorization()", refusal.Message, StringComparison.Ordinal);
+        Assert.Matches(@"through MapOperatorPage, MapStateMachine\. Append \.RequireAuthorization", refusal.Message);
     }
 
     [Fact]
