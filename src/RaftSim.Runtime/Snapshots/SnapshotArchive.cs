@@ -28,6 +28,9 @@ internal static class SnapshotArchive
     public const string StateName = "state.bin";
     public const string SumsName = "SHA256SUMS";
 
+    private const string ExtraData =
+        "there is extra data after its end, such as a second archive: use a file that has only one archive";
+
     private const int SmallFileBytesMax = 1 << 16;
     private const int StateVersion = 1;
     private const int ChunkBytes = 256 << 10;
@@ -78,14 +81,17 @@ internal static class SnapshotArchive
         ArchiveMeta meta;
         try
         {
-            GZipStream gzip = Decompress(new ObservedStream(archive, chunk =>
+            ObservedStream copied = new(archive, chunk =>
             {
                 DiskSpace.RequireFreeSpace(copy, chunk.Length);
                 return copy.WriteAsync(chunk, cancellation);
-            }));
+            });
+            ZeroPaddedStream input = new(copied, ChunkBytes);
+            GZipStream gzip = new(input, CompressionMode.Decompress);
             await using (gzip.ConfigureAwait(false))
             {
                 meta = await ReadTarAsync(gzip, state, server, cancellation).ConfigureAwait(false);
+                Require(await input.SkipPaddingAsync(cancellation).ConfigureAwait(false), ExtraData);
             }
         }
         catch (FormatException e)
@@ -129,8 +135,7 @@ internal static class SnapshotArchive
         }
 
         // Reads to the end, where the checksum of the whole file is.
-        Require(await CountTrailingAsync(gzip, cancellation).ConfigureAwait(false) <= SmallFileBytesMax,
-            "there is extra data after its end");
+        Require(await SkipTarPaddingAsync(gzip, cancellation).ConfigureAwait(false), ExtraData);
         foreach (string needed in (string[])[MetaName, StateName, SumsName])
         {
             Require(sums.ContainsKey(needed), $"{needed} is missing");
@@ -217,17 +222,11 @@ internal static class SnapshotArchive
         }
     }
 
-    private static async Task<long> CountTrailingAsync(Stream source, CancellationToken cancellation)
+    // Returns whether only zeros were left, with which tar fills its last record.
+    private static async Task<bool> SkipTarPaddingAsync(Stream tar, CancellationToken cancellation)
     {
-        byte[] buffer = new byte[SmallFileBytesMax];
-        long count = 0;
-        int read = -1;
-        while (read != 0 && count <= SmallFileBytesMax)
-        {
-            read = await source.ReadAsync(buffer, cancellation).ConfigureAwait(false);
-            count += read;
-        }
-
-        return count;
+        byte[] rest = new byte[SmallFileBytesMax + 1];
+        int count = await tar.ReadAtLeastAsync(rest, rest.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
+        return count < rest.Length && !rest.AsSpan().ContainsAnyExcept((byte)0);
     }
 }
