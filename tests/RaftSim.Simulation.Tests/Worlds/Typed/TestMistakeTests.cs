@@ -14,36 +14,61 @@ public sealed class TestMistakeTests
     private static readonly FaultSchedule _schedule = new(3, 1, [FaultStep.Command(_command)]);
 
     [Fact]
-    public async Task An_engine_or_a_transport_in_Configure_is_named()
+    public async Task An_engine_in_Configure_that_the_target_does_not_run_fails()
     {
-        FaultTest<SimpleStateMachine> test = new(NewDepot)
-        {
-            Configure = options =>
-            {
-                options.Engine = new DotNextEngine();
-                options.Transport = _ => throw new NotSupportedException();
-            },
-        };
+        FaultTest<SimpleStateMachine> test = new(NewDepot) { Configure = options => options.Engine = new DotNextEngine() };
+
+        FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(_schedule));
+
+        Assert.Matches("sets the engine dotnext, but the test runs builtin.*with Target", failure.Message);
+        Assert.Matches("sets the engine dotnext", Assert.ThrowsAny<Exception>(() => Check(test)).Message);
+    }
+
+    [Fact]
+    public async Task A_transport_in_Configure_is_named()
+    {
+        FaultTest<SimpleStateMachine> test =
+            new(NewDepot) { Configure = options => options.Transport = _ => throw new NotSupportedException() };
 
         await test.RunAsync(_schedule);
 
-        Assert.Collection(
-            test.Coverage.Warnings,
-            engine => Assert.Matches("Engine is ignored.*builtin.*Target", engine),
-            transport => Assert.Matches("Transport is ignored.*Target", transport));
+        Assert.Matches("Transport is ignored.*Target", Assert.Single(test.Coverage.Warnings));
     }
 
     [Theory]
-    [InlineData(FaultStepKind.Partition, 1)]
-    [InlineData(FaultStepKind.Command, 0)]
-    public void Schedules_that_cannot_send_a_command_get_a_warning(FaultStepKind kind, int warnings)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Commands_that_no_step_sends_fail(bool hasJob)
     {
-        FaultTest<SimpleStateMachine> test = new(NewDepot) { Schedules = { Commands = Gen.Constant(_command) } };
-        test.Schedules.Only(FaultStepKind.Crash, kind);
+        FaultTest<SimpleStateMachine> test =
+            new(NewDepot) { Schedules = { Commands = Gen.Constant(_command) }, LeaderJob = hasJob ? _ => _command : null };
+        test.Schedules.Only(FaultStepKind.Crash, FaultStepKind.Wait);
 
-        test.ToProperty().Check(Config.QuickThrowOnFailure.WithMaxTest(2).WithReplay(1, 7));
+        Exception failure = Assert.ThrowsAny<Exception>(() => Check(test));
 
-        Assert.Equal(warnings, test.Coverage.Warnings.Count(one => one.Contains("Apply never runs", StringComparison.Ordinal)));
+        Assert.Matches("no allowed step sends the test's commands: list Command in Schedules.Only", failure.Message);
+    }
+
+    [Fact]
+    public void Schedules_that_lack_a_command_by_chance_pass()
+    {
+        FaultTest<SimpleStateMachine> test = new(NewDepot) { Schedules = { Commands = Gen.Constant(_command), StepsMax = 1 } };
+        test.Schedules.Only(FaultStepKind.Wait, FaultStepKind.Command).Weights[FaultStepKind.Wait] = 1_000_000;
+
+        Check(test);
+
+        Assert.Empty(test.Coverage.Warnings);
+    }
+
+    [Fact]
+    public void A_test_without_commands_gets_a_warning()
+    {
+        FaultTest<SimpleStateMachine> test = new(NewDepot);
+        test.Schedules.Only(FaultStepKind.Crash);
+
+        Check(test);
+
+        Assert.Contains("Apply never runs", Assert.Single(test.Coverage.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,19 +124,32 @@ public sealed class TestMistakeTests
 #pragma warning restore MA0147
 
     [Fact]
-    public void A_service_test_names_a_dropped_invariant_and_a_dropped_state_machine()
+    public void A_service_test_names_a_dropped_invariant()
     {
         List<string> warnings = [];
         ServiceTest<SimpleStateMachine> test = new(NewDepot, Workload.Of(_ => _command))
         {
-            Duration = Duration.Seconds(1), Faults = FaultPlan.None, Adjust = _ => new(), Warn = warnings.Add,
+            Duration = Duration.Seconds(1), Faults = FaultPlan.None, Warn = warnings.Add,
         };
         _ = test.Always("never", (_, _) => false);
 
         test.Run(seeds: 1);
 
-        Assert.Matches("^this test lacks an invariant.*\nAdjust has dropped SimpleStateMachine", string.Join('\n', warnings));
+        Assert.StartsWith("this test lacks an invariant", warnings[0], StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_service_test_whose_Adjust_drops_the_state_machine_fails()
+    {
+        ServiceTest<SimpleStateMachine> test = new(NewDepot, Workload.Of(_ => _command)) { Adjust = _ => new() };
+
+        Exception failure = Assert.Throws<InvalidOperationException>(() => test.Run(seeds: 1));
+
+        Assert.StartsWith("Adjust has dropped SimpleStateMachine: change the options", failure.Message, StringComparison.Ordinal);
+    }
+
+    private static void Check(FaultTest<SimpleStateMachine> test) =>
+        test.ToProperty().Check(Config.QuickThrowOnFailure.WithMaxTest(2).WithReplay(1, 7));
 
     private static SimpleStateMachine NewDepot() => Depot.With([], nameof(Parcels.First));
 
