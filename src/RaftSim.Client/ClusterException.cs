@@ -3,13 +3,13 @@ namespace RaftSim.Client;
 /// <summary>Why a call has failed.</summary>
 public enum ClusterErrorKind
 {
-    /// <summary>The server rejected the request, or its response cannot be parsed. The message gives the reason.</summary>
+    /// <summary>The request was rejected, or a read got a foreign response. The message gives the reason.</summary>
     Refused = 0,
 
     /// <summary>No server could serve the request in time. Nothing has changed.</summary>
     Unavailable = 1,
 
-    /// <summary>A write may or may not have been applied. Read to find out.</summary>
+    /// <summary>A write may have been applied, or may still be. Read the current state before you repeat it.</summary>
     OutcomeUnknown = 2,
 
     /// <summary>The variable's index differs from the expected one, or it is locked. Nothing has changed.</summary>

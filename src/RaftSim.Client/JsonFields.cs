@@ -12,6 +12,8 @@ internal sealed class JsonFields(JsonElement json)
     /// <summary>A missing element.</summary>
     public static JsonFields None => new(default);
 
+    public JsonValueKind Kind => json.ValueKind;
+
     public bool Exists => json.ValueKind is not (JsonValueKind.Undefined or JsonValueKind.Null);
 
     /// <summary>A string, number or boolean, as a string.</summary>
@@ -43,7 +45,7 @@ internal sealed class JsonFields(JsonElement json)
     public JsonFields this[string name] =>
         json.ValueKind is JsonValueKind.Object && json.TryGetProperty(name, out JsonElement element) ? new(element) : None;
 
-    /// <summary>Parses a response body. Throws <see cref="FormatException"/> unless it is valid JSON.</summary>
+    /// <summary>Parses a response body. Returns <see cref="None"/> unless it is valid JSON.</summary>
     public static JsonFields Parse(string text)
     {
         try
@@ -60,20 +62,17 @@ internal sealed class JsonFields(JsonElement json)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new FormatException("it is not JSON", e);
+            return None;
         }
     }
 
-    /// <summary>Returns the element if it is an object; otherwise throws <see cref="FormatException"/>.</summary>
-    public static JsonFields RequireObject(JsonFields element) => element.Require(JsonValueKind.Object, "it is not an object");
+    /// <summary>Whether it is a list whose elements all meet a condition. Go writes an empty list as null.</summary>
+    public bool IsListOf(Predicate<JsonFields> condition) =>
+        Kind is JsonValueKind.Array or JsonValueKind.Null && Array.TrueForAll(Items, condition);
 
-    /// <summary>
-    /// Reads a list of objects, which Go writes as null if it is empty. Throws <see cref="FormatException"/> for anything else.
-    /// </summary>
-    /// <typeparam name="T">The type that each object is mapped to.</typeparam>
-    public T[] List<T>(string name, Func<JsonFields, T> read) => json.ValueKind is JsonValueKind.Null
-        ? []
-        : Array.ConvertAll(Require(JsonValueKind.Array, $"it has no list of {name}").Items, item => read(RequireObject(item)));
+    /// <summary>Maps the elements of an array.</summary>
+    /// <typeparam name="T">The type that each element is mapped to.</typeparam>
+    public T[] List<T>(Converter<JsonFields, T> read) => Array.ConvertAll(Items, read);
 
     /// <summary>Returns the members of an object, as strings.</summary>
     public Dictionary<string, string> ToMap()
@@ -89,7 +88,4 @@ internal sealed class JsonFields(JsonElement json)
 
         return map;
     }
-
-    private JsonFields Require(JsonValueKind kind, string error) =>
-        json.ValueKind == kind ? this : throw new FormatException(error);
 }

@@ -28,15 +28,11 @@ internal static class ClusterReader
     public static async Task<ClusterResponses> ReadAvailableAsync(
         OperatorClient client, TimeSpan timeout, string errorPrefix, CancellationToken cancellation)
     {
-        await client.ChooseServerAsync(timeout, cancellation);
+        await client.Servers.ChooseServerAsync(cancellation, timeout);
         EndpointClient server = client.Servers.Current;
         ApiResponse first = await GetAsync("/v1/status/leader?stale");
-        bool isJsonString = first.Body.TrimStart().StartsWith('"');
-        if (!isJsonString || first.TryRead(static address => address.Text) is not { } knownLeader)
-        {
-            string cause = first.Status == 200 ? $"{client.Address} did not respond like a RaftSim server" : first.ErrorMessage;
-            throw UsageException.Verbatim(errorPrefix + cause);
-        }
+        string knownLeader =
+            first.TryRead(static address => address.Text) ?? throw UsageException.Verbatim(errorPrefix + first.ErrorMessage);
 
         // Skips requests that need the leader if the server knows none, because they would block for seconds.
         bool knowsLeader = knownLeader.Length > 0;
@@ -64,8 +60,8 @@ internal static class ClusterReader
             Members = (await members).TryRead(MemberList.Read),
             Settings = (await settings).TryRead(AutopilotConfiguration.Read),
             Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
-            Explanation = (await explanation).TryRead(JsonFields.RequireObject),
-            Self = (await self).TryRead(JsonFields.RequireObject) ?? JsonFields.None,
+            Explanation = (await explanation).TryRead(static json => json),
+            Self = (await self).TryRead(static json => json) ?? JsonFields.None,
             MissingPermission = (await primary).Status == 403 ? needed : null,
         };
 
@@ -80,7 +76,7 @@ internal static class ClusterReader
     /// </summary>
     public static async Task<ClusterResponses> ProbeAsync(OperatorClient client, CancellationToken cancellation)
     {
-        await client.ChooseServerAsync(cancellation);
+        await client.Servers.ChooseServerAsync(cancellation);
         (ApiResponse raft, ApiResponse? report, LivenessProbe liveness) = await ObserveAsync(client, cancellation);
         bool isStale = raft.Status is 500;
         string query = isStale ? "?stale" : "";
@@ -96,11 +92,11 @@ internal static class ClusterReader
             // The health report lists the servers for a token that may not read the configuration.
             Raft = raft.Status is 403 && health?.Servers is [_, ..] ? null : RaftConfiguration.Read(Require(raft)),
             Members = MemberList.Read(Require(await GetAsync(MemberList.Path))),
-            RawSettings = JsonFields.RequireObject(Require(await GetAsync(AutopilotConfiguration.Path + query))),
+            RawSettings = Require(await GetAsync(AutopilotConfiguration.Path + query)),
             Health = health,
             Liveness = liveness,
             Date = report?.Headers?.Date,
-            Self = self.TryRead(JsonFields.RequireObject) ?? JsonFields.None,
+            Self = self.TryRead(static json => json) ?? JsonFields.None,
             SelfStatus = self.Status,
             IsStale = isStale,
         };
@@ -111,7 +107,7 @@ internal static class ClusterReader
         {
             string token = isStale ? "a management token, as there is no leader" : "a token that reads operator and node";
             return response.HasResult
-                ? JsonFields.Parse(response.Body)
+                ? response.Json
                 : throw UsageException.Verbatim(
                     ErrorPrefix + response.ErrorMessage + (response.Status is 403 ? $"; --token must give {token}" : ""));
         }

@@ -19,7 +19,7 @@ internal static class KnownServers
         OperatorClient client, string errorPrefix, CancellationToken cancellation)
     {
         RaftConfiguration raft =
-            await client.CallAsync(errorPrefix, cluster => cluster.GetRaftConfigurationAsync(false, cancellation));
+            await client.ReadAsync(RaftConfiguration.Path, RaftConfiguration.Read, errorPrefix, cancellation);
         return raft.Servers.Select(static server => new ServerLabel(server.Id, server.Name, server.Address));
     }
 

@@ -37,21 +37,6 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
     public Task<T> ReadAsync<T>(string path, Func<JsonFields, T> read, string errorPrefix, CancellationToken cancellation)
         where T : class => WrapErrorsAsync(errorPrefix, async () => (await GetAsync(path, errorPrefix, cancellation)).Read(read));
 
-    /// <summary>
-    /// Calls a method of <see cref="ClusterClient"/>, with the retry policy and the error messages of a command.
-    /// </summary>
-    /// <typeparam name="T">The result of the call.</typeparam>
-    public Task<T> CallAsync<T>(string errorPrefix, Func<ClusterClient, Task<T>> call)
-    {
-        return WrapErrorsAsync(errorPrefix, () => call(new ClusterClient(Servers, SendOrThrowAsync)));
-
-        async Task<ApiResponse> SendOrThrowAsync(HttpMethod method, string path, string? body, CancellationToken cancellation)
-        {
-            ApiResponse response = await SendAsync(method, path, body, errorPrefix, cancellation);
-            return response.Status is 200 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
-        }
-    }
-
     /// <summary>Runs a call, and prepends the command's error prefix to the message of a failure.</summary>
     /// <typeparam name="T">The result of the call.</typeparam>
     public static async Task<T> WrapErrorsAsync<T>(string errorPrefix, Func<Task<T>> call)
@@ -71,7 +56,7 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         HttpMethod method, string path, string? body, string errorPrefix, CancellationToken cancellation)
     {
         ApiResponse response = await SendAsync(method, path, body, errorPrefix, cancellation);
-        return response.Status is 200 ? response.Body : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
+        return response.Status is 200 ? response.Body : throw UsageException.Verbatim(errorPrefix + response.OutcomeMessage);
     }
 
     /// <summary>Returns the body as JSON, for a command that prints or changes the JSON as the server wrote it.</summary>
@@ -81,38 +66,28 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         string content = await RequestAsync(method, path, body, errorPrefix, cancellation);
         try
         {
-            return JsonNode.Parse(content, documentOptions: new() { AllowDuplicateProperties = false })
-                ?? throw new JsonException("it is null");
+            // Null is Go's empty list.
+            return JsonNode.Parse(content, documentOptions: new() { AllowDuplicateProperties = false }) ?? new JsonArray();
         }
         catch (JsonException e)
         {
-            throw BadResponse(errorPrefix, e.Message);
+            throw UsageException.Verbatim($"{errorPrefix}{Address} did not respond like a RaftSim server: {e.Message}");
         }
-    }
-
-    /// <summary>Returns the body as a JSON object, and checks that the named properties are arrays of objects.</summary>
-    public async Task<JsonObject> RequestObjectAsync(
-        HttpMethod method, string path, string errorPrefix, CancellationToken cancellation, params string[] lists)
-    {
-        JsonObject content = await RequestJsonAsync(method, path, null, errorPrefix, cancellation) as JsonObject
-            ?? throw BadResponse(errorPrefix, "it is not an object");
-        string? invalid = Array.Find(
-            lists, name => content[name] is not JsonArray items || items.Any(static item => item is not JsonObject));
-        return invalid is null ? content : throw BadResponse(errorPrefix, $"it has no list of {invalid}");
     }
 
     /// <summary>Downloads or uploads a snapshot archive, without a timeout.</summary>
     /// <param name="path">The path.</param>
     /// <param name="archive">The archive to send; <see langword="null"/> to download one.</param>
     /// <param name="errorPrefix">The prefix of error messages.</param>
-    /// <param name="read">Reads a response with status 200, and returns the failure that it reports, if any.</param>
+    /// <param name="read">Reads a response with frames or an archive, and returns the failure that it reports, if any.</param>
     /// <param name="cancellation">Cancels the request.</param>
     public async Task TransferAsync(
         string path, Stream? archive, string errorPrefix, Func<HttpResponseMessage, Task<string?>> read,
         CancellationToken cancellation)
     {
         EndpointClient server = Servers.Current;
-        using HttpRequestMessage request = server.RequestFor(archive is null ? HttpMethod.Get : HttpMethod.Put, path);
+        HttpMethod method = archive is null ? HttpMethod.Get : HttpMethod.Put;
+        using HttpRequestMessage request = server.RequestFor(method, path);
         request.Content = archive is null ? null : new StreamContent(archive, UploadBufferBytes);
         request.Headers.Accept.ParseAdd($"{SnapshotFrames.MediaType}, */*");
 
@@ -121,45 +96,41 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         try
         {
             using HttpResponseMessage response = await server.OpenAsync(request, cancellation);
-            if (response.StatusCode != HttpStatusCode.OK)
+            bool hasArchive = archive is null && response.Headers.Contains("Digest");
+            if (response.StatusCode != HttpStatusCode.OK || request.Method != method || !(hasArchive || HasFrames(response)))
             {
+                // Nomad and earlier releases send no progress frames: they respond only once the restore is complete.
                 byte[] body = await response.Content.ReadAsByteArrayAsync(cancellation);
-                throw UsageException.Verbatim(errorPrefix + server.ToResponse(response, body).ErrorMessage);
+                if (server.ToResponse(method, path, response, body) is { Status: not 200 } failure)
+                {
+                    throw ToException(failure);
+                }
             }
-
-            if (await read(response) is { } reason)
+            else if (await read(response) is { } reason)
             {
-                throw UsageException.Verbatim($"{errorPrefix}Unexpected response code: 500 ({server.Redact(reason)})");
+                throw ToException(new(500, $"Unexpected response code: 500 ({server.Redact(reason)})", reason));
             }
         }
         catch (HttpRequestException e)
         {
-            throw UsageException.Verbatim(errorPrefix + server.ToResponse(e).ErrorMessage);
+            throw ToException(server.ToResponse(e));
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {
             bool isTruncated = e is EndOfStreamException or HttpIOException or { InnerException: SocketException };
-            throw UsageException.Verbatim(errorPrefix + (archive is null ? "" : "outcome unknown: ")
-                + (isTruncated ? $"the response from {Address} was truncated" : e.Message));
+            string problem = isTruncated ? $"the response from {Address} was truncated" : e.Message;
+            throw ToException(new(ApiResponse.NoResponse, problem));
         }
-    }
 
-    /// <summary>
-    /// Selects an address that responds and, if possible, has a leader. For operations that cannot fail over midway.
-    /// </summary>
-    public async Task ChooseServerAsync(TimeSpan timeout, CancellationToken cancellation)
-    {
-        const string Path = "/v1/status/leader?stale";
-        static bool HasNoLeader(ApiResponse response) => !response.HasResult || !response.BodyContains(":");
-        RetryPolicy withLeader = RetryPolicy.Once(timeout) with { ShouldRetry = HasNoLeader };
-        if (Servers.Count > 1 && HasNoLeader(await Servers.SendAsync(HttpMethod.Get, Path, null, withLeader, cancellation)))
+        // With status 500, only the server's word counts: its reason for refusing an archive may well be an "EOF".
+        UsageException ToException(ApiResponse failure)
         {
-            await Servers.SendAsync(HttpMethod.Get, Path, null, RetryPolicy.Once(timeout), cancellation);
+            bool isUnknown =
+                failure.Status is 500 ? failure.BodyContains(ServerErrorText.OutcomeUnknown) : failure.IsInconclusive;
+            ApiResponse outcome = failure with { IsOutcomeUnknown = archive is not null && isUnknown };
+            return UsageException.Verbatim(errorPrefix + outcome.OutcomeMessage);
         }
     }
-
-    /// <inheritdoc cref="ChooseServerAsync(TimeSpan, CancellationToken)"/>
-    public Task ChooseServerAsync(CancellationToken cancellation) => ChooseServerAsync(TimeSpan.FromSeconds(4), cancellation);
 
     /// <inheritdoc/>
     public void Dispose() => Servers.Dispose();
@@ -170,14 +141,11 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         // A write that gets no response cannot be retried safely, so it must not go to a server that hangs.
         if (method != HttpMethod.Get)
         {
-            await ChooseServerAsync(cancellation);
+            await Servers.ChooseServerAsync(cancellation);
         }
 
         TimeSpan timeout = Servers.Count > 1 && method == HttpMethod.Get ? RetryPolicy.ResponseTimeout : TimeSpan.FromMinutes(1);
         ApiResponse response = await Servers.SendAsync(method, path, body, RetryPolicy.Once(timeout), cancellation);
-        return response.Status > 0 ? response : throw UsageException.Verbatim(errorPrefix + response.ErrorMessage);
+        return response.Status > 0 ? response : throw UsageException.Verbatim(errorPrefix + response.OutcomeMessage);
     }
-
-    private UsageException BadResponse(string errorPrefix, string reason) =>
-        UsageException.Verbatim($"{errorPrefix}{Address} did not respond like a RaftSim server: {reason}");
 }

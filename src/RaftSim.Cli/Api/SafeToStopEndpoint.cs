@@ -11,9 +11,8 @@ internal static class SafeToStopEndpoint
         "/v1/operator/safe-to-stop?" + string.Join('&', servers.Select(static name => $"server={Uri.EscapeDataString(name)}"));
 
     /// <summary>Returns the verdict of a response; <see langword="null"/> if it has none.</summary>
-    public static StopVerdict? Read(ApiResponse response) => response.TryRead(static body => body["SafeToStop"].Exists
-        ? new StopVerdict(KindOf(body["SafeToStop"].Bool, body["Verdict"].Text), body["Reason"].Text)
-        : throw new FormatException("it has no SafeToStop"));
+    public static StopVerdict? Read(ApiResponse response) => response.TryRead(
+        static body => new StopVerdict(KindOf(body["SafeToStop"].Bool, body["Verdict"].Text), body["Reason"].Text));
 
     // Release 0.5.0 does not name the kind.
     private static StopVerdictKind KindOf(bool isSafe, string name) => name switch

@@ -4,12 +4,15 @@ using System.Net.Http.Headers;
 namespace RaftSim.Client;
 
 /// <summary>The outcome of a request: an HTTP response with any status, or a transport failure.</summary>
-/// <param name="Status">The HTTP status, <see cref="NotSent"/> or <see cref="NoResponse"/>.</param>
+/// <param name="Status">The HTTP status, <see cref="NotSent"/>, <see cref="NoResponse"/> or <see cref="Unrecognized"/>.</param>
 /// <param name="Problem">What went wrong, if the caller did not expect this status.</param>
 /// <param name="Body">The body.</param>
 /// <param name="Headers">The headers, if there was a response.</param>
 internal sealed record ApiResponse(int Status, string Problem, string Body = "", HttpResponseHeaders? Headers = null)
 {
+    /// <summary>The response claims success, but has none of the <see cref="ResponseForms"/>.</summary>
+    public const int Unrecognized = -2;
+
     /// <summary>No connection was established, so the request was not executed.</summary>
     public const int NotSent = -1;
 
@@ -21,6 +24,15 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
 
     /// <summary>The error message to use if the caller did not expect this status.</summary>
     public string ErrorMessage => Problem + Hint;
+
+    /// <summary>Like <see cref="ErrorMessage"/>, but it says so if the outcome of a write is unknown.</summary>
+    public string OutcomeMessage => IsOutcomeUnknown
+        ? $"{(Problem.Contains(ServerErrorText.OutcomeUnknown, StringComparison.Ordinal) ? "" : "outcome unknown: ")}{Problem}; "
+            + "check the current state before you repeat the write"
+        : ErrorMessage;
+
+    /// <summary>The parsed body of a result or a conflict; otherwise, or if it is not JSON, a missing element.</summary>
+    public JsonFields Json { get; } = Status is 200 or 409 or 429 && Body.Length > 0 ? JsonFields.Parse(Body) : JsonFields.None;
 
     /// <summary>Whether the TLS handshake failed.</summary>
     public bool IsTlsFailure { get; init; }
@@ -39,11 +51,14 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
 
     /// <summary>Whether the request was definitely not executed, and may succeed later or on another server.</summary>
     public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult)
-        || (Status is 500 && BodyContains(ServerErrorText.NotExecuted));
+        || (Status is 500 or 503 && BodyContains(ServerErrorText.NotExecuted) && !BodyContains(ServerErrorText.OutcomeUnknown));
 
     /// <summary>Whether the failure is transient: a retry may succeed later or on another server.</summary>
     public bool IsTransient => IsSafeToRetry || Status is NoResponse or > 501
         || (Status is 500 && BodyContains(ServerErrorText.Interrupted));
+
+    /// <summary>Whether the response leaves open if the request was executed.</summary>
+    public bool IsInconclusive => Status is Unrecognized || (IsTransient && !IsSafeToRetry);
 
     /// <summary>The index of a read.</summary>
     public ulong Index => NumberHeader("X-Nomad-Index");
@@ -63,39 +78,20 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     /// <summary>Parses the result. Throws <see cref="ClusterException"/> for any other response.</summary>
     /// <typeparam name="T">What the body describes.</typeparam>
     public T Read<T>(Func<JsonFields, T> read)
-        where T : class
-    {
-        try
-        {
-            return HasResult ? read(JsonFields.Parse(Body)) : throw ToException();
-        }
-        catch (FormatException e)
-        {
-            throw new ClusterException(ClusterErrorKind.Refused, $"{Address} did not respond like a RaftSim server: {e.Message}");
-        }
-    }
+        where T : class => HasResult ? read(Json) : throw ToException();
 
     /// <summary>Parses the result; <see langword="null"/> for any other response.</summary>
     /// <typeparam name="T">What the body describes.</typeparam>
     public T? TryRead<T>(Func<JsonFields, T> read)
-        where T : class
-    {
-        try
-        {
-            return HasResult ? Read(read) : null;
-        }
-        catch (ClusterException)
-        {
-            return null;
-        }
-    }
+        where T : class => HasResult ? read(Json) : null;
+
+    /// <summary>Describes the conflict of a check-and-set whose earlier attempt may have caused it.</summary>
+    public ApiResponse AsConflictOfRetry() => this with { Problem = "an attempt got no response, and the retry hit a conflict" };
 
     /// <summary>Returns the exception for a response that the caller did not expect.</summary>
     public ClusterException ToException() => this switch
     {
-        { IsOutcomeUnknown: true } => new(
-            ClusterErrorKind.OutcomeUnknown,
-            (BodyContains(ServerErrorText.OutcomeUnknown) ? "" : "outcome unknown: ") + ErrorMessage),
+        { IsOutcomeUnknown: true } => new(ClusterErrorKind.OutcomeUnknown, OutcomeMessage),
         { IsTransient: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
         { Status: 401 or 403 } => new(ClusterErrorKind.Denied, ErrorMessage),
         _ => new(ClusterErrorKind.Refused, ErrorMessage.Replace(ServerErrorText.BadRequestPrefix, "", StringComparison.Ordinal)),

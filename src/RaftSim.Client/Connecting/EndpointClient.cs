@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using System.Text.Json;
 
 namespace RaftSim.Client;
 
@@ -82,7 +83,7 @@ internal sealed class EndpointClient : IDisposable
         ApiResponse result;
         try
         {
-            result = await SendAsync(request, _slots[(int)requestClass], linked.Token).ConfigureAwait(false);
+            result = await SendAsync(request, path, _slots[(int)requestClass], linked.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {
@@ -107,8 +108,8 @@ internal sealed class EndpointClient : IDisposable
         return result;
     }
 
-    /// <summary>Converts an HTTP response.</summary>
-    public ApiResponse ToResponse(HttpResponseMessage response, byte[] content)
+    /// <summary>Converts the HTTP response to a request. Only one of the <see cref="ResponseForms"/> is a success.</summary>
+    public ApiResponse ToResponse(HttpMethod method, string path, HttpResponseMessage response, byte[] content)
     {
         int status = (int)response.StatusCode;
         string body = Encoding.UTF8.GetString(content);
@@ -118,7 +119,29 @@ internal sealed class EndpointClient : IDisposable
         bool isUnavailable = status is >= 502 and <= 504
             || (status is not 200 && body.EndsWith(ServerErrorText.NotRunning, StringComparison.Ordinal));
         string error = status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)})";
-        return new(status, error, body, response.Headers) { Address = Address.Url, Hint = isUnavailable ? AddressHint : "" };
+        ApiResponse result =
+            new(status, error, body, response.Headers) { Address = Address.Url, Hint = isUnavailable ? AddressHint : "" };
+
+        // A redirect can turn a write into a read, whose response may have the same form.
+        bool hasSameMethod = (response.RequestMessage?.Method ?? method) == method;
+        bool claimsSuccess = response.IsSuccessStatusCode || result.HasResult;
+        if (!claimsSuccess || (hasSameMethod && ResponseForms.Matches(method, path, result)))
+        {
+            return result;
+        }
+
+        string found = result switch
+        {
+            _ when !hasSameMethod => "a redirect",
+            { Body: "" } => "an empty response",
+            { Json.Kind: JsonValueKind.Undefined } => "a response that is not JSON",
+            _ => "JSON of another form",
+        };
+        string problem = $"{Address.Url} did not respond like a RaftSim server: it sent {found}";
+        return new(ApiResponse.Unrecognized, problem, "", response.Headers)
+        {
+            Address = Address.Url, Hint = "; check the address, and any proxy in between",
+        };
     }
 
     /// <summary>Converts a transport failure.</summary>
@@ -159,13 +182,16 @@ internal sealed class EndpointClient : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
-    private async Task<ApiResponse> SendAsync(HttpRequestMessage request, SemaphoreSlim slots, CancellationToken cancellation)
+    private async Task<ApiResponse> SendAsync(
+        HttpRequestMessage request, string path, SemaphoreSlim slots, CancellationToken cancellation)
     {
+        HttpMethod method = request.Method;
         await slots.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             using HttpResponseMessage result = await _http.SendAsync(request, cancellation).ConfigureAwait(false);
-            return ToResponse(result, await result.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false));
+            byte[] content = await result.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
+            return ToResponse(method, path, result, content);
         }
         finally
         {

@@ -33,10 +33,7 @@ internal sealed record RetryPolicy(TimeSpan AttemptTimeout, TimeSpan TotalTimeou
         : HardLimit;
 
     /// <summary>Tries each address at most once, and never retries a write that may have been applied.</summary>
-    public static RetryPolicy Once(TimeSpan attemptTimeout) => new(attemptTimeout, TimeSpan.Zero)
-    {
-        ShouldRetry = static response => response is { IsTransient: true, IsOutcomeUnknown: false },
-    };
+    public static RetryPolicy Once(TimeSpan attemptTimeout) => new RetryPolicy(attemptTimeout, TimeSpan.Zero).AtMostOnce();
 
     /// <summary>Returns the grace period for a response after a timeout.</summary>
     public static TimeSpan GraceAfter(TimeSpan timeout) => Min(Max(timeout / 2, GraceMin), ResponseTimeout);
@@ -44,4 +41,11 @@ internal sealed record RetryPolicy(TimeSpan AttemptTimeout, TimeSpan TotalTimeou
     public static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     public static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+
+    /// <summary>
+    /// Returns the policy for a write without check-and-set. An attempt whose outcome is unknown may still be applied, even after
+    /// the caller's next write, so no retry may report a success.
+    /// </summary>
+    public RetryPolicy AtMostOnce() =>
+        this with { ShouldRetry = static response => response is { IsTransient: true, IsOutcomeUnknown: false } };
 }

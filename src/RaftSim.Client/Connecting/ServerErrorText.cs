@@ -20,14 +20,15 @@ internal static class ServerErrorText
     /// <summary>Nomad's prefix for a bad request, which means nothing to a user.</summary>
     public const string BadRequestPrefix = "RPC Error:: 400,";
 
-    /// <summary>The errors with status 500 whose request was definitely not executed.</summary>
+    /// <summary>The errors with status 500 or 503 whose request was not executed, unless they say "outcome unknown".</summary>
     public static string[] NotExecuted { get; } =
     [
         "No cluster leader", "Not ready to serve", "the query timed out", NotRunning, "failed to get conn",
-        "keyring has not been initialized",
+        "keyring has not been initialized", "too many large request bodies", "leadership is being transferred",
+        "the server is shutting down",
     ];
 
-    /// <summary>The other transient errors with status 500. The first two are RaftSim's, the others Nomad's.</summary>
+    /// <summary>The other transient errors with status 500. The first is RaftSim's, the others Nomad's.</summary>
     public static string[] Interrupted { get; } =
     [
         OutcomeUnknown, "shutting down", "leadership", "not the leader", "EOF", "shutdown", "stream closed",

@@ -40,7 +40,7 @@ public sealed record AutopilotConfiguration
     internal static AutopilotConfiguration Read(JsonFields json) => new()
     {
         CleanupDeadServers = json[nameof(CleanupDeadServers)].Bool,
-        LastContactThreshold = json[nameof(LastContactThreshold)].Duration ?? throw new FormatException("it has no settings"),
+        LastContactThreshold = json[nameof(LastContactThreshold)].Duration ?? default,
         MaxTrailingLogs = json[nameof(MaxTrailingLogs)].Number,
         MinQuorum = json[nameof(MinQuorum)].Number,
         ServerStabilizationTime = json[nameof(ServerStabilizationTime)].Duration ?? default,

@@ -13,7 +13,7 @@ public sealed record ClusterHealth(bool IsHealthy, int FailureTolerance, IReadOn
 
     internal static ClusterHealth Read(JsonFields json) => new(
         json["Healthy"].Bool, int.CreateSaturating(json[nameof(FailureTolerance)].Number),
-        json[nameof(Servers)].List(nameof(Servers), PeerHealth.Read)) { Json = json };
+        json[nameof(Servers)].List(PeerHealth.Read)) { Json = json };
 
     internal PeerHealth? Of(string id) => Servers.FirstOrDefault(server => server.Peer.Id.Equals(id, StringComparison.Ordinal));
 }

@@ -12,8 +12,8 @@ internal sealed record MemberList(string ServerName, string ServerRegion, IReadO
     public IReadOnlyList<JsonFields> Reasons { get; init; } = [];
 
     public static MemberList Read(JsonFields json) => new(
-        JsonFields.RequireObject(json)[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
-        json[nameof(Members)].List(nameof(Members), static member => new ClusterMember(member)))
+        json[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
+        json[nameof(Members)].List(static member => new ClusterMember(member)))
     {
         Reasons = json[nameof(Reasons)].Items,
     };

@@ -10,10 +10,12 @@ public sealed record RaftConfiguration(IReadOnlyList<RaftPeer> Servers, ulong In
     /// <summary>The Raft protocol version of each server, in the order of <see cref="Servers"/>.</summary>
     internal IReadOnlyList<string> Protocols { get; init; } = [];
 
+    internal static string PathOfPeer(string id) => "/v1/operator/raft/peer?id=" + Uri.EscapeDataString(id);
+
     internal static RaftConfiguration Read(JsonFields json) =>
-        new(JsonFields.RequireObject(json)[nameof(Servers)].List(nameof(Servers), RaftPeer.Read), json[nameof(Index)].Number)
+        new(json[nameof(Servers)].List(RaftPeer.Read), json[nameof(Index)].Number)
         {
-            Protocols = Array.ConvertAll(json[nameof(Servers)].Items, static server => server["RaftProtocol"].Text),
+            Protocols = json[nameof(Servers)].List(static server => server["RaftProtocol"].Text),
         };
 }
 

@@ -35,7 +35,7 @@ internal sealed record VarData
     /// <summary>Parses a response body.</summary>
     public static VarData Read(JsonFields json) => new()
     {
-        Namespace = JsonFields.RequireObject(json)[nameof(Namespace)].Text,
+        Namespace = json[nameof(Namespace)].Text,
         Path = json[nameof(Path)].Text,
         CreateIndex = json[nameof(CreateIndex)].Number,
         ModifyIndex = json[nameof(ModifyIndex)].Number,

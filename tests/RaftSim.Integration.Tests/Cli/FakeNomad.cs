@@ -51,13 +51,16 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
     /// <summary>The object <c>config</c> of <c>/v1/agent/self</c>.</summary>
     public string Config { get; init; } = """{"LeaveOnTerm":false,"Server":{"RaftMultiplier":null}}""";
 
-    public string Settings { get; init; } = """{"CleanupDeadServers":true,"MinQuorum":0,"EnableRedundancyZones":false}""";
+    public string Settings { get; init; } =
+        """{"LastContactThreshold":"200ms","CleanupDeadServers":true,"MinQuorum":0,"EnableRedundancyZones":false}""";
 
     /// <summary>The paths that the token may not read.</summary>
     public string[] Denied { get; init; } = [];
 
     /// <summary>Whether members are described as RaftSim does, which has no gossip.</summary>
     public bool IsRaftSim { get; init; }
+
+    private bool IsHealthy => Servers.All(static one => one.IsHealthy);
 
     /// <summary>Three healthy voters, and these servers.</summary>
     public static FakeNomad With(params FakeServer[] more) => new([new("n1"), new("n2"), new("n3"), .. more]);
@@ -93,9 +96,11 @@ internal sealed record FakeNomad(params FakeServer[] Servers)
         _ when Leader is null && (!isStale || path.EndsWith("health", StringComparison.Ordinal)) => (500, "No cluster leader"),
         "/v1/operator/autopilot/configuration" => (200, Settings),
         "/v1/operator/raft/configuration" => (200, List("Servers", Servers.Where(static one => one.IsInRaft).Select(Peer))),
-        _ => (
-            Servers.All(static one => one.IsHealthy) ? 200 : 429,
-            List("Servers", Servers.Where(static one => one.IsInRaft).Select(Health))),
+        _ => (IsHealthy ? 200 : 429, new JsonObject
+        {
+            ["Healthy"] = IsHealthy,
+            [nameof(Servers)] = new JsonArray([.. Servers.Where(static one => one.IsInRaft).Select(Health)]),
+        }.ToJsonString()),
     };
 
     private static string List(string name, IEnumerable<JsonNode> items) =>

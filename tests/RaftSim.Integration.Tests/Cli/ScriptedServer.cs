@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
@@ -7,6 +8,9 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>A web server for the replies that a real cluster gives only in rare moments.</summary>
 internal sealed class ScriptedServer : IAsyncDisposable
 {
+    /// <summary>Stands for the reply of <see cref="SuccessFor"/>.</summary>
+    public const string Success = "200 success";
+
     private readonly ConcurrentQueue<string> _requests = new();
     private WebApplication _web = null!;
 
@@ -34,6 +38,20 @@ internal sealed class ScriptedServer : IAsyncDisposable
         return StartAsync(_ => left.TryDequeue(out string? reply) ? reply : null);
     }
 
+    /// <summary>Returns a variable with the index 7, which has the lock that the request acquires or renews.</summary>
+    public static string SuccessFor(string request)
+    {
+        string[] parts = request.Split(' ', 3);
+        string[] target = parts[1]["/v1/var/".Length..].Split('?', '&');
+        JsonObject variable = new() { ["Namespace"] = "default", ["Path"] = target[0], ["CreateIndex"] = 7, ["ModifyIndex"] = 7 };
+        if (target is [_, "lock-acquire" or "lock-renew", ..])
+        {
+            variable["Lock"] = JsonNode.Parse(parts[2])!["Lock"]!.DeepClone();
+        }
+
+        return "200 " + variable.ToJsonString();
+    }
+
     public ValueTask DisposeAsync() => _web.DisposeAsync();
 
     private async Task RespondAsync(HttpContext context, Func<string, string?> response)
@@ -48,8 +66,12 @@ internal sealed class ScriptedServer : IAsyncDisposable
             reply = response(request);
         }
 
+        reply = reply is Success ? SuccessFor(request) : reply;
         reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
         context.Response.StatusCode = int.Parse(reply[..3], null);
-        await context.Response.WriteAsync(reply[4..], context.RequestAborted);
+        if (reply.Length > 4)
+        {
+            await context.Response.WriteAsync(reply[4..], context.RequestAborted);
+        }
     }
 }

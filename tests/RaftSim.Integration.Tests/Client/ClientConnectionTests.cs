@@ -12,6 +12,8 @@ namespace RaftSim.Integration.Tests.Client;
 /// <summary>Tests how the client uses connections and time.</summary>
 public sealed class ClientConnectionTests
 {
+    private const string Stored = """{"Path":"a","ModifyIndex":4}""";
+
     [Theory]
     [InlineData("a:1", false, "http://a:1")]
     [InlineData("a:1, [::1]:2,https://c", false, "http://a:1 http://[::1]:2 https://c")]
@@ -22,7 +24,7 @@ public sealed class ClientConnectionTests
     [Fact]
     public async Task A_retry_uses_a_new_connection()
     {
-        using RawServer balancer = new((connection, _) => connection == 0 ? "500 No cluster leader" : "200 {}");
+        using RawServer balancer = new((connection, _) => connection == 0 ? "500 No cluster leader" : $"200 {Stored}");
         using ClusterClient client = new(new ClusterClientOptions { Address = balancer.Address, RetryTime = Wait.Timeout });
 
         Assert.NotNull(await client.GetVariableAsync("a"));
@@ -38,7 +40,7 @@ public sealed class ClientConnectionTests
         {
             asked = target.Authority;
             bool isStopped = target is { Port: 1, AbsolutePath: not "/ui/lab" };
-            return (isStopped ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, Servers);
+            return (isStopped ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, IsLab(target) ? Servers : Stored);
         });
 
         await client.GetVariableAsync("a");
@@ -67,7 +69,7 @@ public sealed class ClientConnectionTests
             {
                 bool isFirst = asked is null;
                 asked = target.Authority;
-                return (isFirst ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, Servers);
+                return (isFirst ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK, IsLab(target) ? Servers : Stored);
             }),
         });
 
@@ -95,7 +97,7 @@ public sealed class ClientConnectionTests
     {
         int deletions = 0;
         using RawServer server = new((_, request) =>
-            (request.StartsWith("GET", StringComparison.Ordinal) ? 0 : ++deletions) switch { 0 => "200 {}", 1 => null,
+            (request.StartsWith("GET", StringComparison.Ordinal) ? 0 : ++deletions) switch { 0 => $"200 {Stored}", 1 => null,
                 _ => "409 {}" });
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Address, RetryTime = Wait.Timeout });
         await client.GetVariableAsync("a");
@@ -160,7 +162,7 @@ public sealed class ClientConnectionTests
         Task<Variable?> watching = client.WatchVariableAsync("a").FirstAsync().AsTask();
         await Task.WhenAll(waiting.WaitAsync(), waiting.WaitAsync()).DefaultTimeout();
 
-        using RawServer server = new(static (_, _) => "200 {}", port);
+        using RawServer server = new(static (_, request) => ScriptedServer.SuccessFor(request), port);
 
         await using VariableLock held = await locking.DefaultTimeout();
         Assert.NotNull(await watching.DefaultTimeout());
@@ -169,7 +171,7 @@ public sealed class ClientConnectionTests
     [Fact]
     public async Task Callers_of_one_client_queue_for_a_lock_without_requests()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "200 {}");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => ScriptedServer.Success);
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Time = RunningTime.Clock });
         LockOptions terms = new() { Ttl = TimeSpan.FromHours(1) };
         VariableLock first = await client.LockAsync("a", terms);
@@ -204,7 +206,8 @@ public sealed class ClientConnectionTests
     public async Task A_conflict_has_the_current_variable_and_a_lost_lock_is_logged()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            """409 {"ModifyIndex":4,"Items":{"n":"2"}}""", "200 {}", "200 {}", "200 {}", "409 variable doesn't hold a lock");
+            """409 {"ModifyIndex":4,"Items":{"n":"2"}}""", "404 variable not found", ScriptedServer.Success,
+            ScriptedServer.Success, "409 variable doesn't hold a lock");
         FakeTimeProvider time = new();
         TaskCompletionSource<string> logged = new();
         ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Time = time, Log = logged.SetResult });
@@ -221,6 +224,8 @@ public sealed class ClientConnectionTests
         Assert.Equal(ClusterErrorKind.Conflict, (await Assert.ThrowsAsync<ClusterException>(() => held.PutAsync(items))).Kind);
     }
 
+    private static bool IsLab(Uri target) => target.AbsolutePath is "/ui/lab";
+
     private static ClusterClient Connect(Func<Uri, (HttpStatusCode Status, string Body)> respond) =>
         new(new ClusterClientOptions { Address = "a:1", Handler = () => new StubHandler(respond), RetryTime = Wait.Timeout });
 
@@ -234,7 +239,7 @@ public sealed class ClientConnectionTests
         {
             if (ServesPlainReads && request.RequestUri!.Query.Length == 0)
             {
-                return Task.FromResult(new HttpResponseMessage { Content = new StringContent("{}") });
+                return Task.FromResult(new HttpResponseMessage { Content = new StringContent(Stored) });
             }
 
             Hosts.Enqueue(request.RequestUri!.Host);
@@ -273,7 +278,7 @@ public sealed class ClientConnectionTests
         private static async Task ServeAsync(TcpClient connection, Func<string, string?> respond)
         {
             using StreamReader reader = new(connection.GetStream());
-            while (await reader.ReadLineAsync() is { } request)
+            while (await reader.ReadLineAsync() is { } line)
             {
                 int length = 0;
                 while (await reader.ReadLineAsync() is { Length: > 0 } header)
@@ -281,11 +286,13 @@ public sealed class ClientConnectionTests
                     length = header.Split(": ") is ["Content-Length", var number] ? int.Parse(number, null) : length;
                 }
 
+                char[] body = new char[length];
                 if (length > 0)
                 {
-                    await reader.ReadBlockAsync(new char[length]);
+                    await reader.ReadBlockAsync(body);
                 }
 
+                string request = line.Replace("HTTP/1.1", new(body), StringComparison.Ordinal);
                 if ((request.Contains("/ui/lab", StringComparison.Ordinal) ? "404 " : respond(request)) is not { } reply)
                 {
                     return;

@@ -8,7 +8,7 @@ namespace RaftSim.Integration.Tests.Client;
 /// <summary>Tests the client against the replies of proxies, and of servers in trouble.</summary>
 public sealed class ClientRetryTests
 {
-    private const string Done = "200 {}";
+    private const string Done = ScriptedServer.Success;
     private const string Missing = "404 variable not found";
     private const string NoLeader = "500 No cluster leader";
 
@@ -54,7 +54,7 @@ public sealed class ClientRetryTests
     public async Task A_standby_outlasts_an_outage()
     {
         await using ScriptedServer server = await ScriptedServer.StartAsync(
-            Missing, "409 {}", NoLeader, "500 <html>", Missing, NoLeader, Missing, Done, """200 {"ModifyIndex":7}""", Done);
+            Missing, "409 {}", NoLeader, "500 <html>", Missing, NoLeader, Missing, Done, Done, Done);
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, RetryTime = default });
 
         await using VariableLock held = await client.LockAsync("a", new() { Ttl = TimeSpan.FromHours(1) });
@@ -66,7 +66,11 @@ public sealed class ClientRetryTests
     public async Task Settings_arrive_after_an_outage_and_an_invalid_variable()
     {
         TaskCompletionSource seen = new();
-        Queue<string> replies = new([NoLeader, NoLeader, """200 {"Items":{"k":"1","K":"2"}}""", """200 {"Items":{"k":"3"}}"""]);
+        Queue<string> replies = new(
+        [
+            NoLeader, NoLeader, """200 {"Path":"a","ModifyIndex":1,"Items":{"k":"1","K":"2"}}""",
+            """200 {"Path":"a","ModifyIndex":2,"Items":{"k":"3"}}""",
+        ]);
         await using ScriptedServer server = await ScriptedServer.StartAsync(
             _ => replies.TryDequeue(out string? reply) || seen.TrySetResult() ? reply : null);
         using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, RetryTime = default });
@@ -86,8 +90,10 @@ public sealed class ClientRetryTests
     [InlineData("server leave", 1, "must name only the server that leaves")]
     public async Task Commands_take_a_list_of_addresses(string command, int exit, string expected)
     {
-        await using ScriptedServer server =
-            await ScriptedServer.StartAsync(_ => """200 {"Items":{"k":"v"},"Servers":[{"Node":"n1"}]}""");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(
+            request => request.Contains("/status/leader", StringComparison.Ordinal)
+                ? "200 \"n1:1\""
+                : """200 {"Path":"a","ModifyIndex":1,"Items":{"k":"v"},"Servers":[{"Node":"n1"}],"To":{}}""");
         string list = $"http://me:pass,word@127.0.0.1:{ChildServer.FreePorts(1)[0]}, {server.Url}";
 
         (string output, string error) = await InProcess.EndAsync(exit, ".", null, [.. command.Split(' '), "-address", list]);

@@ -65,7 +65,7 @@ public sealed class ConnectingTests
         string socket = $"/tmp/raftsim-{Guid.NewGuid():N}.sock";
         await using WebApplication web = WebApplication.CreateSlimBuilder().Build();
         web.Urls.Add($"http://unix:{socket}");
-        web.Run(static context => context.Response.WriteAsync("""{"ModifyIndex":5}"""));
+        web.Run(static context => context.Response.WriteAsync("""{"Path":"a","ModifyIndex":5}"""));
         await web.StartAsync();
         using ClusterClient client = new($"unix://{socket}");
 

@@ -156,12 +156,14 @@ public sealed class LiveClientTests
         Task<VariableLock> standby = client.LockAsync("job", _lasting);
         Assert.Equal("kept", settings["db:host"]);
 
+        ulong index = (await client.GetVariableAsync("filled"))!.ModifyIndex;
         using Process leader = Process.GetProcessById(int.Parse(servers[0][2], null));
         leader.Kill();
 
-        await client.PutVariableAsync("filled", Items("after"));
+        // Only a write with an index is retried after a broken connection.
+        index = (await client.PutVariableAsync("filled", Items("after"), index)).ModifyIndex;
         Assert.Equal("after", await reloads.Reader.ReadAsync().AsTask().DefaultTimeout());
-        await client.DeleteVariableAsync("filled");
+        await client.DeleteVariableAsync("filled", index);
         Assert.Equal((null, null), (await reloads.Reader.ReadAsync().AsTask().DefaultTimeout(), await watched.DefaultTimeout()));
 
         // The time that is left grows only with a renewal.

@@ -28,15 +28,16 @@ public sealed class RedirectTests
         Assert.Equal((ClusterErrorKind.Refused, $"{Refusal(first)}: {Rule}"), (refusal.Kind, refusal.Message));
     }
 
+    // The response to the read that a 303 asks for does not acknowledge the write.
     [Theory]
-    [InlineData(307, "PUT|hush|Basic YTpi|lock")]
-    [InlineData(303, "GET|hush|Basic YTpi|")]
-    public async Task A_redirect_within_the_origin_is_followed(int status, string request)
+    [InlineData(307, "PUT|hush|Basic YTpi|lock", 200)]
+    [InlineData(303, "GET|hush|Basic YTpi|", ApiResponse.Unrecognized)]
+    public async Task A_redirect_within_the_origin_is_followed(int status, string request, int result)
     {
         await using RedirectingServer server = await RedirectingServer.StartAsync();
         server.Status = status;
 
-        Assert.Equal(200, (await SendAsync(WithLogin(server.Url), "hush", "lock")).Status);
+        Assert.Equal(result, (await SendAsync(WithLogin(server.Url), "hush", "lock")).Status);
         Assert.Equal([request], server.Requests);
     }
 

@@ -64,5 +64,6 @@ internal sealed class RedirectingServer : IAsyncDisposable
         using StreamReader body = new(request.ContentLength is null ? Stream.Null : request.Body);
         _requests.Enqueue($"{request.Method}|{request.Headers["X-Nomad-Token"]}|{request.Headers.Authorization}|"
             + await body.ReadToEndAsync(context.RequestAborted));
+        await context.Response.WriteAsync("""{"Path":"a","ModifyIndex":1}""", context.RequestAborted);
     }
 }

@@ -34,13 +34,11 @@ internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Termin
 
     /// <summary>Reads one token or policy. With a body, writes it and returns the result.</summary>
     public async Task<JsonObject> ObjectAsync(string path, string errorPrefix, JsonObject? body = null) =>
-        await RequestAsync(path, errorPrefix, body) as JsonObject ?? throw WrongType("an object", errorPrefix);
+        (await RequestAsync(path, errorPrefix, body)).AsObject();
 
     /// <summary>Reads a list of tokens or policies.</summary>
     public async Task<JsonObject[]> ListAsync(string path, string errorPrefix) =>
-        await RequestAsync(path, errorPrefix, null) is JsonArray items && items.All(static item => item is JsonObject)
-            ? [.. items.Cast<JsonObject>()]
-            : throw WrongType("a list of objects", errorPrefix);
+        [.. (await RequestAsync(path, errorPrefix, null)).AsArray().Cast<JsonObject>()];
 
     private static async Task<T> AddHintAsync<T>(Task<T> request)
     {
@@ -54,9 +52,6 @@ internal sealed record AclCall(OperatorClient Client, ParseResult Parsed, Termin
             throw UsageException.Verbatim($"{e.Message}; {hint}");
         }
     }
-
-    private UsageException WrongType(string kind, string errorPrefix) =>
-        UsageException.Verbatim($"{errorPrefix}the response from {Client.Address} is not {kind}");
 
     private Task<JsonNode> RequestAsync(string path, string errorPrefix, JsonObject? body) =>
         AddHintAsync(Client.RequestJsonAsync(

@@ -77,7 +77,7 @@ internal static class AutopilotConfigCommands
             return 0;
         }
 
-        JsonObject config = await client.RequestObjectAsync(HttpMethod.Get, Path, ErrorPrefix, cancellation);
+        JsonNode config = await client.RequestJsonAsync(HttpMethod.Get, Path, null, ErrorPrefix, cancellation);
         foreach (Field field in _fields)
         {
             terminal.Out.WriteLine($"{field.Name} = {config[field.Name]}");
@@ -94,8 +94,8 @@ internal static class AutopilotConfigCommands
                 .Select(field => (field, field.Read(parsed.GetValue(field.Option) ?? bool.TrueString))),
         ];
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonObject config = await client.RequestObjectAsync(
-            HttpMethod.Get, Path, "Error querying Autopilot configuration: ", cancellation);
+        JsonNode config = await client.RequestJsonAsync(
+            HttpMethod.Get, Path, null, "Error querying Autopilot configuration: ", cancellation);
         foreach ((Field field, JsonNode value) in changes)
         {
             config[field.Name] = value;

@@ -57,8 +57,8 @@ internal static class AutopilotHealthCommand
     private static async Task<int> RunAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        JsonObject health = await client.RequestObjectAsync(
-            HttpMethod.Get, ClusterHealth.Path, "Error querying Autopilot health: ", cancellation, "Servers");
+        JsonObject health = (await client.RequestJsonAsync(
+            HttpMethod.Get, ClusterHealth.Path, null, "Error querying Autopilot health: ", cancellation)).AsObject();
         if (parsed.GetValue(_json))
         {
             IEnumerable<KeyValuePair<string, JsonNode?>> ordered = _jsonPropertyOrder.Where(health.ContainsKey)
@@ -74,7 +74,7 @@ internal static class AutopilotHealthCommand
         terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', voters)}");
         terminal.Out.WriteLine("Servers: ");
         TextTable.Print(ApiOptions.Output(parsed, terminal), _columns,
-            [.. health["Servers"]!.AsArray().Select(server => _columns.Select(name => Cell(server!, name)).ToArray())]);
+            [.. (health["Servers"] as JsonArray ?? []).Select(server => _columns.Select(name => Cell(server!, name)).ToArray())]);
         return 0;
     }
 

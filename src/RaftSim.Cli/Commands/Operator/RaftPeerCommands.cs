@@ -49,9 +49,9 @@ internal static class RaftPeerCommands
     private static async Task<int> ListAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        RaftConfiguration raft = await client.CallAsync(
-            "Failed to retrieve raft configuration: ",
-            cluster => cluster.GetRaftConfigurationAsync(parsed.GetValue(_stale), cancellation));
+        RaftConfiguration raft = await client.ReadAsync(
+            RaftConfiguration.Path + (parsed.GetValue(_stale) ? "?stale" : ""), RaftConfiguration.Read,
+            "Failed to retrieve raft configuration: ", cancellation);
         string[][] rows =
         [
             .. raft.Servers.Zip(raft.Protocols, static (peer, protocol) => (string[])
@@ -80,11 +80,7 @@ internal static class RaftPeerCommands
         }
 
         string id = server?.Id ?? target;
-        await client.CallAsync(ErrorPrefix, async cluster =>
-        {
-            await cluster.RemovePeerAsync(id, cancellation);
-            return id;
-        });
+        await client.RequestAsync(HttpMethod.Delete, RaftConfiguration.PathOfPeer(id), null, ErrorPrefix, cancellation);
         terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameSuffix(id, target, server)}");
         return 0;
     }

@@ -117,7 +117,7 @@ internal static class SafeToStopCommand
     {
         { Status: 500 } => response.Body,
         { IsTransient: true } => response.ErrorMessage,
-        { Status: 200 or 404 } =>
+        { Status: 404 } =>
             throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server newer than 0.4.0"),
         _ => throw new UsageException(response.Status is 400 ? response.Body : response.ErrorMessage),
     };

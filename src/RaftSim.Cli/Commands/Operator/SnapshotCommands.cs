@@ -65,7 +65,7 @@ internal static class SnapshotCommands
         }
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        await client.ChooseServerAsync(cancellation);
+        await client.Servers.ChooseServerAsync(cancellation);
 
         // Each save has its own, or one of two that overlap could publish the other's part. Backup scripts delete *.snap.tmp.
         string tempFile = System.IO.Path.ChangeExtension(file, $"{Guid.NewGuid():N}.snap.tmp");
@@ -104,7 +104,7 @@ internal static class SnapshotCommands
     private static async Task<int> RestoreAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
-        await client.ChooseServerAsync(cancellation);
+        await client.Servers.ChooseServerAsync(cancellation);
         await using FileStream archive = Open(FileOf(parsed, terminal));
         using (TransferProgress progress = new(ApiOptions.Output(parsed, terminal)))
         {
@@ -117,14 +117,11 @@ internal static class SnapshotCommands
         return 0;
     }
 
-    // Nomad and earlier releases send no progress frames: they respond only once the restore is complete.
     private static async Task<string?> TrackRestoreAsync(
         HttpResponseMessage response, TransferProgress progress, CancellationToken cancellation)
     {
         SnapshotFrames frames = new(await response.Content.ReadAsStreamAsync(cancellation));
-        return OperatorClient.HasFrames(response)
-            ? await frames.ReadAsync(onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation)
-            : null;
+        return await frames.ReadAsync(onPart: null, (sent, total) => progress.Report("Restoring", sent, total), cancellation);
     }
 
     /// <summary>Opens an archive.</summary>

@@ -64,8 +64,7 @@ internal sealed class SnapshotDownload(FileStream file, string address, Terminal
             ReportProgress(file.Position, length);
         }
 
-        string digest =
-            response.Headers.TryGetValues("Digest", out IEnumerable<string>? digests) ? string.Join(',', digests) : "";
+        string digest = string.Join(',', response.Headers.GetValues("Digest"));
         string actual = "sha-256=" + Convert.ToBase64String(hash.GetHashAndReset());
         if (!string.Equals(digest, actual, StringComparison.Ordinal))
         {

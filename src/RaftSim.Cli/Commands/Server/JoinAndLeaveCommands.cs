@@ -51,8 +51,8 @@ internal static class JoinAndLeaveCommands
         var members =
             Array.TrueForAll(targets, HasPort) ? [] : await KnownServers.MembersAsync(client, ErrorPrefix, cancellation);
         string query = string.Join('&', targets.Select(target => "address=" + Uri.EscapeDataString(AddressOf(target))));
-        JsonObject response =
-            await client.RequestObjectAsync(HttpMethod.Put, "/v1/agent/join?" + query, ErrorPrefix, cancellation);
+        JsonNode response =
+            await client.RequestJsonAsync(HttpMethod.Put, "/v1/agent/join?" + query, null, ErrorPrefix, cancellation);
         string error = $"{response["error"]}";
         if (error.Length > 0)
         {

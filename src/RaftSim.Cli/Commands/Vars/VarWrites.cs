@@ -16,16 +16,11 @@ internal sealed class VarWrites(VarContext context)
         index = context.Options.Flag("force") ? null : index ?? desired.ModifyIndex;
         context.Options.LogVerbose($"Writing to path \"{desired.Path}\"");
 
+        await PrepareAsync(index, cancellation);
         VarData stored;
         try
         {
             stored = await context.Client.Variables.PutAsync(desired, index, cancellation);
-        }
-        catch (ClusterException e) when (e.Kind is ClusterErrorKind.OutcomeUnknown
-            && VarData.HaveSameItems(e.Conflicting, desired))
-        {
-            // A retried write conflicts with its own first attempt if that attempt was applied.
-            stored = e.Conflicting!;
         }
         catch (ClusterException e) when (e.Kind is ClusterErrorKind.Conflict && index is not null)
         {
@@ -51,6 +46,7 @@ internal sealed class VarWrites(VarContext context)
     {
         string path = context.Options.Path;
         ulong? index = context.Options.CheckIndex;
+        await PrepareAsync(index, cancellation);
         try
         {
             await context.Client.DeleteVariableAsync(path, index, cancellation);
@@ -63,6 +59,10 @@ internal sealed class VarWrites(VarContext context)
         context.Terminal.Out.WriteLine($"Successfully purged variable \"{path}\"!");
         return 0;
     }
+
+    // A write without an index is not retried if it gets no response, so it must not go to a server that hangs.
+    private Task PrepareAsync(ulong? index, CancellationToken cancellation) =>
+        index is null ? context.Client.Servers.ChooseServerAsync(cancellation) : Task.CompletedTask;
 
     private static UsageException WithHint(ClusterException conflict, ulong? index, string alternative)
     {

@@ -31,12 +31,12 @@ public sealed class CertificateTests : IDisposable
                 https.AllowAnyClientCertificate();
             })));
         await using WebApplication proxy = builder.Build();
-        proxy.Run(static request => request.Response.WriteAsync(request.Connection.ClientCertificate!.Subject));
+        proxy.Run(static request => request.Response.WriteAsync(SettingsFor(request.Connection.ClientCertificate!.Subject)));
         await proxy.StartAsync();
         string[] command = [.. _command, "-address", proxy.Urls.Single(), "-client-cert=client.pem", "-client-key=client.key"];
 
         (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, [.. command, "-ca-cert=server.pem"]);
-        Assert.Equal("CN=client\n", output);
+        Assert.Equal(SettingsFor("CN=client") + "\n", output);
 
         Assert.Contains(
             " cannot be reached: TLS failed: its certificate is not signed by a CA in client.pem",
@@ -54,6 +54,8 @@ public sealed class CertificateTests : IDisposable
         Assert.StartsWith(
             line, await InProcess.FailAsync(_directory.Path, null, [.. _command, option]), StringComparison.Ordinal);
     }
+
+    private static string SettingsFor(string client) => $$"""{"LastContactThreshold":"200ms","Client":"{{client}}"}""";
 
     // Creates a self-signed certificate, and writes it to NAME.pem and NAME.key.
     private X509Certificate2 Certify(string name)

@@ -42,7 +42,7 @@ public sealed class PlainTextTests : IDisposable
     [InlineData("server members", "{}")]
     [InlineData("server join s1", "[]")]
     [InlineData("operator raft list-peers", """{"Servers":[null]}""")]
-    [InlineData("operator autopilot health", """{"Servers":[],"Servers":[]}""")]
+    [InlineData("operator autopilot health", """{"Healthy":true,"Servers":[],"Servers":[]}""")]
     [InlineData("operator autopilot get-config", "1")]
     [InlineData("operator autopilot explain", "{}")]
     [InlineData("operator autopilot explain", "null")]
@@ -59,7 +59,8 @@ public sealed class PlainTextTests : IDisposable
     [Fact]
     public async Task JSON_keeps_its_meaning()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => "200 {\r\n\t\"Name\":\"\u009b\u202eé\"}");
+        await using ScriptedServer server =
+            await ScriptedServer.StartAsync(_ => "200 {\r\n\t\"Members\":[],\"Name\":\"\u009b\u202eé\"}");
 
         (string output, _) = await InProcess.EndAsync(0, _directory.Path, null, "server", "members", "-json", server.Option);
 

@@ -63,7 +63,7 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
         StopVerdict? verdict = SafeToStopEndpoint.Read(response);
-        bool hasFailed = verdict is null && response.Status is not (200 or 404);
+        bool hasFailed = verdict is null && response.Status is not 404;
         return hasFailed ? throw ToException(response) : verdict;
     }
 
@@ -79,8 +79,14 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
         where T : class
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, path, cancellation);
-        return response.TryRead(read)
-            ?? throw (response.HasResult ? new($"{Address}{path} did not respond like a RaftSim server") : ToException(response));
+        try
+        {
+            return response.TryRead(read) ?? throw ToException(response);
+        }
+        catch (FormatException e)
+        {
+            throw new UsageException($"{Address}{path} did not respond like a RaftSim server: {e.Message}", e);
+        }
     }
 
     private async Task<ApiResponse> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
@@ -94,7 +100,7 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
 
         // A TLS server responds to a plaintext request with 400, which would mask the TLS error.
         ApiResponse fallback = await plaintext.ExchangeAsync(method, path, null, timeout, cancellation);
-        return fallback.Status is <= 0 or 400 ? response : fallback;
+        return fallback.Status is ApiResponse.NotSent or ApiResponse.NoResponse or 400 ? response : fallback;
     }
 
     // Omits the hint to try another server: a rolling restart needs a response from each one.

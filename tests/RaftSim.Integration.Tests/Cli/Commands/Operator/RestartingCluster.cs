@@ -143,6 +143,7 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
         "transfer-leadership" => Transfer($"{request.Query["id"]}"["id-".Length..]),
         _ => new
         {
+            Healthy = true,
             Servers = Servers.Where(static server => server.IsInRaft).Select(server => new
             {
                 ID = $"id-{server.Name}",
@@ -160,6 +161,6 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     {
         Steps.Add($"to:{name}");
         Leader = RefusesTransfers ? Leader : name;
-        return RefusesTransfers ? null : "{}";
+        return RefusesTransfers ? null : """{"To":{}}""";
     }
 }

@@ -36,7 +36,7 @@ public sealed class VarInputTests : IDisposable
     [InlineData("-force true @a.json", "true", "k=v")]
     public async Task Arguments_become_a_request(string arguments, string target, string items)
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(ScriptedServer.Success);
         using StringReader input = new("""{"Items":{"s":"t"}}""");
 
         await InProcess.EndAsync(
@@ -70,7 +70,7 @@ public sealed class VarInputTests : IDisposable
     [InlineData("lock a @a.hcl", "needs a command")]
     public async Task Invalid_input_is_refused_before_any_request(string command, string expected)
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync("200 {}");
+        await using ScriptedServer server = await ScriptedServer.StartAsync(ScriptedServer.Success);
         string[] words = command.Split(' ');
 
         string line = await InProcess.FailAsync(_directory.Path, null, ["var", words[0], server.Option, .. words[1..]]);

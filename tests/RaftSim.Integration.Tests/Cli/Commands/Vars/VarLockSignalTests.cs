@@ -24,7 +24,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        _server = await ScriptedServer.StartAsync(_ => "200 {}");
+        _server = await ScriptedServer.StartAsync(_ => ScriptedServer.Success);
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "job"), Command);
     }
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
+using static RaftSim.Integration.Tests.Cli.ScriptedServer;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -22,7 +23,7 @@ public sealed class VarLockTests : IDisposable
         FakeTimeProvider time = new();
         TaskCompletionSource unanswered = new();
         int renewals = 0;
-        await using ScriptedServer server = await ScriptedServer.StartAsync(request =>
+        await using ScriptedServer server = await StartAsync(request =>
         {
             switch (Is(request, "renew") ? ++renewals : 0)
             {
@@ -34,7 +35,7 @@ public sealed class VarLockTests : IDisposable
                     return null;
             }
 
-            return "200 {}";
+            return Success;
         });
         await using InProcess run = InProcess.StartWith(
             _directory.Path, terminal => terminal with { Time = time },
@@ -53,8 +54,8 @@ public sealed class VarLockTests : IDisposable
     public async Task A_lost_lock_ends_all_processes_of_the_command()
     {
         TaskCompletionSource lost = new();
-        await using ScriptedServer server = await ScriptedServer.StartAsync(
-            request => Is(request, "renew") && lost.Task.IsCompleted ? "409 variable doesn't hold a lock" : "200 {}");
+        await using ScriptedServer server = await StartAsync(
+            request => Is(request, "renew") && lost.Task.IsCompleted ? "409 variable doesn't hold a lock" : Success);
         await using ChildServer run = ChildServer.Start(_directory.Path, "var", "lock", server.Option, "-ttl=6s", "a", Stubborn);
         string[] ids = [(await run.Out.WaitForAsync(" ")).Split(' ')[1], (await run.Out.WaitForAsync(" ")).Split(' ')[1]];
 
@@ -70,10 +71,10 @@ public sealed class VarLockTests : IDisposable
     {
         string done = Path.Combine(_directory.Path, "done");
         bool wasDone = false;
-        await using ScriptedServer server = await ScriptedServer.StartAsync(request =>
+        await using ScriptedServer server = await StartAsync(request =>
         {
             wasDone = Is(request, "release") && File.Exists(done);
-            return "200 {}";
+            return Success;
         });
         const string Worker = "trap 'sleep 0.2; touch done; exit' TERM; echo ready; while :; do sleep 0.1; done";
         await using ChildServer run = ChildServer.Start(
@@ -88,8 +89,8 @@ public sealed class VarLockTests : IDisposable
     [Fact]
     public async Task A_repeated_request_has_the_same_id()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(
-            "404 variable not found", "500 outcome unknown", "404 variable not found", "200 {}", "200 {}", "200 {}");
+        await using ScriptedServer server = await StartAsync(
+            "404 variable not found", "500 outcome unknown", "404 variable not found", Success, Success, Success);
 
         await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
@@ -100,9 +101,9 @@ public sealed class VarLockTests : IDisposable
     [Fact]
     public async Task A_retry_carries_the_items_that_were_written_meanwhile()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(
-            """200 {"Items":{"k":"old"}}""", "500 No cluster leader", """200 {"Items":{"k":"new"}}""", "200 {}", "200 {}",
-            "200 {}");
+        await using ScriptedServer server = await StartAsync(
+            """200 {"Path":"a","ModifyIndex":5,"Items":{"k":"old"}}""", "500 No cluster leader",
+            """200 {"Path":"a","ModifyIndex":6,"Items":{"k":"new"}}""", Success, Success, Success);
 
         await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit", "3");
 
@@ -112,8 +113,8 @@ public sealed class VarLockTests : IDisposable
     [Fact]
     public async Task A_token_that_may_only_write_runs_the_command()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(
-            request => request.StartsWith("GET", StringComparison.Ordinal) ? "403 Permission denied" : "200 {}");
+        await using ScriptedServer server = await StartAsync(
+            request => request.StartsWith("GET", StringComparison.Ordinal) ? "403 Permission denied" : Success);
 
         (_, string error) =
             await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
@@ -125,7 +126,8 @@ public sealed class VarLockTests : IDisposable
     [Fact]
     public async Task A_variable_with_items_is_locked_only_by_lock_acquire()
     {
-        await using ScriptedServer server = await ScriptedServer.StartAsync(_ => """200 {"ModifyIndex":5,"Items":{"k":"old"}}""");
+        await using ScriptedServer server = await StartAsync(
+            """200 {"Path":"a","ModifyIndex":5,"Items":{"k":"old"}}""", Success, Success, Success);
 
         await InProcess.EndAsync(3, _directory.Path, null, "var", "lock", server.Option, "-ttl=1h", "a", "exit 3");
 

@@ -12,12 +12,15 @@ public sealed class VarRetryTests
     [InlineData("get a", 1, "500 (upgrade s3 first)", "500 upgrade s3 first")]
     [InlineData("get a", 1, "has no variables: upgrade it", "404 ")]
     [InlineData("get a", 1, "did not respond like a RaftSim server", "200 <html>")]
-    [InlineData("put -out none a k=v", 0, "with modify index 9", Unknown, "409 " + Stored)]
+    [InlineData("put a k=v", 1, "outcome unknown", Unknown, "409 " + Stored)]
     [InlineData("put a k=w", 1, "outcome unknown", Unknown, "409 " + Stored)]
     [InlineData("put a k=v", 1, "exists with the index 9", "500 No cluster leader", "409 " + Stored)]
     [InlineData("put a k=v", 1, "outcome unknown: Unexpected response code: 403", Unknown, "403 Permission denied")]
     [InlineData("purge -check-index 9 a", 0, "Successfully purged", Unknown, "409 {}", Missing)]
     [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "200 " + Stored)]
+    [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "404 page not found")]
+    [InlineData("put -force -out none a k=v", 0, "with modify index 9", "500 No cluster leader", "200 " + Stored)]
+    [InlineData("purge a", 0, "Successfully purged", "500 No cluster leader", "204 ")]
     [InlineData("lock -max-retry 1 a true", 1, "No cluster leader", "500 No cluster leader", "500 No cluster leader")]
     public async Task Transient_failures_are_retried(string command, int exit, string expected, params string[] replies)
     {

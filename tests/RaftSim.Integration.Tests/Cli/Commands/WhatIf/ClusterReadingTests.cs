@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Cli;
 /// <summary>What <c>what-if --from</c> makes of a cluster's answers: the lines, what it found and what it assumed.</summary>
 public sealed class ClusterReadingTests
 {
-    private const string Zones = """{"EnableRedundancyZones":true}""";
+    private const string Zones = """{"LastContactThreshold":"200ms","EnableRedundancyZones":true}""";
 
     [Fact]
     public async Task A_cluster_of_Nomad_is_read_whole()
@@ -20,7 +20,7 @@ public sealed class ClusterReadingTests
         WhatIfCluster read = await (nomad with
         {
             Config = """{"LeaveOnTerm":true,"Server":{"RaftMultiplier":5}}""",
-            Settings = """{"MinQuorum":3}""",
+            Settings = """{"LastContactThreshold":"200ms","MinQuorum":3}""",
         }).ReadAsync();
 
         AssertLines(

@@ -62,9 +62,9 @@ public sealed class WhatIfClusterTests : IDisposable
 
     [Theory]
     [InlineData(403, "Permission denied", "Unexpected response code: 403 (Permission denied); --token must give a token that")]
-    [InlineData(200, "{}", "did not respond like Nomad's API: it has no list of Servers")]
-    [InlineData(200, "<html>", "did not respond like Nomad's API: it is not JSON")]
-    [InlineData(200, "[1]", "did not respond like Nomad's API: ")]
+    [InlineData(200, "{}", "did not respond like a RaftSim server: it sent JSON of another form")]
+    [InlineData(200, "<html>", "did not respond like a RaftSim server: it sent a response that is not JSON")]
+    [InlineData(200, "[1]", "did not respond like a RaftSim server: it sent JSON of another form")]
     public async Task An_address_that_is_not_a_cluster_is_reported_in_one_line(int status, string body, string told)
     {
         await using ScriptedServer other = await ScriptedServer.StartAsync(_ => $"{status} {body}");
