@@ -48,6 +48,9 @@ internal sealed class RequestDrain(WebSocketEndpoint endpoint, WebServerState we
 
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
             context.Response.Headers.Connection = HttpProtocol.IsHttp11(context.Request.Protocol) ? "close" : null;
+
+            // Our client repeats a write only if the response says why it was not executed.
+            await context.Response.WriteAsync("the server is shutting down", context.RequestAborted).ConfigureAwait(false);
         }
         finally
         {

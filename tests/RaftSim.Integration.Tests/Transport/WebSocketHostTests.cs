@@ -75,6 +75,7 @@ public sealed class WebSocketHostTests
         released.SetResult();
 
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable), ((await inFlight).StatusCode, later.StatusCode));
+        Assert.True(new RaftSim.Client.ApiResponse(503, "", await later.Content.ReadAsStringAsync()).IsSafeToRetry);
         await stopping;
     }
 

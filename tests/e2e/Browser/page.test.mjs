@@ -87,6 +87,11 @@ test("Settings are saved, but never overwrite a concurrent change", () => withCl
     await page.fill("#MaxTrailingLogs", "18446744073709551615");
     await page.fill("#ServerStabilizationTime", "12s");
 
+    await page.route("**/configuration?cas=*", route =>
+      route.fulfill({ contentType: "text/html", body: "Sign in" }), { times: 1 });
+    await page.click("#save");
+    await says(page, "settings-result", "Not saved: A proxy responded in place of the server");
+
     // The live state can show the new settings before the reply does.
     await page.route("**/configuration?cas=*", async route => {
       const response = await route.fetch();

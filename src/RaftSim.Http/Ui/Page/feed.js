@@ -21,6 +21,10 @@ export async function ask(method, path, body, signal) {
   const headers = token() ? { "X-Nomad-Token": token() } : {};
   try {
     const reply = await fetch(path, { method, headers, body, signal, cache: "no-store" });
+    if (reply.ok && (reply.redirected || reply.headers.get("Content-Type")?.startsWith("text/html"))) {
+      // The API sends no pages, but a proxy sends its sign-in page with status 200.
+      return { ok: false, status: reply.status, text: "A proxy responded in place of the server. Reload this page." };
+    }
     return { ok: reply.ok, status: reply.status, headers: reply.headers, text: await reply.text() };
   } catch {
     return { ok: false, status: 0, text: "No response from this server. The action may have succeeded: check before you retry." };
