@@ -1,3 +1,5 @@
+using System.Collections.ObjectModel;
+
 namespace RaftSim.Variables;
 
 /// <summary>A variable as stored in the state machine.</summary>
@@ -9,6 +11,9 @@ namespace RaftSim.Variables;
 internal sealed record Variable(
     string Path, IReadOnlyDictionary<string, string>? Items, Stamp Created, Stamp Modified, HeldLock? Lock)
 {
+    /// <summary>The items of a variable that only serves as a lock.</summary>
+    public static IReadOnlyDictionary<string, string> NoItems => ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>Returns a variable that has nothing but its path.</summary>
     public static Variable ForPath(string path) => new(path, Items: null, default, default, Lock: null);
 }

@@ -25,16 +25,16 @@ internal static class VariableReads
         string ns = NamespaceOf(call);
         byte[] path = Encoding.UTF8.GetBytes(call.Name);
         return call.ReadAsync(
-            isAllowed: client => client.May(PathCapabilities.Read, ns, call.Name),
+            isAllowed: client => ns is not Default || client.May(PathCapabilities.Read, ns, call.Name),
             read: async client =>
             {
-                byte[] query = RenderedQuery.Read(ns is Default ? path : [], withLocks: client.IsManagement);
+                byte[] query = ns is Default ? RenderedQuery.Read(path, client.IsManagement) : throw UnknownNamespace(ns);
                 var (index, _, body) = RenderedQuery.Parse(await call.QueryAsync(query).ConfigureAwait(false));
                 return body.IsEmpty
                     ? (ApiCall.Error(StatusCodes.Status404NotFound, "variable not found"), index)
                     : (call.WrittenJson(body), index);
             },
-            isRelevant: changed => ns is Default && changed.Span.SequenceEqual(path));
+            isRelevant: changed => changed.Span.SequenceEqual(path));
     }
 
     /// <summary><c>GET /v1/vars</c>. Any client may call it, and gets the variables that it may list.</summary>
@@ -46,14 +46,15 @@ internal static class VariableReads
         }
 
         string prefix = call.Parameter("prefix") ?? "";
-        string? from = NamespaceOf(call) is Default or "*" ? FirstPath(call.Parameter("next_token") ?? "") : null;
+        string ns = NamespaceOf(call);
+        string? from = FirstPath(call.Parameter("next_token") ?? "");
         ApiCaller? reader = null;
         return call.ReadAsync(
             isAllowed: static _ => true,
             read: client =>
             {
                 reader = client;
-                return PageAsync(call, client, prefix, from);
+                return ns is Default or "*" ? PageAsync(call, client, prefix, from) : throw UnknownNamespace(ns);
             },
             isRelevant: changed =>
             {

@@ -24,7 +24,8 @@ internal static class VariableRules
         SetVariable { LockId.Length: > LockIdLengthMax } or AcquireLock { Terms.Id.Length: > LockIdLengthMax } =>
             $"the ID of a lock is limited to {LockIdLengthMax} characters",
         SetVariable set => Validate(set.Items) ?? ValidatePath(set.Path),
-        AcquireLock acquire => Validate(acquire.Items) ?? ValidatePath(acquire.Path) ?? Validate(acquire.Terms),
+        AcquireLock acquire =>
+            Validate(acquire.Items ?? Variable.NoItems) ?? ValidatePath(acquire.Path) ?? Validate(acquire.Terms),
         ReleaseLock release => ValidatePath(release.Path),
         DeleteVariable or RenewLock => null,
         _ => "the command is unknown",

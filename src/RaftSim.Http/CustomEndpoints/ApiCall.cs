@@ -115,6 +115,19 @@ public sealed class ApiCall
     public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => SendAsync<CommandReply>(new ProposeRequest(command));
 
     /// <summary>
+    /// Like <see cref="ApplyAsync"/>, but returns <see langword="null"/> if the command is refused before it enters the log,
+    /// because it is invalid or a server may lack its <see cref="IStateMachine.RequiredVersion"/>. It then has no effect.
+    /// </summary>
+    /// <param name="command">The command. It must not change afterwards.</param>
+    public async Task<CommandReply?> TryApplyAsync(ReadOnlyMemory<byte> command)
+    {
+        ServerReply reply = await RequestAsync(new ProposeRequest(command)).ConfigureAwait(false);
+        return reply is ErrorReply { Kind: ServerErrorKind.Refused, Reason: ReasonCode.CommandRefused }
+            ? null
+            : Expect<CommandReply>(reply);
+    }
+
+    /// <summary>
     /// Queries the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.
     /// </summary>
     /// <param name="query">The query. It must not change afterwards.</param>
@@ -196,19 +209,20 @@ public sealed class ApiCall
         }
     }
 
-    private async Task<TReply> SendAsync<TReply>(ServerRequest request)
-        where TReply : ServerReply
-    {
-        RequireAuthorized();
-        if (request.SizeProblem() is { } problem)
-        {
-            throw new BadHttpRequestException(problem, StatusCodes.Status413PayloadTooLarge);
-        }
-
-        ServerReply reply = await _request.Server.RequestAsync(request, Context.RequestAborted).ConfigureAwait(false);
-        return reply is ErrorReply error
+    private static TReply Expect<TReply>(ServerReply reply)
+        where TReply : ServerReply => reply is ErrorReply error
             ? throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError)
             : (TReply)reply;
+
+    private async Task<TReply> SendAsync<TReply>(ServerRequest request)
+        where TReply : ServerReply => Expect<TReply>(await RequestAsync(request).ConfigureAwait(false));
+
+    private async Task<ServerReply> RequestAsync(ServerRequest request)
+    {
+        RequireAuthorized();
+        return request.SizeProblem() is { } problem
+            ? throw new BadHttpRequestException(problem, StatusCodes.Status413PayloadTooLarge)
+            : await _request.Server.RequestAsync(request, Context.RequestAborted).ConfigureAwait(false);
     }
 
     private ClientIdentity RequireAuthorized() => _authorized

@@ -39,6 +39,8 @@ public sealed class SimulatedLockTests : IDisposable
     [InlineData("no delay", LockChecker.LockDelay)]
     [InlineData("writes", LockChecker.LockedWrites)]
     [InlineData("writes and refuses", LockChecker.LockedWrites)]
+    [InlineData("erases", LockChecker.LostWrites)]
+    [InlineData("no cas", LockChecker.LostWrites)]
     [InlineData("never wakes", LockChecker.LockLiveness)]
     public void A_planted_bug_is_found(string bug, string? checker)
     {
@@ -133,6 +135,8 @@ public sealed class SimulatedLockTests : IDisposable
             command = (bug, command) switch
             {
                 ("no delay", AcquireLock acquire) => acquire with { Terms = acquire.Terms with { Delay = Duration.Zero } },
+                ("erases", AcquireLock { Items: null } acquire) => acquire with { Items = Variable.NoItems },
+                ("no cas", AcquireLock acquire) => acquire with { Cas = null },
                 ("writes", SetVariable { LockId: null } set) => set with { LockId = holder },
                 _ => command,
             };

@@ -105,7 +105,27 @@ public sealed class VariableApiTests
         }
     }
 
-    // Each invalid request gets Nomad's status and text, and changes nothing. "a" exists, and "l" has the lock "mine".
+    [Theory]
+    [InlineData("", "{}", """{"n":"stored"}""")]
+    [InlineData("", """{"Items":null}""", """{"n":"stored"}""")]
+    [InlineData("", """{"Items":{}}""", """{"n":"stored"}""")]
+    [InlineData("", """{"Items":{"m":"sent"}}""", """{"m":"sent"}""")]
+    [InlineData("&keep-items=false", "{}", null)]
+    public async Task Locking_without_items_keeps_them(string query, string body, string? items)
+    {
+        await using ServerHost host = await SingleAsync();
+        await using ApiServer api = await ApiServer.StartAsync(host);
+        await api.SendAsync("PUT", "/v1/var/a", """{"Items":{"n":"stored"}}""");
+
+        Reply locked = await api.SendAsync("PUT", "/v1/var/a?lock-acquire" + query, body);
+
+        Assert.Equal(200, locked.Status);
+        Assert.DoesNotContain("stored", locked.Text, StringComparison.Ordinal);
+        Assert.Equal(items, JsonNode.Parse((await api.SendAsync("GET", "/v1/var/a")).Text)!["Items"]?.ToJsonString());
+    }
+
+    // Each invalid request gets Nomad's status and text, except in another namespace, and changes nothing. "a" exists, and "l"
+    // has the lock "mine".
     [Fact]
     public async Task Invalid_requests_get_the_status_and_text_of_Nomad()
     {
@@ -114,8 +134,9 @@ public sealed class VariableApiTests
         (string Request, string? Body, int Status, string Text)[] cases =
         [
             ("GET var/b", null, 404, "variable not found"),
-            ("GET var/a?namespace=x", null, 404, "variable not found"),
-            ("GET vars?namespace=x", null, 200, "[]"),
+            ("GET var/a?namespace=x", null, 400, "namespace \"x\" does not exist"),
+            ("GET var/a?namespace=*", null, 400, "namespace \"*\" is only for lists"),
+            ("GET vars?namespace=x", null, 400, "namespace \"x\" does not exist"),
             ("GET var/", null, 400, "missing variable path"),
             ("GET var/a?index=x", null, 400, "Invalid index"),
             ("GET var/a?region=x", null, 500, "No path to region"),
@@ -139,7 +160,11 @@ public sealed class VariableApiTests
             ("PUT var/a?cas=-1", Blue, 400, "can not parse cas"),
             ("PUT var/a?cas=0", Blue, 409, "\"Items\":{\"Sky\""),
             ("DELETE var/b?cas=1", null, 409, "\"ModifyIndex\":0"),
-            ("DELETE var/a?namespace=x", null, 204, ""),
+            ("DELETE var/a?namespace=x", null, 400, "namespace \"x\" does not exist"),
+            ("DELETE var/a?namespace=*", null, 400, "namespace \"*\" is only for lists"),
+            ("PUT var/l?lock-renew&namespace=x", Mine, 400, "namespace \"x\" does not exist"),
+            ("PUT var/l?lock-release&namespace=x", Mine, 400, "namespace \"x\" does not exist"),
+            ("PUT var/a?lock-acquire&lock-cas=x", Mine, 400, "can not parse lock-cas"),
             ("DELETE var/l", null, 409, "\"ModifyIndex\":0"),
             ("PUT var/b?lock-acquire&lock-renew", "{}", 400, "multiple lock operations"),
             ("PUT var/b?lock-acquire&cas=0", "{}", 400, "CAS can't be used"),

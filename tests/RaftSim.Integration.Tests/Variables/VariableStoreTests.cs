@@ -48,6 +48,32 @@ public sealed class VariableStoreTests
         Assert.Null(_store.WakeAt);
     }
 
+    // Logs of version 1 have this command, and its servers must be able to read it.
+    [Fact]
+    public void Only_an_acquisition_that_version_1_lacks_keeps_the_items()
+    {
+        AcquireLock clearing = Acquire("a", "x");
+        AcquireLock keeping = clearing with { Items = null };
+        Assert.DoesNotContain("Cas", Encoding.UTF8.GetString(Json.ToBytes<VariableCommand>(clearing)), StringComparison.Ordinal);
+        Assert.Equal(
+            [1, 2, 2],
+            new VariableCommand[] { clearing, keeping, clearing with { Cas = 0 } }
+                .Select(command => _store.RequiredVersion(Json.ToBytes(command))));
+
+        Apply(new SetVariable("a", Blue));
+        Apply(keeping);
+        Assert.Equal(Blue, Query(new ReadVariable("a")).Variables.Single().Items);
+        Apply(clearing);
+        Assert.Empty(Query(new ReadVariable("a")).Variables.Single().Items!);
+    }
+
+    [Fact]
+    public void A_holders_late_write_does_not_revive_an_expired_lock()
+    {
+        ulong index = Apply(Acquire("a", "x")).Variable!.Modified.Index;
+        Assert.Equal(Outcome.Locked, Apply(Acquire("a", "x") with { Cas = index }, second: 20).Outcome);
+    }
+
     [Fact]
     public void A_lock_ends_after_twice_its_TTL_and_its_delay()
     {

@@ -17,6 +17,12 @@ internal sealed record LockObservation(
     /// <summary>The parameters of the lock that the client acquired or renewed.</summary>
     public LockParameters? Grant { get; init; }
 
+    /// <summary>The variable afterwards, if it exists, with its items if the client knows them.</summary>
+    public Variable? Variable { get; init; }
+
+    /// <summary>The index that a holder's write was meant to replace.</summary>
+    public ulong? Cas { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => $"{Operation} {(LockId is null ? "without a lock" : $"by {LockId}")} at index {Index} "
         + $"(sent at {SentAt.Rounded()}, replied at {RepliedAt.Rounded()})";
@@ -41,6 +47,12 @@ internal sealed class LockChecker
     /// <summary>The liveness property that an abandoned lock is eventually freed.</summary>
     public const string LockLiveness = "locks-end";
 
+    /// <summary>The invariant that neither an acquisition without items nor a holder's late write undoes a change.</summary>
+    public const string LostWrites = "lost-writes";
+
+    /// <summary>Begins the id of a lock that is acquired without items.</summary>
+    public const string KeeperPrefix = "keeper-";
+
     private const string WriterKey = "writer";
 
     // Exceeds the lifetime of any lock. Older observations are dropped, so that checking takes linear time.
@@ -52,10 +64,10 @@ internal sealed class LockChecker
     /// <summary>Returns the items that a client writes, which record its lock id.</summary>
     public static Dictionary<string, string> ItemsOf(string lockId) => new(StringComparer.Ordinal) { [WriterKey] = lockId };
 
-    /// <summary>Returns the lock id of a variable if the holder wrote its items, otherwise null.</summary>
-    public static string? OwnerOf(Variable? variable) =>
-        variable?.Items?.GetValueOrDefault(WriterKey) is { } id
-        && string.Equals(variable.Lock?.Terms.Id, id, StringComparison.Ordinal)
+    /// <summary>Returns the lock id of a variable if its holder wrote or kept the items, otherwise null.</summary>
+    public static string? OwnerOf(Variable? variable) => variable?.Lock?.Terms.Id is { } id
+        && (id.StartsWith(KeeperPrefix, StringComparison.Ordinal)
+            || string.Equals(variable.Items?.GetValueOrDefault(WriterKey), id, StringComparison.Ordinal))
             ? id
             : null;
 
@@ -70,9 +82,15 @@ internal sealed class LockChecker
         _history.RemoveAll(old => old.RepliedAt + _retention < observation.RepliedAt);
         foreach (LockObservation other in _history)
         {
-            if (string.Equals(other.Path, observation.Path, StringComparison.Ordinal)
-                && other.RestoreCount == observation.RestoreCount
-                && !string.Equals(other.LockId, observation.LockId, StringComparison.Ordinal))
+            if (!string.Equals(other.Path, observation.Path, StringComparison.Ordinal)
+                || other.RestoreCount != observation.RestoreCount)
+            {
+                continue;
+            }
+
+            CheckNotUndone(other, observation);
+            CheckNotUndone(observation, other);
+            if (!string.Equals(other.LockId, observation.LockId, StringComparison.Ordinal))
             {
                 CheckPair(other, observation, onCovered);
                 CheckPair(observation, other, onCovered);
@@ -80,6 +98,28 @@ internal sealed class LockChecker
         }
 
         _history.Add(observation);
+    }
+
+    // No client writes an empty set of items, so only a deletion can take them away, and that changes the creation stamp.
+    private static void CheckNotUndone(LockObservation earlier, LockObservation later)
+    {
+        if (earlier.Variable is not { } before || later.Variable is not { } after
+            || before.Modified.Index >= after.Modified.Index)
+        {
+            return;
+        }
+
+        if (later.Cas < before.Modified.Index)
+        {
+            throw new ViolationException(
+                LostWrites, $"{earlier.Path} was {earlier}; but it was {later}, which was to replace index {later.Cas}");
+        }
+
+        if (before.Items is { Count: > 0 } && before.Created == after.Created && after.Items is { Count: 0 })
+        {
+            throw new ViolationException(
+                LostWrites, $"{earlier.Path} had items when it was {earlier}; but none when it was {later}");
+        }
     }
 
     private void CheckPair(LockObservation held, LockObservation later, Action<string> onCovered)
