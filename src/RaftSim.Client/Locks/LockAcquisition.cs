@@ -3,6 +3,9 @@ namespace RaftSim.Client;
 /// <summary>One lock acquisition: waits in the client's local queue, then contends for the lock on the cluster.</summary>
 internal sealed class LockAcquisition(VarClient client, LockQueues queues, string path, LockOptions options)
 {
+    // A restore can end a lock that was just granted. If that keeps happening, requests reach different clusters or variables.
+    private const int VanishedLocksMax = 3;
+
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly long _start = client.Servers.Options.Time.GetTimestamp();
     private Action? _onContended = options.OnContended;
@@ -12,7 +15,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
     /// <summary>Acquires the lock. Returns <see langword="null"/> if it is held by someone else until the timeout.</summary>
     public async Task<VariableLock?> RunAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        (Task turn, Task contended, Action reportContended, Action leave) = queues.Join($"{options.Namespace} {path}");
+        (Task turn, Task contended, Action reportContended, Action leave) = queues.Join(path);
         VariableLock? held = null;
         try
         {
@@ -52,6 +55,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
     private async Task<LockClaim?> AcquireAsync(TimeSpan timeout, Action reportContended, CancellationToken cancellation)
     {
         ApiResponse? lastRead = null;
+        int vanishedLocks = 0;
         while (true)
         {
             // The blocking query returns when the holder releases the lock. A token without read permission can only poll.
@@ -79,6 +83,14 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
             {
                 WarnIfUnreadable(lastRead);
                 return claim;
+            }
+
+            if (claim.HasVanished && ++vanishedLocks == VanishedLocksMax)
+            {
+                throw new ClusterException(
+                    ClusterErrorKind.Refused,
+                    $"the lock of \"{path}\" was granted {vanishedLocks} times, but never renewed: "
+                        + $"check that all addresses lead to one cluster ({response!.ErrorMessage})");
             }
 
             if (response is null || LockClaim.IsLockLost(response))

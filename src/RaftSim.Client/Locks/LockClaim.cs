@@ -12,6 +12,9 @@ namespace RaftSim.Client;
 //    expires. An id is never used after that; the next attempt is a new claim.
 // 3. Every lock expires, because only lock-acquire carries the id. On Nomad, a plain write with an id locks without a timer, and
 //    resets the TTL of a lock that is held.
+// 4. A response is a success only if it names this lock, or for a release, the variable. A proxy's sign-in page has status 200.
+// 5. A request that replaces the items is not sent again if it may have been applied. The holder's write also names the index
+//    that it replaces, so RaftSim refuses a late copy after any other change, including the release. Nomad ignores that index.
 
 /// <summary>The lifecycle of one lock ID: acquires the lock once, renews it, and releases it.</summary>
 internal sealed class LockClaim(VarClient client, string path, LockOptions options)
@@ -20,9 +23,11 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     public const double StopFraction = 0.8;
 
     private const double RenewFraction = 0.2;
+    private const string KeepItems = "?lock-acquire&keep-items";
+    private const string ReplaceItems = "?lock-acquire&keep-items=false";
 
     // A client-generated lock ID makes lock-acquire idempotent.
-    private readonly VarData _idBody = new() { Namespace = options.Namespace, Lock = new(Guid.NewGuid().ToString()) };
+    private readonly VarData _idBody = new() { Lock = new(Guid.NewGuid().ToString()) };
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly RetryPolicy _retries = client.Servers.DefaultPolicy with { RetriesMax = options.RetriesMax };
     private volatile bool _mayHold;
@@ -34,6 +39,9 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
     /// <summary>The index at which the lock was acquired.</summary>
     public ulong Index { get; private set; }
+
+    /// <summary>Whether the lock was granted, but its first renewal was refused before it could have expired.</summary>
+    public bool HasVanished { get; private set; }
 
     /// <summary>Whether the lease is still valid, so that the holder may act.</summary>
     public bool IsValid => Remaining(StopFraction) > TimeSpan.Zero;
@@ -64,13 +72,19 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         try
         {
             ApiResponse response = options.Items is { } items
-                ? await PutLockAsync(items, keepsItems: false, retries, cancellation).ConfigureAwait(false)
+                ? await PutLockAsync(ReplaceItems, items, retries.AtMostOnce(), cancellation).ConfigureAwait(false)
                 : await AcquireKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
             if (response.Status is 200)
             {
                 response = await RenewAsync(retries, cancellation).ConfigureAwait(false);
+                HasVanished = IsLockLost(response) && IsValid;
+            }
+            else if (options.Items is not null && response.IsOutcomeUnknown
+                && await RenewAsync(retries, cancellation).ConfigureAwait(false) is { Status: 200 } renewal)
+            {
+                response = renewal;
             }
 
             Index = response.Status is 200 ? response.Read(VarData.Read).ModifyIndex : 0;
@@ -89,11 +103,28 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     /// <summary>Replaces the items of the variable, whose lock the caller holds.</summary>
     public async Task<VarData> WriteAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellation)
     {
-        // lock-acquire would also acquire a lock that was lost and is free again.
-        ApiResponse response = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
-        if (response.Status is 200)
+        ApiResponse response;
+        ulong? refusedIndex = null;
+        while (true)
         {
-            response = await PutLockAsync(items, keepsItems: false, _retries, cancellation).ConfigureAwait(false);
+            // On Nomad, lock-acquire would also acquire a lock that was lost and is free again.
+            response = await RenewAsync(_retries, cancellation).ConfigureAwait(false) with { IsOutcomeUnknown = false };
+            if (response.Status is not 200)
+            {
+                break;
+            }
+
+            ulong index = response.Read(VarData.Read).ModifyIndex;
+            response = await PutLockAsync($"{ReplaceItems}&lock-cas={index}", items, _retries.AtMostOnce(), cancellation)
+                .ConfigureAwait(false);
+
+            // An earlier write of this holder, whose outcome was unknown, may have been applied since the renewal.
+            if (response.Status is not VarClient.Conflict || index == refusedIndex)
+            {
+                break;
+            }
+
+            refusedIndex = index;
         }
 
         return IsLockLost(response) && !response.IsOutcomeUnknown
@@ -109,8 +140,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         RetryPolicy retries = _retries with
         {
             TotalTimeout = TimeSpan.MaxValue,
-            ShouldRetry = static response => response.Status is not 200 && !IsLockLost(response),
-            OnBackoff = response => cause = ": " + response.ErrorMessage,
+            ShouldRetry = response => Verified(response, NamesLock).Status is not 200 && !IsLockLost(response),
+            OnBackoff = response => cause = ": " + Verified(response, NamesLock).ErrorMessage,
         };
         while (true)
         {
@@ -136,6 +167,16 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     /// <summary>Releases the lock if this claim may hold it. A failure is only logged, because the lock then expires.</summary>
     public Task ReleaseAsync() => ReleaseAsync(IsValid ? _retries.TotalTimeout : RetryPolicy.GraceMin);
 
+    private static ApiResponse Verified(ApiResponse response, Func<VarData, bool> isExpected) =>
+        response.Status is not 200 || (response.TryRead(VarData.Read) is { } variable && isExpected(variable))
+            ? response
+            : response with
+            {
+                Status = ApiResponse.Unrecognized,
+                IsOutcomeUnknown = true,
+                Problem = $"{response.Address} did not respond like a RaftSim server: its response is not about this lock",
+            };
+
     private async Task ReleaseAsync(TimeSpan retryTime)
     {
         bool isValid = IsValid;
@@ -145,7 +186,9 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         try
         {
             response = _mayHold
-                ? await PutWithinTtlAsync("?lock-release", _idBody, retries, CancellationToken.None).ConfigureAwait(false)
+                ? Verified(
+                    await PutWithinTtlAsync("?lock-release", _idBody, retries, CancellationToken.None).ConfigureAwait(false),
+                    variable => string.Equals(variable.Path, path, StringComparison.Ordinal) && !NamesLock(variable))
                 : null;
         }
         catch (ObjectDisposedException)
@@ -154,23 +197,22 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         }
 
         // A retried release is refused if its first attempt was applied.
-        bool isRefusedRetry = response is { IsTransient: false, IsOutcomeUnknown: true };
+        bool isRefusedRetry = response is { IsTransient: false, IsOutcomeUnknown: true, Status: not ApiResponse.Unrecognized };
         if (isValid && response is { Status: not 200 } && !isRefusedRetry && !IsLockLost(response))
         {
             client.Servers.Options.Log?.Invoke($"The lock was not released, and will expire: {response.ErrorMessage}");
         }
     }
 
-    // lock-acquire replaces the items. RaftSim honours keep-items; for Nomad, the items just read are sent back. They are re-read
-    // before each retry, which would otherwise overwrite all writes made during an outage.
+    // Nomad ignores keep-items and replaces the items, so those just read are sent back. They are re-read before each retry,
+    // which would otherwise overwrite all writes made during an outage.
     private async Task<ApiResponse> AcquireKeepingItemsAsync(VarData? stored, RetryPolicy retries, CancellationToken cancellation)
     {
         long start = _time.GetTimestamp();
         for (long attempts = 1; ; attempts++)
         {
             ApiResponse response =
-                await PutLockAsync(stored?.Items, keepsItems: true, retries with { RetriesMax = 0 }, cancellation)
-                    .ConfigureAwait(false);
+                await PutLockAsync(KeepItems, stored?.Items, retries with { RetriesMax = 0 }, cancellation).ConfigureAwait(false);
             TimeSpan left = retries.TotalTimeout - _time.GetElapsedTime(start);
             if (!response.IsTransient || attempts > retries.RetriesMax || RetryPolicy.Min(left, Remaining(1)) <= TimeSpan.Zero)
             {
@@ -192,7 +234,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     }
 
     private async Task<ApiResponse> PutLockAsync(
-        IReadOnlyDictionary<string, string>? items, bool keepsItems, RetryPolicy retries, CancellationToken cancellation)
+        string query, IReadOnlyDictionary<string, string>? items, RetryPolicy retries, CancellationToken cancellation)
     {
         bool mayHaveHeld = _mayHold;
         _mayHold = true;
@@ -203,17 +245,17 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         // lock held.
         using CancellationTokenSource timeout = new(Timeout.InfiniteTimeSpan, _time);
         await using var grace = cancellation.Register(() => timeout.CancelAfter(RetryPolicy.GraceMin)).ConfigureAwait(false);
-        string query = keepsItems ? "?lock-acquire&keep-items" : "?lock-acquire";
         ApiResponse response = await PutWithinTtlAsync(query, body, retries, timeout.Token).ConfigureAwait(false);
         _mayHold = mayHaveHeld || response.Status is 200 || response.IsOutcomeUnknown;
-        return response;
+        return Verified(response, NamesLock);
     }
 
     private async Task<ApiResponse> RenewAsync(RetryPolicy retries, CancellationToken cancellation)
     {
         retries = retries with { AttemptTimeout = RenewalTimeout, Class = RequestClass.Renewal };
-        ApiResponse response = await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _idBody, retries, cancellation)
-            .ConfigureAwait(false);
+        ApiResponse response = Verified(
+            await client.SendAsync(HttpMethod.Put, path, "?lock-renew", _idBody, retries, cancellation).ConfigureAwait(false),
+            NamesLock);
         if (response.Status is 200 && response.SentAt > Volatile.Read(ref _renewedAt))
         {
             Volatile.Write(ref _renewedAt, response.SentAt);
@@ -221,6 +263,8 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
         return response;
     }
+
+    private bool NamesLock(VarData variable) => string.Equals(variable.Lock?.ID, _idBody.Lock!.ID, StringComparison.Ordinal);
 
     private Task<ApiResponse> PutWithinTtlAsync(
         string query, VarData body, RetryPolicy retries, CancellationToken cancellation) =>

@@ -12,9 +12,6 @@ public sealed record LockOptions
     /// <summary>New items for the variable, such as the holder's address. By default, it keeps its items.</summary>
     public IReadOnlyDictionary<string, string>? Items { get; init; }
 
-    /// <summary>The namespace, if it is not the client's.</summary>
-    internal string? Namespace { get; init; }
-
     /// <summary>The maximum backoff between two attempts to acquire the lock. A release usually ends it immediately.</summary>
     internal TimeSpan Backoff { get; init; } = VarClient.WaitTime;
 

@@ -10,7 +10,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _released = new();
 
-    // A write is a lock-acquire. After the release, it would reacquire the lock.
+    // A write is a lock-acquire. After the release, it would reacquire the lock on Nomad.
     private readonly SemaphoreSlim _writing = new(1);
     private readonly Lazy<Task> _release;
     private readonly Action _leaveQueue;
@@ -53,7 +53,7 @@ public sealed class VariableLock : IDistributedSynchronizationHandle
 
     /// <summary>
     /// Replaces all items of the locked variable. If the lock is no longer held, it throws a <see cref="ClusterException"/> of
-    /// the kind <see cref="ClusterErrorKind.Conflict"/>.
+    /// the kind <see cref="ClusterErrorKind.Conflict"/>. A write whose outcome is unknown is not sent again.
     /// </summary>
     public async Task<Variable> PutAsync(IReadOnlyDictionary<string, string> items, CancellationToken cancellationToken = default)
     {

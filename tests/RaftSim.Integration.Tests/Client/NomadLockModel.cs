@@ -39,7 +39,8 @@ internal sealed class NomadLockModel(TimeProvider time)
         {
             VarData? given = body is null ? null : VarData.Read(JsonFields.Parse(body));
             int status = method == HttpMethod.Get ? 200 : Write(query.TrimStart('?').Split('&', '=')[0], given!);
-            string json = (_stored with { Lock = null }).ToJson()[..^1] + $",\"ModifyIndex\":{_stored.ModifyIndex}}}";
+            VarData shown = method == HttpMethod.Get ? _stored with { Lock = null } : _stored;
+            string json = shown.ToJson()[..^1] + $",\"ModifyIndex\":{_stored.ModifyIndex}}}";
             return new((HttpStatusCode)status)
             {
                 Content = new StringContent(status == 200 ? json : "{}"),

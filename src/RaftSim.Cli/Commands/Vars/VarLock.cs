@@ -24,6 +24,8 @@ internal static class VarLock
             ? LockOptionsOf(context, variable)
             : throw new UsageException("var lock: needs a command after the path");
         ProcessStartInfo start = await CommandStartInfo.OfAsync([.. command], context.Options.Flag("shell"), context.Terminal);
+        using ClusterClient client = context.Options.ClientFor(variable);
+        context = context with { Client = client };
         await using LockedProcess child = new(context.Terminal);
         await child.CatchSignalsAsync();
         int exit = await RunLockedAsync(context, variable.Path!, lockOptions, child, start, string.Join(' ', command));
@@ -68,7 +70,6 @@ internal static class VarLock
                 : throw new UsageException($"-ttl \"{ttl}\": must be at most 24h"),
             Delay = options.DurationOf("delay", variable.Lock?.LockDelay)?.ToTimeSpan() ?? defaults.Delay,
             Items = variable.Items,
-            Namespace = variable.Namespace,
             IsLossLogged = false,
             Backoff =
                 RetryPolicy.Min(options.DurationOf("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),

@@ -92,6 +92,18 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     /// <summary>Returns a reader of specifications and items.</summary>
     public VarInput Input() => new(terminal, ChoiceValue("in"), Text("namespace"));
 
+    /// <summary>Creates a client that sends every request to the namespace of a variable, if that has one.</summary>
+    public ClusterClient ClientFor(VarData variable)
+    {
+        ClusterClientOptions options = ApiOptions.Read(parsed, terminal);
+        if (variable.Namespace is { Length: > 0 } name)
+        {
+            options.Namespace = name;
+        }
+
+        return new(options);
+    }
+
     /// <summary>Prints a line to standard error if <c>-verbose</c> is set.</summary>
     public void LogVerbose(string line)
     {

@@ -135,5 +135,24 @@ public sealed class VarLockTests : IDisposable
         AssertEach(server.Requests[1..], static request => Assert.True(Is(request, "")));
     }
 
+    // Nomad takes the namespace of a read and of a renewal only from the query string.
+    [Theory]
+    [InlineData("prod", "", "-verbose", "prod")]
+    [InlineData("prod", "env", "-verbose", "prod")]
+    [InlineData("prod", "env", "-namespace=flag", "flag")]
+    [InlineData("", "env", "-verbose", "env")]
+    public async Task All_requests_have_one_namespace(string inFile, string inEnvironment, string option, string expected)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "a.hcl"), $"path = \"a\"\nnamespace = \"{inFile}\"");
+        await using ScriptedServer server = await StartAsync(_ => Success);
+
+        await using InProcess run = InProcess.StartWith(
+            _directory.Path, new Dictionary<string, string> { ["NOMAD_NAMESPACE"] = inEnvironment },
+            "var", "lock", server.Option, "-ttl=1h", option, "@a.hcl", "exit 3");
+
+        Assert.Equal(3, await run.EndAsync());
+        AssertEach(server.Requests, request => Assert.Contains($"namespace={expected} ", request, StringComparison.Ordinal));
+    }
+
     private static bool Is(string request, string operation) => request.Contains("?lock-" + operation, StringComparison.Ordinal);
 }
