@@ -58,6 +58,7 @@ internal static class MemberProcess
             }
         }
 
+        options.SingleServer = options.Peers.Count == 1;
         return options;
     }
 

@@ -120,7 +120,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     {
         new PageCode("docs/guides/SERVING.md", code => code.Replace(":4646", WithPorts(":5002"), StringComparison.Ordinal))
             .Write(1, Path.Combine(_directory.Path, "Page.dll"));
-        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1");
+        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
         await _servers[0]!.Out.WaitForAsync("Now listening");
 
         // The second web server starts later, and logs nothing.
@@ -135,7 +135,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task A_custom_disk_reads_the_log_of_a_stopped_server()
     {
         string folder = Path.Combine(_directory.Path, "s1");
-        await using (ServerHost host = new(new RaftServerOptions { Name = "s1", DataFolder = folder }, new SumMachine()))
+        await using (ServerHost host = new(new() { Name = "s1", DataFolder = folder, SingleServer = true }, new SumMachine()))
         {
             await host.StartAsync();
             await new RaftClient(host).ApplyAsync(SumMachine.Add(1).Payload);

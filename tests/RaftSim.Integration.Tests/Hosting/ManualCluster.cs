@@ -28,6 +28,7 @@ internal sealed class ManualCluster(string? directory = null, Func<IStateMachine
             Name = name,
             Engine = Engines.Of(Engine),
             DataFolder = directory is null ? null : Path.Combine(directory, name),
+            Ephemeral = directory is null,
         };
         TestBed.Configure(options);
         if (address is not null)

@@ -103,7 +103,7 @@ internal static class TestBed
         return cluster;
     }
 
-    /// <summary>Creates a single server in memory, without a network.</summary>
+    /// <summary>Creates a server without a network. It is ephemeral, unless it is given a data directory.</summary>
     public static ServerHost Single(IStateMachine? stateMachine = null, Action<RaftServerOptions>? configure = null)
     {
         RaftServerOptions options = new() { Name = "s1", Address = new ServerAddress("s1:1") };
@@ -111,6 +111,7 @@ internal static class TestBed
         LoopbackHub hub = new();
         options.Transport = received => hub.Connect(options.Address, received);
         configure?.Invoke(options);
+        options.Ephemeral = options.DataFolder is null;
         return TestReport.Current.Add(new ServerHost(options, stateMachine));
     }
 

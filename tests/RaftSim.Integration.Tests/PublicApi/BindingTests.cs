@@ -137,7 +137,7 @@ public sealed class BindingTests
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(_log.AsProvider());
-        register(builder.Services.AddRaftServer(options => options.Name = "s1"));
+        register(builder.Services.AddRaftServer(options => (options.Name, options.Ephemeral) = ("s1", true)));
         using IHost host = builder.Build();
         await TestBed.StartHostAsync(host);
         await host.StopAsync().DefaultTimeout();

@@ -121,7 +121,7 @@ export async function withCluster(count, use, ...options) {
   const ports = await freePorts(2 * count), home = await mkdtemp(join(folder, "cluster-"));
   const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`);
   const servers = peers.map((_, i) => makeServer(`s${i + 1}`, `127.0.0.1:${ports[2 * i]}`, home, [
-    "--rpc", `127.0.0.1:${ports[2 * i + 1]}`, "--peers", peers.join(), ...options]));
+    "--rpc", `127.0.0.1:${ports[2 * i + 1]}`, "--peers", peers.join(), `--single-server=${count === 1}`, ...options]));
   try {
     await Promise.all(servers.map(server => server.start()));
     // 403: it asks for a token.

@@ -82,7 +82,7 @@ internal sealed class ClusterStatus
         Verdict.Degraded when Responses.OwnReasonKind is "refused" =>
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
         Verdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
-            "Degraded: the cluster has split at a recovery, and the writes of its sides may differ",
+            "Degraded: the cluster has split, and the writes of its sides may differ",
         Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
         Verdict.NoLeader => $"No leader: {NoLeaderReason}",

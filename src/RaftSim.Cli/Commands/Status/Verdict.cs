@@ -9,7 +9,7 @@ internal enum Verdict
     /// <summary>The server did not respond, or did not report enough to decide.</summary>
     Unknown = 1,
 
-    /// <summary>It has a leader, but not all servers are healthy, or it is a sole voter that is refused or has a copy.</summary>
+    /// <summary>It has a leader, but a server is not healthy, it has split, or its sole voter is refused or has a copy.</summary>
     Degraded = 2,
 
     /// <summary>The queried server cannot reach a leader.</summary>

@@ -12,7 +12,9 @@ internal enum MembershipReasonKind
     /// <summary>A server that this one has asked refuses it, or cannot form a cluster with it.</summary>
     Refused,
 
-    /// <summary>A recovered server and the servers that have missed its recovery run as two clusters.</summary>
+    /// <summary>
+    /// One cluster has become two: some servers have missed a recovery, or this one runs a second cluster at a member's address.
+    /// </summary>
     Split,
 
     /// <summary>A server that this one has asked is silent, or cannot admit it yet.</summary>

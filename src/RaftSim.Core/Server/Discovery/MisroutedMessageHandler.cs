@@ -49,8 +49,9 @@ internal sealed class MisroutedMessageHandler(
         }
         else if (isForPredecessor && envelope.Cluster != self.Cluster)
         {
-            _clusterConflict = ($"{self.Options.Name} runs a second cluster, {self.Cluster}: {DescribeSender(envelope)}. "
-                + RemedyFor(envelope), now);
+            string cause = $"{self.Options.Name} runs a second cluster, {self.Cluster}: {DescribeSender(envelope)}";
+            _clusterConflict = ($"{cause}. {RemedyFor(envelope)}", now);
+            reasons.Record(MembershipReasonKind.Split, envelope.FromAddress, ReasonCode.OtherCluster, cause);
             events.ReportRefusal(EventAction.AcceptMessage, ReasonCode.OtherCluster, _clusterConflict.Value.Text, envelope.From);
             Respond(envelope, default, now);
         }

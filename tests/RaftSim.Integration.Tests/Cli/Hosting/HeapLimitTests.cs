@@ -37,7 +37,7 @@ public sealed class HeapLimitTests : IDisposable
             "raftsim.dll", _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
-                "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m",
+                "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m", "--single-server",
             ]);
         await server.Out.WaitForAsync("Engine");
         using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });

@@ -23,7 +23,7 @@ public sealed class NoTempDirectoryTests : IDisposable
     {
         await using ChildServer server = Start(
             "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage,
-            "--rpc-hold-timeout", "60s", "--request-timeout", "70s");
+            "--rpc-hold-timeout", "60s", "--request-timeout", "70s", "--single-server");
         string address = await server.Out.WaitForUrlAsync();
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);

@@ -15,7 +15,9 @@ public sealed partial class InjectedSessionTests
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<IStateMachine, Sum>()
-            .AddRaftServer(TestBed.Defaults(engine) + (static options => options.Name = "s1"), exitOnUncaughtFailure: false);
+            .AddRaftServer(
+                TestBed.Defaults(engine) + (static options => (options.Name, options.Ephemeral) = ("s1", true)),
+                exitOnUncaughtFailure: false);
         using IHost host = builder.Build();
         ClientSession session = host.Services.GetRequiredService<ClientSession>();
         RaftClient raft = host.Services.GetRequiredService<RaftClient>();

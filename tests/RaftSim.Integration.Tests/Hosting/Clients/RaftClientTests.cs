@@ -22,6 +22,7 @@ public sealed class RaftClientTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             options.Engine = Engines.Of(engine);
             TestBed.Configure(options);
         });

@@ -47,6 +47,7 @@ public sealed partial class StrictCommandTests
         builder.Services.AddRaftStateMachine<Till>().AddRaftServer(static options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             TestBed.Configure(options);
         });
         using IHost host = builder.Build();

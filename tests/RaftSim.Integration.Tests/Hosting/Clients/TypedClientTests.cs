@@ -13,7 +13,8 @@ public sealed class TypedClientTests
     public async Task One_registration_gives_commands_sessions_queries_and_watches(string engine)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddCommandLine(["--Raft:Name=s1", $"--Raft:Engine={engine.ToUpperInvariant()}"]);
+        builder.Configuration.AddCommandLine(
+            ["--Raft:Name=s1", "--Raft:Ephemeral=true", $"--Raft:Engine={engine.ToUpperInvariant()}"]);
         builder.Services.AddSingleton<TimeProvider>(RunningTime.Clock);
         builder.Services.AddRaftStateMachine<Cashbook>().AddRaftServer(builder.Configuration.GetSection("Raft"), options =>
         {

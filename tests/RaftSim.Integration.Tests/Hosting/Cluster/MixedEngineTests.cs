@@ -25,6 +25,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, Engines.Builtin, false)]
     public async Task A_server_of_the_other_engine_is_not_admitted(string engine, string other, bool joins)
     {
+        await FormAloneAsync(engine);
         ServerHost first = await StartAsync("s1", engine);
         await RequireVotersAsync(first);
         if (!joins)
@@ -76,6 +77,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     {
         Action<RaftServerOptions> dropEngine = options => TestBed.Connect(options, _cluster.Hub, static message =>
             message.Body is Announcement announcement ? ServerMessage.Of(WithoutEngine(announcement)) : message);
+        await FormAloneAsync(engine);
         ServerHost first = await StartAsync("s1", engine, dropEngine);
         await RequireVotersAsync(first);
 
@@ -125,6 +127,12 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 
     private static async Task<string> RefusalAsync(ServerHost server) => (await Wait.ForEventAsync(
         one => one.Server == server.Name && one.Event.Code.Reason == ReasonCode.OtherProtocol)).Event.Text;
+
+    private async Task FormAloneAsync(string engine)
+    {
+        await using ServerHost single = await StartAsync("s1", engine, static options => options.SingleServer = true);
+        await RequireVotersAsync(single);
+    }
 
     private Task<ServerHost> StartAsync(string name, string engine, Action<RaftServerOptions>? configure = null)
     {

@@ -1,9 +1,10 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>The server that formed a cluster returns with an empty disk and its first options.</summary>
+/// <summary>The ephemeral server that formed a cluster returns empty, with its first options.</summary>
 public sealed class SecondClusterTests
 {
     [Theory]
@@ -27,6 +28,8 @@ public sealed class SecondClusterTests
         ServerHost back = await servers.StartAsync("s1", "s1:1");
         Assert.Contains("help two-clusters", await WarningAsync(static name => name is "s1"), StringComparison.Ordinal);
         Assert.Contains("help two-clusters", await WarningAsync(static name => name is not "s1"), StringComparison.Ordinal);
+        await Wait.UntilAsync(
+            () => TestBed.CheckHealthAsync(back, timeout: null), static health => health.Status == HealthStatus.Degraded);
 
         await using ApiServer api = await ApiServer.StartAsync(back, options => options.Access.Enabled = true);
         Reply refused = await api.SendAsync("POST", "/v1/acl/bootstrap");

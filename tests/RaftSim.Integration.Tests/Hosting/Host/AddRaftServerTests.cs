@@ -24,6 +24,7 @@ public sealed class AddRaftServerTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             options.Engine = Engines.Of(engine);
             TestBed.Configure(options);
         });
@@ -48,7 +49,8 @@ public sealed class AddRaftServerTests
     {
         using FileSum machine = new();
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
-        builder.Services.AddSingleton<IDiskStateMachine>(machine).AddRaftServer(options => options.Name = "s1");
+        builder.Services.AddSingleton<IDiskStateMachine>(machine)
+            .AddRaftServer(options => (options.Name, options.Ephemeral) = ("s1", true));
         using IHost host = builder.Build();
         await TestBed.StartHostAsync(host);
         await host.StopAsync().DefaultTimeout();
@@ -71,7 +73,7 @@ public sealed class AddRaftServerTests
 
         Assert.Equal(
             [
-                "DataFolder \"\": must name a directory, or be null to keep everything in memory",
+                "DataFolder \"\": must name a directory",
                 "HeartbeatInterval 3s: must be at most half of the election timeout, 1s",
             ],
             wrong.Failures);
@@ -86,6 +88,7 @@ public sealed class AddRaftServerTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             TestBed.Configure(options);
         });
         using IHost host = builder.Build();

@@ -101,6 +101,7 @@ public sealed class ApplicationClockTests
         builder.Services.AddSingleton(time).AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             options.Engine = Engines.Of(engine);
             TestBed.NoRequestTimeout(options);
             options.RpcHoldTimeout = options.RequestTimeout;

@@ -54,22 +54,6 @@ public sealed class BrokenOutputTests : ILoggerProvider, ILogger
         Assert.Equal(Enumerable.Range(0, BackgroundDispatcher.QueuedMax), made);
     }
 
-    [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 0)]
-    public async Task A_server_in_memory_says_so(bool isEphemeral, int warnings)
-    {
-        _healed.SetResult();
-        using ILoggerFactory loggers = LoggerFactory.Create(builder => builder.AddProvider(this));
-        await using ServerHost server = new(
-            new() { Name = "s1", Ephemeral = isEphemeral, SystemTime = RunningTime.Clock }, loggers: loggers);
-
-        await TestReport.Current.Add(server).StartAsync().DefaultTimeout();
-
-        await _log.LineWithAsync("leads in term");
-        Assert.Equal(warnings, _log.Lines.Count(static line => line is ['W', ..] && line.Contains("set DataFolder")));
-    }
-
     void IDisposable.Dispose() => _healed.TrySetResult();
 
     ILogger ILoggerProvider.CreateLogger(string categoryName) => this;

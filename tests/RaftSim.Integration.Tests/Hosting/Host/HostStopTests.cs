@@ -75,6 +75,7 @@ public sealed class HostStopTests : IAsyncLifetime
         {
             TestBed.Configure(options);
             options.Name = name;
+            options.Ephemeral = true;
             options.Engine = Engines.Of(engine);
             Array.ForEach(["s1", "s2", "s3"], peer => options.Peers.Add(new(peer, new($"{peer}:1"))));
             TestBed.Connect(options, hub);

@@ -104,6 +104,7 @@ public sealed class RaftHealthCheckTests
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             TestBed.Configure(options);
             TestBed.Connect(options, new LoopbackHub());
             options.Peers.Add(new("s1", options.Address));

@@ -1,6 +1,5 @@
 using System.Net;
-using Microsoft.Extensions.Logging;
-using RaftSim.Integration.Tests.Transport;
+using Microsoft.Extensions.Configuration;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -9,7 +8,6 @@ namespace RaftSim.Integration.Tests.Hosting;
 /// <summary>Tests where a server listens when only the list of peers says so.</summary>
 public sealed class ServerEndpointsTests
 {
-    private const string RandomPort = "at a port that changes with each start";
     private const string Loopback = "but listens only on 127.0.0.1";
 
     [Theory]
@@ -62,8 +60,6 @@ public sealed class ServerEndpointsTests
     }
 
     [Theory]
-    [InlineData("", "", "", true, RandomPort)]
-    [InlineData("", "", "localhost:4647", true, RandomPort)]
     [InlineData("", "", "a.example:4647", false, Loopback)]
     [InlineData("", "", "10.0.0.1:4647", true, Loopback)]
     [InlineData("", "", "", false, null)]
@@ -76,7 +72,6 @@ public sealed class ServerEndpointsTests
         string peer, string bind, string address, bool joins, string? warning)
     {
         RaftServerOptions options = Options(peer, bind, address);
-        options.DataFolder = "data";
         if (joins)
         {
             options.Join.Add(new("10.0.0.2:4647"));
@@ -86,20 +81,19 @@ public sealed class ServerEndpointsTests
             warning!, StringComparison.Ordinal) && text.Contains("Set Bind (--rpc)", StringComparison.Ordinal)));
     }
 
+    // .NET's binder calls the setter of every property.
     [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task A_joiner_logs_the_warning_and_runs(string engine)
+    [InlineData("Join:0=10.0.0.2:4647", true)]
+    [InlineData("WaitToJoin=true", true)]
+    [InlineData("WaitToJoin=true Bind=127.0.0.1:0", false)]
+    [InlineData("Join:0=10.0.0.2:4647 Peers:0=s1=10.0.0.1:4647 Peers:1=s2=10.0.0.2:4647", false)]
+    public void A_server_that_joins_needs_a_port_from_its_settings(string settings, bool lacksPort)
     {
-        using TempDirectory directory = new();
-        ListeningLogger logger = new();
-        using LoggerFactory loggers = new([logger.AsProvider()]);
-        await using ManualCluster cluster = new(directory.Path) { Engine = engine, Loggers = loggers };
-        ServerHost first = await cluster.StartAsync("s1", address: null);
+        RaftServerOptions options = new() { Name = "s1" };
 
-        ServerHost joiner = await cluster.StartAsync("s2", address: null, options => options.Join.Add(first.Address));
+        new ConfigurationBuilder().AddCommandLine(settings.Split(' ')).Build().Bind(options);
 
-        Assert.StartsWith("Warning: s2: ", await logger.LineWithAsync(RandomPort), StringComparison.Ordinal);
-        await new[] { first, joiner }.StabilizeAsync();
+        Assert.Equal(lacksPort, ServerEndpoints.JoinsWithoutPort(options));
     }
 
     [Fact]
@@ -118,7 +112,8 @@ public sealed class ServerEndpointsTests
 
     private static RaftServerOptions Options(string peer, string bind, string address)
     {
-        RaftServerOptions options = new() { Name = "s1", Address = new(address), SystemTime = RunningTime.Clock };
+        RaftServerOptions options =
+            new() { Name = "s1", Address = new(address), Ephemeral = true, SystemTime = RunningTime.Clock };
         if (peer.Length > 0)
         {
             options.Peers.Add(new(peer.Split('=')[0], new(peer.Split('=')[1])));

@@ -57,7 +57,7 @@ public sealed class ServerTagsTests
     {
         ListeningLogger log = new();
         using LoggerFactory loggers = new([log.AsProvider()]);
-        await using ServerHost server = new(Bind("Meta:zone=a"), loggers: loggers);
+        await using ServerHost server = new(Bind("Meta:zone=a Ephemeral=true"), loggers: loggers);
 
         await TestReport.Current.Add(server).StartAsync().DefaultTimeout();
 

@@ -90,6 +90,7 @@ public sealed class LeaderJobTests
         builder.Services.AddSingleton<IStateMachine>(new SumMachine()).AddRaftServer(options =>
         {
             options.Name = "s1";
+            options.Ephemeral = true;
             options.SystemTime = RunningTime.Clock;
             options.ElectionTimeout = Duration.Seconds(60);
         });

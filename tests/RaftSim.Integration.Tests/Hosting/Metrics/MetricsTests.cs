@@ -205,7 +205,7 @@ public sealed class MetricsTests
     {
         using MetricRecorder gauge = new("stops");
         await using ServiceProvider services = new ServiceCollection().AddMetrics().BuildServiceProvider();
-        RaftServerOptions options = new() { Name = "stops" };
+        RaftServerOptions options = new() { Name = "stops", Ephemeral = true };
         TestBed.Configure(options);
         await using ServerHost server = new(options, meters: services.GetRequiredService<IMeterFactory>());
         await TestReport.Current.Add(server).StartAsync().DefaultTimeout();

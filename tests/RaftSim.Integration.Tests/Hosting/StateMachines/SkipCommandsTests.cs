@@ -86,7 +86,8 @@ public sealed class SkipCommandsTests
     [Fact]
     public async Task The_error_names_the_key_of_the_configuration()
     {
-        IConfiguration settings = new ConfigurationBuilder().AddInMemoryCollection([new("Shop:Raft:Name", "s1")]).Build();
+        IConfiguration settings =
+            new ConfigurationBuilder().AddCommandLine(["Shop:Raft:Name=s1", "Shop:Raft:Ephemeral=true"]).Build();
         await using ServiceProvider services = new ServiceCollection()
             .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13))
             .AddRaftServer(settings.GetSection("Shop:Raft"), TestBed.Configure, exitOnUncaughtFailure: false)

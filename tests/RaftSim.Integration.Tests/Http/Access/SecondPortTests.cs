@@ -126,6 +126,7 @@ public sealed class SecondPortTests
             builder.Services.AddSingleton(machine).AddRaftServer(raft =>
             {
                 raft.Name = "s1";
+                raft.Ephemeral = true;
                 TestBed.Configure(raft);
             });
         }

@@ -75,7 +75,7 @@ public sealed partial class AdviceTests : IDisposable
         TlsOptions tls = authority.Issue();
         string[] server =
         [
-            "server", "--name", "s1", "--data-dir", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0",
+            "server", "--name", "s1", "--data-dir", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--single-server",
             "--tls-ca-file", tls.CaFile, "--tls-cert-file", tls.CertFile, "--tls-key-file", tls.KeyFile,
             "--tls-verify-https-client", "--election-timeout", "300ms",
         ];

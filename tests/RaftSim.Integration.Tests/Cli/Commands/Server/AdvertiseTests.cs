@@ -17,7 +17,7 @@ public sealed class AdvertiseTests
         string proxy = $"127.0.0.1:{ChildServer.FreePorts(1)[0]}";
         await using InProcess server = InProcess.Start(
             directory.Path, "server", "--engine", engine, "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0",
-            "--rpc", "127.0.0.1:0", "--peers", namePrefix + proxy, "--advertise", proxy);
+            "--rpc", "127.0.0.1:0", "--peers", namePrefix + proxy, "--advertise", proxy, "--single-server");
 
         await server.Out.WaitForAsync("leads in term");
 

@@ -16,7 +16,7 @@ public sealed class EngineTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task The_data_directory_decides_the_engine_of_a_server(string engine)
     {
-        string[] server = ["server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--data-dir", "s1"];
+        string[] server = "server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir s1 --single-server".Split(' ');
         await StartAsync(engine, engine == Engines.Builtin ? server : [.. server, "--engine", engine]);
         await StartAsync(engine, server);
         await StartAsync(Engines.Builtin, [.. server, "--ephemeral"]);

@@ -16,6 +16,11 @@ public sealed class JoinProcessTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task Servers_join_and_leave_while_the_others_run(string engine)
     {
+        await using (Running single = await StartAsync(engine, "s1", "--single-server", "--cleanup-dead-servers", "false"))
+        {
+            await single.Server.Out.WaitForAsync("autopilot configuration written");
+        }
+
         await using Running first = await StartAsync(engine, "s1", "--cleanup-dead-servers", "false");
         await using Running second = await StartAsync(engine, "s2", "--join", first.Raft);
         await WaitForVotersAsync(first, "s1, s2");

@@ -144,7 +144,7 @@ public sealed class StatusReasonTests : IDisposable
     {
         await using ServerHost member = await StartAsync(engine, "s1");
         await TestBed.AddAsync(member, Writes);
-        await using (ServerHost alone = await StartAsync(engine, "s2", configure: AsReplica))
+        await using (ServerHost alone = await StartAsync(engine, "s2", configure: AsSingleReplica))
         {
             await WaitForStatusAsync(alone, 3, $"Next Restart each read replica with {JoinInPlaceOfPeers}. Only to form a new");
         }
@@ -153,6 +153,8 @@ public sealed class StatusReasonTests : IDisposable
         Assert.Equal(Writes, await TestBed.SumAsync(replica));
 
         static void AsReplica(RaftServerOptions options) => options.NonVotingServer = true;
+
+        static void AsSingleReplica(RaftServerOptions options) => options.NonVotingServer = options.SingleServer = true;
     }
 
     // s1 is corrupt, s2 is lost, and s3 is intact.
@@ -264,7 +266,9 @@ public sealed class StatusReasonTests : IDisposable
 
         network.Heal();
 
-        await WaitForStatusAsync(first, 2, "has split at a recovery", "s3 at s3:1 has the log of a recovery");
+        await WaitForStatusAsync(first, 2, "the cluster has split", "s3 at s3:1 has the log of a recovery");
+        await Wait.UntilAsync(
+            () => TestBed.CheckHealthAsync(first, timeout: null), static health => health.Status == HealthStatus.Degraded);
         await WaitForStatusAsync(recovered, 2, "leads a second cluster");
         await RequireSameRemedyAsync(first, recovered, "s1:1 and s3:1 are in two clusters");
 
@@ -440,9 +444,26 @@ public sealed class StatusReasonTests : IDisposable
 
     private string PathOf(string directory) => Path.Combine(_directory.Path, directory);
 
-    private Task<ServerHost> StartAsync(
-        string engine, string name, string? join = null, Action<RaftServerOptions>? configure = null) =>
-        TestBed.StartSingleAsync(new SumMachine(), options =>
+    // A new server that joins nothing first forms its cluster as a single server, unless the test has configured that.
+    private async Task<ServerHost> StartAsync(
+        string engine, string name, string? join = null, Action<RaftServerOptions>? configure = null)
+    {
+        RaftServerOptions wanted = new();
+        Configure(wanted);
+        if (wanted is { KnowsNoOtherServer: true, SingleServer: false } && !Directory.Exists(wanted.DataFolder))
+        {
+            await using ServerHost single = await TestBed.StartSingleAsync(new SumMachine(), options =>
+            {
+                Configure(options);
+                options.SingleServer = true;
+                TestBed.Connect(options, new LoopbackHub());
+            });
+            await new[] { single }.StabilizeAsync(voters: 1);
+        }
+
+        return await TestBed.StartSingleAsync(new SumMachine(), Configure);
+
+        void Configure(RaftServerOptions options)
         {
             options.Name = name;
             options.Engine = Engines.Of(engine);
@@ -454,5 +475,6 @@ public sealed class StatusReasonTests : IDisposable
             }
 
             configure?.Invoke(options);
-        });
+        }
+    }
 }
