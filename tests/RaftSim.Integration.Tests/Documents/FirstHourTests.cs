@@ -119,7 +119,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task The_operator_api_gets_a_port_of_its_own()
     {
         new PageCode("docs/guides/SERVING.md", code => code.Replace(":4646", WithPorts(":5002"), StringComparison.Ordinal))
-            .Write(1, Path.Combine(_directory.Path, "Page.dll"));
+            .Write(2, Path.Combine(_directory.Path, "Page.dll"));
         Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
         await _servers[0]!.Out.WaitForAsync("Now listening");
 
@@ -217,9 +217,11 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     private void Start(int i, string command)
     {
         string[] args = WithPorts(command[Run.Length..]).Split(' ', StringSplitOptions.RemoveEmptyEntries);
+
+        // dotnet run selects this environment.
         _servers[i] = ChildServer.Start(
             "RaftSim.Integration.Tests.dll", _directory.Path, null,
-            [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args]);
+            [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args, "--environment=Development"]);
     }
 
     // Waits for the response of a leader.
