@@ -24,6 +24,13 @@ internal static class RecoveryTerms
     /// </summary>
     public static bool SpansRecovery(Term earlier, Term later) => later > earlier && later.Value - earlier.Value >= Gap / 2;
 
+    /// <summary>
+    /// Returns the term for the entries that a recovery writes before its configuration. The recovery lies between the two terms,
+    /// so a log that ends with such an entry does not campaign. The term is still a quarter of the gap above the stored one, more
+    /// than elections use, and keeps the recovery's random offset.
+    /// </summary>
+    public static Term Preceding(Term recovery) => new(recovery.Value - (Gap / 4 * 3));
+
     /// <summary>Whether a term comes after any recovery.</summary>
     public static bool FollowsRecovery(Term term) => SpansRecovery(Term.Zero, term);
 }

@@ -116,8 +116,9 @@ internal static class RequestMap
             wire => new(new(wire.Applied.Index), wire.Applied.Result.Memory)),
         Reply<QueryReply>(
             ReplyCase.Queried,
-            (reply, wire) => wire.Queried = new() { Index = reply.Index.Value, Result = Wrap(reply.Result) },
-            wire => new(new(wire.Queried.Index), wire.Queried.Result.Memory)),
+            (reply, wire) => wire.Queried =
+                new() { Index = reply.Index.Value, Result = Wrap(reply.Result), IndexFloor = reply.IndexFloor.Value },
+            wire => new(new(wire.Queried.Index), wire.Queried.Result.Memory) { IndexFloor = new(wire.Queried.IndexFloor) }),
         Reply<ReadIndexReply>(
             ReplyCase.ReadIndex,
             (read, wire) => wire.ReadIndex = new() { Index = read.Index.Value },

@@ -20,6 +20,7 @@ public sealed class ApiCall
     private ClientIdentity? _authorized;
     private bool _isStale;
     private LogIndex _queriedIndex;
+    private LogIndex _indexFloor;
 
     internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, JsonArrayStreamer streamer)
     {
@@ -77,9 +78,9 @@ public sealed class ApiCall
     /// <param name="name">The case-sensitive name.</param>
     public string? Parameter(string name) => _request.Query.First(name);
 
-    /// <summary>Sets the header <c>X-Nomad-Index</c>.</summary>
+    /// <summary>Sets the header <c>X-Nomad-Index</c>. A recovery counts as a change to everything that was queried.</summary>
     /// <param name="index">The index of the last change to the returned data.</param>
-    public void SetIndex(LogIndex index) => BlockingQuery.SetIndex(_request, index);
+    public void SetIndex(LogIndex index) => BlockingQuery.SetIndex(_request, LogIndex.Max(index, _indexFloor));
 
     /// <summary>Authorizes and returns the client. Throws if it lacks permission or the request is for another region.</summary>
     /// <param name="isAllowed">Authorizes a client that has a valid token or no token. May be called twice.</param>
@@ -136,6 +137,7 @@ public sealed class ApiCall
         ConnectionLimiter.BeginQueries(Context);
         QueryReply reply = await SendAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
         _queriedIndex = reply.Index;
+        _indexFloor = reply.IndexFloor;
         return reply.Result;
     }
 
@@ -171,7 +173,8 @@ public sealed class ApiCall
             (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
                 .ConfigureAwait(false);
 
-            // The index decreases only after a snapshot restore, which the client must also see.
+            // The client must also see a recovery or a restore. Either the floor rises then, or the index may decrease.
+            index = LogIndex.Max(index, _indexFloor);
             first ??= index;
             if (waitCancel is null || index.Value > minIndex || index < first || waitCancel.IsCancellationRequested)
             {

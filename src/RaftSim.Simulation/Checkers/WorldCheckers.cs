@@ -30,6 +30,9 @@ internal sealed class WorldCheckers(SimWorld world)
     /// <summary>Tracks the times and indexes that state machines see.</summary>
     public CommandOrder Order { get; private set; } = null!;
 
+    /// <summary>Tracks the indexes that clients get after recoveries on copies of this world.</summary>
+    public RecoveredIndexes Recoveries => field ??= new(() => History.Last + Order.IndexOffset);
+
     // The world also calls the following checkers outside the IChecker interface. They are null if the profile lacks them.
     public Watches? Watches { get; private set; }
 

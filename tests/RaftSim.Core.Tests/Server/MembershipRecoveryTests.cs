@@ -11,6 +11,10 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>A new membership for a server in a cluster that has lost its majority for good.</summary>
 public sealed class MembershipRecoveryTests
 {
+    private const long NowMicros = 1_800_000_000_000_000;
+
+    private static readonly WallTime _now = new(NowMicros * 1_000);
+
     // A crash between storing a fetched snapshot and the log after it leaves entries that contradict the
     // snapshot. The new membership must come after the snapshot, or the server would drop it together with those
     // entries (dissertation §5.2).
@@ -26,7 +30,7 @@ public sealed class MembershipRecoveryTests
         LogReading reading = StoredLogs.Read(disk);
         LogContents contents = LogContents.Of(reading);
         Assert.Equal((true, new LogPosition(new(10), new(3))), (contents.IsLogReplaced, contents.Last));
-        MembershipRecovery plan = MembershipRecovery.Plan(reading, [Address(1)], new Prng(1), out string problem)!;
+        MembershipRecovery plan = MembershipRecovery.Plan(reading, [Address(1)], _now, new Prng(1), out string problem)!;
         Assert.Equal("", problem);
         WriteAheadLog log = new(disk, StoredLogs.Options);
         log.Open();
@@ -43,7 +47,7 @@ public sealed class MembershipRecoveryTests
             },
             new Prng(1),
             new MonoTime(0));
-        Assert.Equal((new LogIndex(11), 1), (node.Status.LastIndex, node.Status.Configuration.Servers.Length));
+        Assert.Equal((new LogIndex(12), 1), (node.Status.LastIndex, node.Status.Configuration.Servers.Length));
     }
 
     [Fact]
@@ -56,7 +60,7 @@ public sealed class MembershipRecoveryTests
         MembershipRecovery plan = Plan(directory, out _, 1, 3)!;
 
         Assert.Equal([Configured(1), late with { Suffrage = Suffrage.Voter }], plan.After.Servers.ToArray());
-        Assert.Equal((new LogIndex(2), new LogIndex(3)), (plan.BeforeIndex, plan.Index));
+        Assert.Equal((new LogIndex(2), new LogIndex(4)), (plan.BeforeIndex, plan.Index));
         Assert.Equal(new Term(5), plan.TermBefore);
         Assert.InRange(plan.Term.Value, 5UL + (1 << 20), 5UL + (2 << 20));
         Assert.Equal(new HardState(plan.Term, StoredLogs.S1), plan.Batch.HardState);
@@ -95,10 +99,49 @@ public sealed class MembershipRecoveryTests
     {
         LogReading reading = StoredLogs.Read(Folder(2, Entry(1, 1, Configured(1), Configured(2))));
 
-        Term first = MembershipRecovery.Plan(reading, [Address(1)], new Prng(1), out _)!.Term;
-        Term second = MembershipRecovery.Plan(reading, [Address(1)], new Prng(2), out _)!.Term;
+        Term first = MembershipRecovery.Plan(reading, [Address(1)], _now, new Prng(1), out _)!.Term;
+        Term second = MembershipRecovery.Plan(reading, [Address(1)], _now, new Prng(2), out _)!.Term;
 
         Assert.NotEqual(first, second);
+    }
+
+    [Fact]
+    public void Client_indexes_continue_above_the_wall_clock()
+    {
+        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2)));
+
+        Append(directory, Plan(directory, out _, 1)!);
+
+        LogContents contents = LogContents.Of(StoredLogs.Read(directory));
+        Assert.Equal((NowMicros + 1UL, NowMicros + 2UL), (contents.State.IndexFloor.Value, contents.LastClientIndex.Value));
+    }
+
+    [Fact]
+    public void Client_indexes_rise_although_the_clock_is_behind_them()
+    {
+        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2)));
+        WallTime nextYear = _now + Duration.Seconds(365 * 86_400);
+        Append(directory, MembershipRecovery.Plan(StoredLogs.Read(directory), [Address(1)], nextYear, new Prng(1), out _)!);
+        LogIndex before = LogContents.Of(StoredLogs.Read(directory)).LastClientIndex;
+
+        Append(directory, Plan(directory, out _, 9)!);
+
+        Assert.Equal(before + 1_000_000_001UL, LogContents.Of(StoredLogs.Read(directory)).State.IndexFloor);
+    }
+
+    // Otherwise the other survivors could elect a leader that lacks the raise, or one with the old configuration.
+    [Fact]
+    public void A_survivor_with_only_the_first_entry_has_the_raise_and_does_not_campaign()
+    {
+        MemoryDisk directory = Folder(2, Entry(1, 1, Configured(1), Configured(2), Configured(3)));
+        MembershipRecovery plan = Plan(directory, out _, 1)!;
+        RecoveredState state = Append(directory, plan);
+        RaftOptions options = TestCluster.Options(1) with { Self = StoredLogs.S1, Codec = WireCodec.Configurations };
+        TestServer server = new(options, new Prng(1), [.. state.Entries.Take(2)], state.HardState);
+
+        Assert.IsType<RaiseIndexCommand>(WireCodec.DecodeCommand(state.Entries[1].Payload));
+        Assert.InRange(state.Entries[1].Term.Value, 2 + (RecoveryTerms.Gap / 4), plan.Term.Value);
+        Assert.Equal(MonoTime.Never, server.Node.NextDeadline);
     }
 
     // The plan shows if the listed servers are a majority, which needs no recovery.
@@ -169,7 +212,7 @@ public sealed class MembershipRecoveryTests
         server.TickToDeadline();
         server.Flush();
         Assert.Equal((RaftRole.Leader, plan.Term.Next), (server.Status.Role, server.Status.Term));
-        Assert.Equal(new LogIndex(5), server.Status.Commit);
+        Assert.Equal(new LogIndex(6), server.Status.Commit);
         Assert.Equal(plan.After.Servers.ToArray(), server.Status.Configuration.Servers.ToArray());
         Assert.Equal(
             ProposeResult.Accepted,
@@ -178,7 +221,7 @@ public sealed class MembershipRecoveryTests
     }
 
     private static MembershipRecovery? Plan(MemoryDisk directory, out string problem, params int[] listed) =>
-        MembershipRecovery.Plan(StoredLogs.Read(directory), [.. listed.Select(Address)], new Prng(1), out problem);
+        MembershipRecovery.Plan(StoredLogs.Read(directory), [.. listed.Select(Address)], _now, new Prng(1), out problem);
 
     private static RecoveredState Append(MemoryDisk directory, MembershipRecovery plan)
     {

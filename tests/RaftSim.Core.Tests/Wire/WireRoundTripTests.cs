@@ -156,8 +156,19 @@ public sealed class WireRoundTripTests
         ];
 
         // Samples are made of public types. These have tests of their own.
-        Type[] hidden = [typeof(ReadIndexRequest), typeof(ReadIndexReply), typeof(TickCommand), typeof(SkipCommand)];
+        Type[] hidden =
+        [
+            typeof(ReadIndexRequest), typeof(ReadIndexReply), typeof(TickCommand), typeof(SkipCommand), typeof(RaiseIndexCommand),
+        ];
         Assert.Empty(all.Except(seen).Except(neverSent).Except(hidden));
+    }
+
+    [Fact]
+    public void A_raise_of_the_indexes_is_read_back()
+    {
+        RaiseIndexCommand raise = new(new(1UL << 51)) { Id = new(new("s1"), 1, 1), Time = new(7) };
+
+        Assert.Equal(raise, WireCodec.DecodeCommand(WireCodec.EncodeCommand(raise)));
     }
 
     [Fact]

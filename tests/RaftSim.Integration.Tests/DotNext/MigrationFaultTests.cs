@@ -101,13 +101,14 @@ public sealed class MigrationFaultTests : IAsyncLifetime, IDisposable
         for (int point = 0; !isDone; point++)
         {
             Reset();
-            OfflineRecovery recovery = OfflineRecovery.Prepare(Read(), [new("127.0.0.1:24101")], _prng, out _)!;
+            WallTime now = WallTime.FromDateTimeOffset(new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero));
+            OfflineRecovery recovery = OfflineRecovery.Prepare(Read(), [new("127.0.0.1:24101")], now, _prng, out _)!;
             isDone = CrashAfter(SimDiskCrash.Any, () => recovery.Write(Data, Open(StopAt(point))));
             OfflineLog log = Read();
             if (isDone || log.Reading.State.HardState.Term == recovery.Plan.Term)
             {
-                Assert.Equal(_entries, log.Reading.State.Entries.SkipLast(2).Select(LogMigrationTests.Describe));
-                Assert.Equal(Last + 1, log.State.MembersVersion);
+                Assert.Equal(_entries, log.Reading.State.Entries.SkipLast(3).Select(LogMigrationTests.Describe));
+                Assert.Equal(Last + 2, log.State.MembersVersion);
                 Assert.True(log.State.Members.IsOnly(Assert.Single(log.Latest.Names)));
             }
             else

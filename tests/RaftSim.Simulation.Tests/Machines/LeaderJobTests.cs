@@ -135,7 +135,8 @@ public sealed class LeaderJobTests
     {
         LogEntry entry = Forge.Entry(index, 1);
         Follow(RestoreVerb.Begin, 0, []);
-        Follow(RestoreVerb.Write, 0, new ReplicatedState().CapturePrefix(default, default));
+        SnapshotManifest manifest = new ReplicatedState().CaptureManifest(default, default, null);
+        Follow(RestoreVerb.Write, 0, RaftSim.Storage.SnapshotPrefix.Of(Wire.SnapshotMap.Encode(manifest)));
         Follow(RestoreVerb.Commit, 1, []);
 
         void Follow(RestoreVerb verb, ulong part, byte[] bytes) =>

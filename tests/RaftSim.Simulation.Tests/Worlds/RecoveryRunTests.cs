@@ -79,18 +79,37 @@ public sealed class RecoveryRunTests
         Assert.Equal("recovery", violation.Checker);
         Assert.Contains(expected, violation.Message, StringComparison.Ordinal);
 
-        MembershipRecovery? Plan(LogReading reading, IReadOnlyList<ServerAddress> listed, Prng prng, out string problem)
+        MembershipRecovery? Plan(
+            LogReading reading, IReadOnlyList<ServerAddress> listed, WallTime now, Prng prng, out string problem)
         {
-            MembershipRecovery? plan = MembershipRecovery.Plan(reading, bug is "accepts" ? [listed[0]] : listed, prng, out _);
+            MembershipRecovery? plan =
+                MembershipRecovery.Plan(reading, bug is "accepts" ? [listed[0]] : listed, now, prng, out _);
             problem = "no";
             return plan is null || bug is "refuses" ? null : plan with { Batch = Spoil(plan, bug) };
         }
     }
 
+    [Fact]
+    public void Two_recoveries_that_give_out_the_same_indexes_are_reported()
+    {
+        SimWorld world = Formed();
+        WallTime date = world.Checkers.Recoveries.Date;
+        Assert.True(Recover());
+
+        ViolationException violation = Assert.Throws<ViolationException>(() => Recover());
+        Assert.Contains("but others have seen", violation.Message, StringComparison.Ordinal);
+
+        bool Recover() => new RecoveryRun(world, new Draw(1))
+        {
+            Plan = (reading, listed, _, prng, out problem) => MembershipRecovery.Plan(reading, listed, date, prng, out problem),
+        }.TryRun([0]);
+    }
+
     private static LogBatch Spoil(MembershipRecovery plan, string bug)
     {
         Configuration written = bug is "keeps all" ? plan.Before : plan.After;
-        LogEntry[] entry = [new(plan.Index, plan.Term, EntryKind.Configuration, Wire.WireCodec.Configurations.Encode(written))];
+        LogEntry[] entry =
+            [plan.Raise, new(plan.Index, plan.Term, EntryKind.Configuration, Wire.WireCodec.Configurations.Encode(written))];
         ReadOnlyMemory<LogEntry>[] entries = bug is "writes no entry" ? [] : [entry];
         ServerId vote = bug is "does not vote" ? default : plan.Self.Id;
         return new LogBatch(1, null, new HardState(plan.Term, vote), null, entries);

@@ -9,7 +9,7 @@ namespace RaftSim.Server;
 internal readonly record struct CachedResult(LogIndex Index, ReadOnlyMemory<byte> Result, bool IsSkipped = false);
 
 /// <summary>The state of a client session. It is immutable, so a snapshot can read it while entries are applied.</summary>
-/// <param name="Id">The index of the entry that opened it.</param>
+/// <param name="Id">The index of the entry that opened it, plus <see cref="SessionUse.IdOffset"/>.</param>
 /// <param name="IdleTimeout">Its idle timeout.</param>
 /// <param name="UsedAt">The session time of its last use.</param>
 /// <param name="LowWatermark">
@@ -132,7 +132,8 @@ internal sealed class SessionTable
             return new ApplyResult(index, default, ApplyOutcome.TooManySessions);
         }
 
-        Put(new Session(index, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, CachedResult>.Empty, 0));
+        LogIndex id = index + use.IdOffset;
+        Put(new Session(id, use.Lifetime, use.SessionTime, 1, ImmutableSortedDictionary<ulong, CachedResult>.Empty, 0));
         return new ApplyResult(index, default);
     }
 

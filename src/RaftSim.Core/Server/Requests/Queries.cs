@@ -6,7 +6,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
     // Leaves room for the message overhead. An oversized message is not sent, and the query would be retried.
     private const int ForwardedResultMax = Limits.MessageBytesMax - (64 << 10);
 
-    private readonly Lookup<ulong, PendingRequest> _queries = new();
+    private readonly Lookup<ulong, (PendingRequest Pending, LogIndex Floor)> _queries = new();
 
     /// <summary>
     /// Queues the query after everything that was passed to the state machine so far, so that it finds all of that applied.
@@ -23,7 +23,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
 
         ulong number = identities.NextNumber();
         clients.Pending.MarkInProgress(pending, PendingStage.Querying);
-        _queries.Add(number, pending);
+        _queries.Add(number, (pending, applier.State.IndexFloor));
         pending.Index = applier.SubmittedClientIndex;
         applier.Gate.Query(number, query);
     }
@@ -31,7 +31,8 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
     /// <summary>Replies with the state machine's result, if the client is still waiting.</summary>
     public void Complete(ulong number, QueryResult result)
     {
-        if (_queries.TryTake(number, out PendingRequest pending) && pending.Stage == PendingStage.Querying)
+        if (_queries.TryTake(number, out (PendingRequest Pending, LogIndex Floor) query)
+            && query.Pending is { Stage: PendingStage.Querying } pending)
         {
             clients.Complete(pending, (result.Result, pending.ForwardedBy) switch
             {
@@ -39,7 +40,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
                 ({ Length: > ForwardedResultMax } payload, not null) => new ErrorReply(
                     ServerErrorKind.Refused,
                     $"a response of {payload.Length} bytes: a follower can forward at most {ForwardedResultMax}"),
-                ({ } payload, _) => new QueryReply(pending.Index, payload),
+                ({ } payload, _) => new QueryReply(pending.Index, payload) { IndexFloor = query.Floor },
             });
         }
     }

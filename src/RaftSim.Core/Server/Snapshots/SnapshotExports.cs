@@ -1,3 +1,6 @@
+using RaftSim.Storage;
+using RaftSim.Wire;
+
 namespace RaftSim.Server;
 
 /// <summary>
@@ -112,8 +115,10 @@ internal sealed class SnapshotExports(
         }
 
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
-        SnapshotExport export =
-            new(identities.NewExportId(), identities.NextNumber(), handle.Last, applier.CapturePrefix(handle));
+
+        // A restore sets its own floor. Without one, every release can read the archive.
+        byte[] manifest = SnapshotMap.Encode(applier.CaptureManifest(handle) with { IndexFloor = LogIndex.Zero });
+        SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));
         _exports.Add(export);
         AddReader(export, pending);
         apply.Submit(new SnapshotOp(export.Number, SnapshotOpKind.CaptureCopy, applier.Submitted));

@@ -127,6 +127,10 @@ internal sealed class AclRecordChecker(SimWorld world, CommitHistory history) : 
                 break;
             case RestoreCommand when history.Restores.CompletedAt(entry.Index) is { } restored:
                 Model.Restore(restored.Manifest.Records, entry.Index);
+                if (restored.RaisesFloor)
+                {
+                    Model.Renumber(entry.Index);
+                }
                 break;
         }
     }

@@ -67,6 +67,15 @@ internal sealed class AclRecordModel
         }
     }
 
+    /// <summary>Gives the current records a new version, because clients see other indexes for them from here on.</summary>
+    public void Renumber(LogIndex index)
+    {
+        if (LastChange > LogIndex.Zero && LastChange < index)
+        {
+            _versions.Add(new(index, _versions[^1].Records));
+        }
+    }
+
     /// <summary>Returns the bytes that records count towards their limit.</summary>
     public static long SizeOf(IEnumerable<ClusterRecord> records) =>
         records.Sum(static record => (long)Encoding.UTF8.GetByteCount(record.Name) + record.Value.Length);

@@ -56,7 +56,10 @@ internal sealed class RestoreHistory
                 _parts++;
                 break;
             case RestoreVerb.Commit:
-                _committed.Add(new CompletedRestore(_restoreId, entry.Index, _written.WrittenSpan.ToArray()));
+                _committed.Add(new CompletedRestore(_restoreId, entry.Index, _written.WrittenSpan.ToArray())
+                {
+                    RaisesFloor = step.RaisesIndexes || _committed.Exists(static earlier => earlier.RaisesFloor),
+                });
                 _restoreId = LogIndex.Zero;
                 break;
             case RestoreVerb.Abandon:
@@ -81,6 +84,9 @@ internal sealed class RestoreHistory
     /// <param name="State">The saved state.</param>
     internal sealed record CompletedRestore(LogIndex Id, LogIndex Index, byte[] State)
     {
+        /// <summary>Whether this restore or an earlier one has raised the client indexes.</summary>
+        public bool RaisesFloor { get; init; }
+
         /// <summary>The autopilot settings in the saved state.</summary>
         public AutopilotConfig? Settings => Manifest.Autopilot;
 

@@ -51,7 +51,7 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
         bool isValid = !lacksReason && call.Request switch
         {
             OpenSessionRequest open =>
-                _sessions.TryFind(((SessionReply)reply).Session, out Session opened) && opened.Lifetime == open.Lifetime,
+                TryFind(((SessionReply)reply).Session, out Session opened) && opened.Lifetime == open.Lifetime,
             KeepSessionRequest keep => Has(SessionVerb.Keep, new(keep.Session, 0, keep.OldestOpen), outcome),
             CloseSessionRequest close => Has(SessionVerb.Close, new(close.Session, 0, 0), outcome),
 
@@ -66,6 +66,8 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
         bool Has(SessionVerb verb, SessionNumber target, ReasonCode reason) =>
             _entries.TryFind((verb, target, reason), out LogIndex index) && index > call.Committed;
     }
+
+    private bool TryFind(LogIndex id, out Session session) => _sessions.TryFind(world.Checkers.Order.OpeningOf(id), out session);
 
     private void Replay()
     {
@@ -98,7 +100,7 @@ internal sealed class SessionReplyChecker(SimWorld world, CommitHistory history)
             return ReasonCode.None;
         }
 
-        if (!_sessions.TryFind(use.Target.Session, out Session session) || session.IsClosed
+        if (!TryFind(use.Target.Session, out Session session) || session.IsClosed
             || _time - session.UsedAt > session.Lifetime)
         {
             return use.Verb == SessionVerb.Close ? ReasonCode.None : ReasonCode.SessionNotOpen;

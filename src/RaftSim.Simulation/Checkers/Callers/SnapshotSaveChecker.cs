@@ -248,7 +248,8 @@ internal sealed class SnapshotSaveChecker(
             _ when manifest.Autopilot != settings.AsOf(index) => "other settings",
             _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
             _ when blocks[1..^1].Select(static block => SessionMap.Decode(block))
-                .Any(session => session.Id > index || session.UsedAt > manifest.ClusterTime) => "a session from a later time",
+                .Any(session => world.Checkers.Order.OpeningOf(session.Id) > index || session.UsedAt > manifest.ClusterTime) =>
+                "a session from a later time",
             _ when !world.HasUserMachine && !linearizability.CatchUpAndCompareState(index, state.Span) =>
                 "another state of the state machine",
             _ => AclRecordModel.Difference(manifest.Records, version.Records.Values),

@@ -19,6 +19,9 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     private readonly SortedSet<LogIndex> _restoreCommits = [];
     private (LogIndex Index, TimeSpan Time) _last;
 
+    // The first restore from which session ids are client indexes.
+    private (LogIndex Index, LogIndex ClientIndex)? _firstRaise;
+
     // The smallest difference so far between a command's cluster time and the real time of its request. Cluster time never runs
     // faster than real time, so no later command may be further ahead when it is applied.
     private (Duration Ahead, LogIndex Index)? _leadBound;
@@ -28,6 +31,17 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
 
     /// <inheritdoc/>
     public bool? HasJudged { get; private set; } = false;
+
+    /// <summary>What clients see added to the index of a new entry.</summary>
+    public ulong IndexOffset => _restoreIndexOffsets[^1].Offset;
+
+    /// <summary>Returns the log index at which a session must have been opened; 0 if no session may have that id.</summary>
+    public LogIndex OpeningOf(LogIndex session) => _firstRaise switch
+    {
+        { } raise when session > raise.ClientIndex => ToLogIndex(session),
+        { } raise when session >= raise.Index => LogIndex.Zero,
+        _ => session,
+    };
 
     /// <summary>Converts a client-visible index to a log index.</summary>
     public LogIndex ToLogIndex(LogIndex clientIndex)
@@ -54,7 +68,12 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
         }
 
         LogIndex clientIndex = commit.Index + commit.RestoreIndexOffset;
-        if (commit.ClusterTime > TimeSpan.Zero && clientIndex <= commit.Restore!.SavedIndex)
+        if (commit.Restore!.RaisesIndexes)
+        {
+            _firstRaise ??= (commit.Index, clientIndex);
+        }
+
+        if (commit.ClusterTime > TimeSpan.Zero && clientIndex <= commit.Restore.SavedIndex)
         {
             throw new ViolationException(Name, $"indexes continue at {clientIndex} after the restore of a state that had "
                 + $"reached {commit.Restore.SavedIndex}");

@@ -8,8 +8,8 @@ using RaftSim.Simulation.Folders;
 namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
-/// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again,
-/// admit a lost server with an empty or its old data directory, and converge on the same state.
+/// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again
+/// at higher indexes, admit a lost server with an empty or its old data directory, and converge on the same state.
 /// </summary>
 /// <param name="origin">The world that the data directories come from.</param>
 /// <param name="survivors">The surviving data directories, the recovered one first.</param>
@@ -47,6 +47,7 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
                 RejoinLostServer(lost[random.Below((ulong)lost.Length)], allArePeers);
             }
 
+            _running.ForEach(RequireSession);
             RequireSameState();
             _world.RequireLogs();
         }
@@ -180,18 +181,34 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
 
     private void RequireCommand(int server)
     {
+        CommandReply reply = RequireReply<CommandReply>(
+            server, "command", () => new ProposeRequest(Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}")));
+        origin.Checkers.Recoveries.Check(_world, "index", reply.Index);
+    }
+
+    private void RequireSession(int server)
+    {
+        SessionReply reply =
+            RequireReply<SessionReply>(server, "session", static () => new OpenSessionRequest(OpenSessionRequest.LifetimeMax));
+        origin.Checkers.Recoveries.Check(_world, "session id", reply.Session);
+    }
+
+    private TReply RequireReply<TReply>(int server, string kind, Func<ServerRequest> create)
+        where TReply : ServerReply
+    {
         SimRequest? request = null;
-        Await(IsDone, $"no command succeeds through server {server}");
+        Await(IsDone, $"no {kind} succeeds through server {server}");
+        return (TReply)request!.Reply!;
 
         bool IsDone()
         {
-            bool hasFailed = request is { IsOver: true, Reply: not CommandReply };
+            bool hasFailed = request is { IsOver: true, Reply: not TReply };
             if ((request is null || hasFailed) && !_world.Status(server).Leader.IsNone)
             {
-                request = _world.Propose(server, Encoding.UTF8.GetBytes($"recovered {_world.Requests.Count}"));
+                request = _world.Call(server, create());
             }
 
-            return request?.Reply is CommandReply;
+            return request?.Reply is TReply;
         }
     }
 

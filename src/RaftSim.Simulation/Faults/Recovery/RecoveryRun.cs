@@ -23,9 +23,11 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     /// <summary>Plans a recovery. Tests replace it.</summary>
     public Planner Plan { get; init; } = MembershipRecovery.Plan;
 
+    private WallTime Date => world.Checkers.Recoveries.Date;
+
     /// <inheritdoc cref="MembershipRecovery.Plan"/>
     public delegate MembershipRecovery? Planner(
-        Storage.LogReading reading, IReadOnlyList<ServerAddress> addresses, Prng prng, out string problem);
+        Storage.LogReading reading, IReadOnlyList<ServerAddress> addresses, WallTime now, Prng prng, out string problem);
 
     /// <summary>
     /// Recovers from a subset of the given servers, preferring the first ones. Returns false if there is nothing to recover.
@@ -35,6 +37,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     {
         try
         {
+            world.Checkers.Recoveries.BeginRecovery();
             List<OfflineDataDirectory> survivors = ChooseSurvivors(servers);
             if (survivors.Count == 0 || !TryRecover(survivors, out ServerAddress address))
             {
@@ -186,7 +189,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
         Term stored = copy.Reading.State.HardState.Term;
         while (copy.Entries.Count == original.Count)
         {
-            MembershipRecovery? plan = Plan(copy.Reading, addresses, _random, out string problem);
+            MembershipRecovery? plan = Plan(copy.Reading, addresses, Date, _random, out string problem);
             Require(plan is not null, copy, $"a recovery with {string.Join(", ", addresses)} is refused: {problem}");
             Require(plan!.IsMajority == IsMajority(copy.Configuration, survivors), copy, "the plan's majority flag is wrong");
             int operations = 1 + (int)_random.Below(8 + (3 * (ulong)copy.Disk.Files.Count));
@@ -194,7 +197,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
             Require(copy.Reading.Damage is null, copy, $"the recovery has left corruption: {copy.Reading.Damage}");
             Require(!isDone || copy.Entries.Count > original.Count, copy, "a recovery that was reported as done is missing");
             int added = copy.Entries.Count - original.Count;
-            Require(added is 0 or 1 && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
+            Require(added is 0 or 2 && original.Zip(copy.Entries).All(static pair => ReplicaLog.IsSame(pair.First, pair.Second)),
                 copy, $"the recovery has not kept the log of {original.Count} entries as it was");
         }
 
@@ -207,7 +210,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
     }
 
     private void RequireRejection(OfflineDataDirectory copy, ServerAddress[] addresses, string reason) => Require(
-        Plan(copy.Reading, addresses, _random, out string problem) is null && problem.Length > 0,
+        Plan(copy.Reading, addresses, Date, _random, out string problem) is null && problem.Length > 0,
         copy,
         $"a recovery with {string.Join(", ", addresses)} is accepted although {reason}");
 

@@ -174,7 +174,7 @@ internal sealed class RequestDispatcher(SimWorld world)
                 return index == read.Index ? read : read with { Index = index };
             }
 
-            return reply;
+            return reply is SessionReply opened ? new SessionReply(world.Checkers.Order.OpeningOf(opened.Session)) : reply;
         }
 
         private void HandleEvent(in ServerEvent serverEvent)

@@ -112,6 +112,27 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal(["first"], await PathsAsync(api));
     }
 
+    // One server got another cluster's archive, and was then recovered. Its log has both raises, or a snapshot after them.
+    [Theory]
+    [InlineData("raised-log-builtin", Engines.Builtin, 1799102228907525, 1799102232797655, 1799102232797658)]
+    [InlineData("raised-log-dotnext", Engines.DotNext, 1799102233180318, 1799102237624163, 1799102237624166)]
+    [InlineData("raised-snapshot-builtin", Engines.Builtin, 1799102228907525, 1799102232797655, 1799102232797658)]
+    [InlineData("raised-snapshot-dotnext", Engines.DotNext, 1799102233180318, 1799102237624163, 1799102237624166)]
+    public async Task Raised_indexes_continue(string name, string engine, ulong restored, ulong floor, ulong recovered)
+    {
+        await Archives.ExtractStoredAsync(name + ".tar.gz", _directory.Path);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", "s1");
+        await StartAsync(engine, servers: 1);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+
+        Reply old = await api.SendAsync("GET", "/v1/var/after/restore");
+        Assert.Equal((restored, $"{floor}"), ((ulong)JsonNode.Parse(old.Text)!["ModifyIndex"]!, old.Header("X-Nomad-Index")));
+        Reply late = await api.SendAsync("GET", "/v1/var/after/recovery");
+        Assert.Equal(recovered, (ulong)JsonNode.Parse(late.Text)!["ModifyIndex"]!);
+        SessionReply opened = await TestBed.ReplyAsync<SessionReply>(_servers[0], new OpenSessionRequest(Duration.Seconds(60)));
+        Assert.InRange(opened.Session.Value, recovered + 1, recovered + 100);
+    }
+
     [Theory]
     [ClassData(typeof(Engines))]
     [Vetted]

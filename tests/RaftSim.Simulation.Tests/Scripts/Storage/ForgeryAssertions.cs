@@ -106,8 +106,9 @@ internal sealed class ForgeryAssertions(ForgedDirectory directory)
 
         void RequireRecovery(bool isPossible)
         {
+            WallTime now = new(1_800_000_000_000_000_000);
             var plan =
-                MembershipRecovery.Plan(_content.Inspect(), [ForgedDirectory.Address], directory.Random, out string problem);
+                MembershipRecovery.Plan(_content.Inspect(), [ForgedDirectory.Address], now, directory.Random, out string problem);
             Assert.True(
                 isPossible ? plan is not null : plan is null && problem.Length > 0, $"a recovery ends with \"{problem}\"");
         }

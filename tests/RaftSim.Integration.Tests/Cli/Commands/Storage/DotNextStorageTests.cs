@@ -59,16 +59,18 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         Assert.Contains($"Its log ends at entry {Last}, its term is {_before["Term"]}.\n", text, StringComparison.Ordinal);
         Assert.Contains("3. A server that is removed must never be started with its old", text, StringComparison.Ordinal);
-        Assert.Contains($"Done: entry {Last + 2} of term ", text, StringComparison.Ordinal);
-        Assert.DoesNotContain("note:", text, StringComparison.Ordinal);
-        JsonNode after = await InspectAsync("--entries", $"{Last + 1}..{Last + 9}");
+        Assert.Contains($"Done: entry {Last + 3} of term ", text, StringComparison.Ordinal);
+        Assert.StartsWith("note: fencing", Assert.Single(text.Split('\n'), IsNote), StringComparison.Ordinal);
+        JsonNode after = await InspectAsync("--entries", $"{Last + 2}..{Last + 9}");
         Assert.InRange((long)after["Term"]! - (long)_before["Term"]!, 1 << 20, 2 << 20);
         Assert.Equal(($"{after["Term"]}", $"{after["Server"]}"), ($"{after["LastTerm"]}", $"{after["Vote"]}"));
         Assert.Equal(
             ["noop ", $"configuration {_addresses[0]} voter"],
             after["Entries"]!.AsArray().Select(static entry => $"{entry!["Kind"]} {entry["What"]}"));
-        RequireMembers(Last + 1, _addresses[0]);
+        RequireMembers(Last + 2, _addresses[0]);
         Assert.EndsWith("there is nothing to recover", await RefuseAsync(_addresses[0]), StringComparison.Ordinal);
+
+        static bool IsNote(string line) => line.StartsWith("note:", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -107,7 +109,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         Assert.DoesNotContain("are a majority", await RecoverAsync(_addresses[0]), StringComparison.Ordinal);
 
-        RequireMembers(Last + durableEntries + 1, _addresses[0]);
+        RequireMembers(Last + durableEntries + 2, _addresses[0]);
         await RequireClusterAsync(_addresses[0]);
     }
 
@@ -146,7 +148,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         _before = await InspectAsync();
         await RecoverAsync(_addresses[0]);
 
-        Assert.Equal((120, last + 2), CommitAndLast());
+        Assert.Equal((120, last + 3), CommitAndLast());
         await RequireClusterAsync(_addresses[0]);
     }
 
@@ -183,7 +185,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         await RecoverAsync(_addresses[..2]);
 
-        Assert.Equal((Last + 2, Last + 2), CommitAndLast());
+        Assert.Equal((Last + 2, Last + 3), CommitAndLast());
         await RequireClusterAsync(_addresses[..2]);
     }
 
@@ -212,10 +214,13 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
             static reply => reply is SetAutopilotConfigReply { Applied: true });
         await _servers.StabilizeAsync();
         await DisposeAsync();
+
+        // The raise of the indexes precedes members that are not committed offline.
+        long version = survivors == 2 ? Last + 1 : Last + 2;
         for (int i = 0; i < survivors; i++)
         {
             EngineState state = new LegacyFiles(Path.Combine(_directory.Path, $"s{i + 1}")).Read().State;
-            Assert.Equal((Last + 1, true), (state.MembersVersion, state.Members.HasExactly(_addresses[..survivors])));
+            Assert.Equal((version, true), (state.MembersVersion, state.Members.HasExactly(_addresses[..survivors])));
         }
     }
 
@@ -228,7 +233,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
 
         await RecoverAsync(_addresses);
 
-        Assert.Equal((commit, Last + 2), CommitAndLast());
+        Assert.Equal((commit, Last + 3), CommitAndLast());
     }
 
     [Theory]
@@ -242,7 +247,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         string text = await RecoverAsync(_addresses[..2]);
 
         Assert.Equal(expected, text.Contains("are a majority", StringComparison.Ordinal));
-        Assert.Equal((Last + 2, Last + 2), CommitAndLast());
+        Assert.Equal((Last + 2, Last + 3), CommitAndLast());
     }
 
     // The others could not reach it, because they use their committed configurations.

@@ -34,7 +34,7 @@ public sealed class LongLogTests : IDisposable
 
         Assert.Equal([2, 3, 3], shown["Entries"]!.AsArray().Select(static entry => (int)entry!["Term"]!));
         Assert.Contains(" 502 entries", await RunAsync("verify"), StringComparison.Ordinal);
-        Assert.Contains("Done: entry 503", await RunAsync("recover", "--peers=10.0.0.1:1", "--yes"), StringComparison.Ordinal);
+        Assert.Contains("Done: entry 504", await RunAsync("recover", "--peers=10.0.0.1:1", "--yes"), StringComparison.Ordinal);
     }
 
     private async Task<string> RunAsync(params string[] args) =>

@@ -42,12 +42,13 @@ public sealed class StorageRecoverClusterTests : IDisposable
 
         await survivor.StartAsync().DefaultTimeout();
         Assert.Equal(1, (await cluster.StabilizeAsync()).Leader.Status.Configuration.VoterCount);
-        Assert.Equal(before, await ConfigurationAsync(survivor));
+        AutopilotConfigReply after = await ConfigurationAsync(survivor);
+        Assert.Equal(before, after with { RestoreIndexOffset = 0 });
 
         await dead.StartAsync().DefaultTimeout();
         (LocalServer leader, _) = await cluster.StabilizeAsync();
         Assert.False(leader.Status.Configuration.IsVoter(old));
-        Assert.Equal(before, await ConfigurationAsync(dead));
+        Assert.Equal(after, await ConfigurationAsync(dead));
         await WriteAsync(dead, 12);
         await RequireWritesAsync(cluster);
     }

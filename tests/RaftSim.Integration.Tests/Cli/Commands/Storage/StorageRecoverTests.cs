@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Microsoft.Extensions.Time.Testing;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
@@ -36,13 +37,13 @@ public sealed class StorageRecoverTests : IDisposable
         Assert.Contains("  2. Entries of this log that were never committed become", text, StringComparison.Ordinal);
         Assert.Contains("  3. A server that is removed must never be started with", text, StringComparison.Ordinal);
         Assert.Contains("  4. Recover only one server", text, StringComparison.Ordinal);
-        Assert.Contains("Type the server's id to continue: Done: entry 13 of term ", text, StringComparison.Ordinal);
+        Assert.Contains("Type the server's id to continue: Done: entry 14 of term ", text, StringComparison.Ordinal);
         JsonElement after = await InspectAsync();
-        Assert.Equal(13, after.GetProperty("LastIndex").GetInt32());
+        Assert.Equal(14, after.GetProperty("LastIndex").GetInt32());
         Assert.Equal(after.GetProperty("Term").GetUInt64(), after.GetProperty("LastTerm").GetUInt64());
         Assert.True(after.GetProperty("Term").GetUInt64() > 1 << 20);
         Assert.Equal("server-1", after.GetProperty("Vote").GetString());
-        Assert.Equal(13, after.GetProperty("Configuration").GetProperty("Index").GetInt32());
+        Assert.Equal(14, after.GetProperty("Configuration").GetProperty("Index").GetInt32());
         Assert.Equal(
             """[{"ID":"server-1","Address":"10.0.0.1:1","Disk":"00000000000000010000000000000002","Voter":true,"""
             + "\"AddedAt\":1}]",
@@ -82,6 +83,37 @@ public sealed class StorageRecoverTests : IDisposable
             ["server-1 True 1", "server-3 True 5"],
             servers.EnumerateArray().Select(server =>
                 $"{server.GetProperty("ID")} {server.GetProperty("Voter")} {server.GetProperty("AddedAt")}"));
+    }
+
+    [Theory]
+    [InlineData(1970)]
+    [InlineData(2000)]
+    [InlineData(2200)]
+    [InlineData(2300)]
+    public async Task An_impossible_date_changes_nothing_until_it_is_set(int year)
+    {
+        string before = StoredDirectory.Fingerprint(_data);
+
+        (_, string error) = await RecoverInAsync(year, 1, "10.0.0.1:1");
+
+        Assert.Equal(
+            $"error: the system date of this machine is {year}-01-01 00:00 UTC, and fencing tokens are derived from it: "
+            + "set the correct date, and try again\n",
+            error);
+        Assert.Equal(before, StoredDirectory.Fingerprint(_data));
+        (string text, _) = await RecoverInAsync(2027, 0, "10.0.0.1:1");
+        Assert.Contains("will continue from the system date, 2027-01-01 00:00 UTC.", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_date_before_that_of_an_earlier_recovery_gets_a_note()
+    {
+        await RecoverInAsync(2100, 0, "10.0.0.1:1");
+
+        (string text, _) = await RecoverInAsync(2027, 0, "10.0.0.9:1");
+
+        Assert.Contains("note: index 4102444800000002 is ahead of the system date, 2027-01-01", text, StringComparison.Ordinal);
+        Assert.Contains("note: the log has a command of 2100-01-01 00:00 UTC, which is after", text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -128,7 +160,7 @@ public sealed class StorageRecoverTests : IDisposable
         await RecoverAsync(0, "", "10.0.0.1:1", "--yes");
 
         Assert.Equal(
-            "error: --peers \"10.0.0.1:1\": these are already the voters of the latest configuration in its log, at index 13: "
+            "error: --peers \"10.0.0.1:1\": these are already the voters of the latest configuration in its log, at index 14: "
             + "there is nothing to recover",
             await InProcess.FailAsync(
                 _directory.Path, null, "storage", "recover", "--data-dir", _data, "--yes", "--peers", "10.0.0.1:1"));
@@ -168,6 +200,10 @@ public sealed class StorageRecoverTests : IDisposable
         InProcess.EndAsync(
             exit, _directory.Path, terminal => terminal with { In = new StringReader(response) },
             ["storage", "recover", "--data-dir", _data, "--peers", peers, .. more]);
+
+    private Task<(string Out, string Error)> RecoverInAsync(int year, int exit, string peers) => InProcess.EndAsync(
+        exit, _directory.Path, terminal => terminal with { Time = new FakeTimeProvider(new(year, 1, 1, 0, 0, 0, TimeSpan.Zero)) },
+        "storage", "recover", "--data-dir", _data, "--peers", peers, "--yes");
 
     private async Task<JsonElement> InspectAsync()
     {
