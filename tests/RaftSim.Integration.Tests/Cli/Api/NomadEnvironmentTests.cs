@@ -12,8 +12,13 @@ public sealed class NomadEnvironmentTests
     [InlineData("operator autopilot get-config -json -region=venus -token other", "?region=venus", "other", "Basic bWU6cHc=")]
     public async Task A_request_carries_the_credentials_of_the_caller(string command, string query, string token, string login)
     {
-        await using WebApplication server = await TestWeb.ServeAsync(static request => request.Response.WriteAsync(
-            $"{request.Request.QueryString} {request.Request.Headers["X-Nomad-Token"]} {request.Request.Headers.Authorization}"));
+        string? seen = null;
+        await using WebApplication server = await TestWeb.ServeAsync(context =>
+        {
+            HttpRequest request = context.Request;
+            seen = $"{request.QueryString} {request.Headers["X-Nomad-Token"]} {request.Headers.Authorization}";
+            return context.Response.WriteAsync("""{"LastContactThreshold":"1s","Servers":[],"Problem":""}""");
+        });
         Dictionary<string, string> environment = new(StringComparer.Ordinal)
         {
             ["NOMAD_ADDR"] = server.Urls.Single(),
@@ -22,10 +27,9 @@ public sealed class NomadEnvironmentTests
             ["NOMAD_HTTP_AUTH"] = "me:pw",
         };
 
-        (string output, _) = await InProcess.EndAsync(
-            0, ".", terminal => terminal with { Environment = environment }, command.Split(' '));
+        await InProcess.EndAsync(0, ".", terminal => terminal with { Environment = environment }, command.Split(' '));
 
-        Assert.Equal($"{query} {token} {login}\n", output);
+        Assert.Equal($"{query} {token} {login}", seen);
     }
 
     [Fact]

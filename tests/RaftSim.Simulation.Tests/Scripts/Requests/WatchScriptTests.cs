@@ -18,7 +18,9 @@ public sealed class WatchScriptTests
         int server = cluster.Random.Chance(1, 2) ? Leader : cluster.Follower;
         bool watches = cluster.Random.Chance(1, 2);
         LogIndex first = cluster.Write();
-        SimRequest never = cluster.Send(server, new WaitForIndexRequest(first + 1_000_000));
+
+        // The restore below raises the indexes to the wall clock, which stays below this one.
+        SimRequest never = cluster.Send(server, new WaitForIndexRequest(first + (1UL << 53)));
         SimRequest[] asked =
         [
             .. Enumerable.Range(0, 3).Select(ahead => first + (ulong)ahead).Select(index =>

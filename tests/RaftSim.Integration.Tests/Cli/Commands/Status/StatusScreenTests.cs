@@ -230,7 +230,9 @@ public sealed class StatusScreenTests
         {
             Leader = $"{servers[0].Id}:1",
             Peers = [.. servers.Where(static server => server.IsInRaft).Select(static server => $"{server.Id}:1")],
-            Raft = all.TryRead(static json => RaftConfiguration.Read(json["Raft"])),
+            Raft = ResponseForms.Matches(HttpMethod.Get, RaftConfiguration.Path, all)
+                ? RaftConfiguration.Read(all.Json["Raft"])
+                : null,
             Health = all.TryRead(ClusterHealth.Read),
             Members = all.TryRead(MemberList.Read),
             Settings = all.TryRead(AutopilotConfiguration.Read),
