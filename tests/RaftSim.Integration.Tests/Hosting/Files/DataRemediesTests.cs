@@ -258,14 +258,24 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     private async Task<(ServerHost[] Others, string Error)> SkipWithoutFirstAsync(string engine, bool hasSnapshot)
     {
         _cluster.Engine = engine;
-        _compacts = hasSnapshot;
-        ServerHost first = await StartAsync("s1");
         _compacts = false;
+        ServerHost first = await StartAsync("s1");
         ServerHost[] others = await StartOthersAsync();
         ClientSession session = await TestBed.OpenSessionAsync(await others.Append(first).StabilizeAsync());
         await session.ApplyAsync(SumMachine.Add(FatalNumber).Payload).DefaultTimeout();
         await TestBed.AddAsync(first, Writes);
         await others.Append(first).StabilizeAsync();
+        if (hasSnapshot)
+        {
+            // Only now, because a follower that had fetched a snapshot of s1 would never replay the command.
+            await first.StopAsync().DefaultTimeout();
+            _compacts = true;
+            first = await StartAsync("s1");
+            _compacts = false;
+            await Wait.UntilAsync(() => first.Status.LogStart.Index.Value > Writes / 2);
+            await others.Append(first).StabilizeAsync();
+        }
+
         await others[1].StopAsync().DefaultTimeout();
         _machine = static () => new SumMachine(FatalNumber);
         string skips = SkipsIn(await FailToStartAsync("s3"));
