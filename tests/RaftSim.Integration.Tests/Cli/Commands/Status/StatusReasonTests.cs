@@ -276,6 +276,27 @@ public sealed class StatusReasonTests : IDisposable
             options.Transport = received => network.Wrap(options.Address, _hub.Connect(options.Address, received));
     }
 
+    // Without Join, the recovered server sends no inquiries, so only its stats show the split.
+    [Fact]
+    public async Task A_leader_that_still_has_the_recovered_server_as_a_member_is_degraded()
+    {
+        await GrowToThreeAndStopAsync(Engines.Builtin);
+        await using ServerHost first = await StartAsync(Engines.Builtin, "s1", configure: TestBed.KeepDeadServers);
+        await using ServerHost second = await StartAsync(Engines.Builtin, "s2", configure: TestBed.KeepDeadServers);
+        await using (ServerHost third = await StartAsync(Engines.Builtin, "s3"))
+        {
+            await new[] { first, second, third }.StabilizeAsync(voters: 3);
+        }
+
+        await RecoverAsync("s3");
+        await using ServerHost recovered = await StartAsync(Engines.Builtin, "s3");
+
+        await Wait.UntilAsync(
+            () => TestBed.CheckHealthAsync(first.Status.Leader == first.Status.Id ? first : second, timeout: null),
+            static health => health is { Status: HealthStatus.Degraded, Description: { } text }
+                && text.StartsWith("s3 at s3:1 has the log of a recovery", StringComparison.Ordinal));
+    }
+
     [Theory]
     [ClassData(typeof(Engines))]
     public async Task A_copy_that_is_recovered_to_save_its_writes_contacts_no_former_member(string engine)
