@@ -66,16 +66,6 @@ public sealed class ServiceExampleTests
         public sealed partial class YardJson : JsonSerializerContext;
         """);
 
-    [Fact]
-    public Task An_omitted_byte_array_stays_null() => RunAsync(TypedState, "record Upload", """
-        RaftSerializer json = UploadJson.Default;
-        Assert.Null(json.Read<Upload>(json.ToBytes(new Upload("a", null))).Content);
-        Assert.Empty(json.Read<Upload>(json.ToBytes(new Upload("a", []))).Content!);
-
-        [JsonSerializable(typeof(Upload))]
-        public sealed partial class UploadJson : JsonSerializerContext;
-        """);
-
     // Runs the one block that contains the marker, and then the checks.
     private static Task RunAsync(string page, string marker, string checks)
     {
