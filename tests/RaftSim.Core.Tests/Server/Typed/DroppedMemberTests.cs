@@ -60,16 +60,17 @@ public sealed partial class DroppedMemberTests : IDisposable
         Assert.Throws<JsonException>(() => machine.ValidateCommand(entry.Payload));
     }
 
+    // The earlier version had a BigInteger, which it has never loaded.
     [Fact]
-    public void A_member_that_is_not_read_is_dropped_only_with_the_value_in_its_error()
+    public void A_member_whose_type_was_refused_is_replaced_with_the_value_in_the_error()
     {
-        const string Stored = """{"Id":1,"Zones":[{"Id":"UTC"}]}""";
-        StateHolder<Route> machine = new(new(0), YardJson.Default);
+        const string Stored = """{"Id":1,"Length":{"IsPowerOfTwo":false,"IsZero":true,"IsOne":false,"IsEven":true,"Sign":0}}""";
+        StateHolder<Route> machine = new(new(0, 0), YardJson.Default);
         string error = Assert.Throws<JsonException>(() => machine.LoadSnapshot(Stored)).Message;
 
         Environment.SetEnvironmentVariable(Variable, error.Split($"{Variable}=")[1]);
 
-        Assert.Equal((1, 0), (machine.LoadSnapshot(Stored).Id, machine.Value.Zones.Count));
+        Assert.Equal(new Route(1, 0), machine.LoadSnapshot(Stored));
     }
 
     [Fact]
@@ -87,10 +88,7 @@ public sealed partial class DroppedMemberTests : IDisposable
         public List<Bin<int, long>> Bins { get; } = [];
     }
 
-    private sealed record Route(int Id)
-    {
-        public List<TimeZoneInfo> Zones { get; } = [];
-    }
+    private sealed record Route(int Id, long Metres);
 
     private sealed record Yard(int Orders, int Parcels, List<Bin<int, long>> Bins);
 

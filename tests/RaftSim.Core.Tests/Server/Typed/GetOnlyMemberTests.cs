@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
@@ -22,30 +23,32 @@ public sealed partial class GetOnlyMemberTests
     }
 
     [Fact]
-    public void A_member_that_loses_data_gets_a_warning()
+    public void A_member_that_loses_data_is_refused()
     {
         Assert.Equal(["Lossy.Sizes", "Lossy.Open"], NamesIn<Lossy>());
         Assert.Equal(["PromotedLine.Promotion:", "Populating.Array"], NamesIn<Populating>());
     }
 
     [Fact]
-    public void A_member_that_another_constructor_sets_gets_a_warning_only_if_it_can_arrive_changed()
+    public void A_member_that_another_constructor_sets_is_refused_only_if_it_can_arrive_changed()
     {
         Assert.Equal(["Checkout.Payment", "Checkout.Tags", "Checkout.Slots", "Checkout.Price"], NamesIn<Checkout>());
 
-        Checkout read = MachineFor<Checkout>().ApplyJson(
-            """{"Payment":{"$type":"card"},"Tags":null,"Slots":[1,2,3],"Price":{"Id":4},"Lines":[5],"Note":{"Text":"a"}}""");
+        byte[] sent = [.. """
+            {"Payment":{"$type":"card"},"Tags":null,"Slots":[1,2,3],"Price":{"Id":4},"Lines":[5],"Note":{"Text":"a"}}
+            """u8];
+        Checkout read = RaftSerializer.Json(GetOnlyJson.Default).ReadRequest<Checkout>(sent);
 
         Assert.Equal((typeof(Cash), 0, 2, 0), (read.Payment.GetType(), read.Tags?.Count, read.Slots.Length, read.Price.Id));
         Assert.Equal((5, "a"), (Assert.Single(read.Lines), read.Note.Text));
     }
 
     [Fact]
-    public void A_shared_initial_value_gets_the_warning_and_a_list_without_annotations_does_not() =>
+    public void A_shared_initial_value_is_refused_and_a_list_without_annotations_is_not() =>
         Assert.Equal(["Batch.Ids"], NamesIn<Batch>());
 
     private static IEnumerable<string> NamesIn<T>() =>
-        MachineFor<T>().FindTypeProblems().Select(problem => problem.Split(' ')[0]);
+        Assert.Throws<ArgumentException>(MachineFor<T>).Message.Split("\n  ")[1..].Select(problem => problem.Split(' ')[0]);
 
     private static StateHolder<T> MachineFor<T>() => new(default!, GetOnlyJson.Default);
 

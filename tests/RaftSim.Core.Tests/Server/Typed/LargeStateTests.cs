@@ -65,59 +65,56 @@ public sealed partial class LargeStateTests
     [Fact]
     public void The_check_does_not_see_later_commands()
     {
-        StateHolder<List<PublicField>> machine = new([new()]);
+        StateHolder<List<Box<int>>> machine = new([new()]);
         using ISnapshotSource source = ((IStateMachine)machine).Capture()!;
 
-        machine.Value[0].Count = 1;
+        machine.Value[0].Value = 1;
+        machine.Value.Add(machine.Value[0]);
 
-        Assert.Equal("[{}]"u8, source.ReadAll(100));
+        Assert.Equal("""[{"Value":0}]"""u8, source.ReadAll(100));
     }
 
     [Fact]
     public void One_lossy_entry_is_found_and_named()
     {
-        AssertNamed(() => new PublicField(), new PublicField { Count = 1 }, "State[\"odd\"].Count loads as another value");
-        AssertNamed<Animal>(() => new("a"), new Dog("a", 1), "State[\"odd\"] loads as another type");
-        AssertNamed(() => new Omitted(), new Omitted { Lives = 0 }, "State[\"odd\"].Lives loads as another value");
+        AssertNamed(() => new Loan(), new Loan().Repay(), "State[\"odd\"].Left loads as another value");
+        AssertNamed<Setting>(() => new(), new Setting<int>(1), "State[*] is a Setting<Int32>, but loads as Setting");
+        AssertNamed(() => new HashSet<string>(), new(StringComparer.OrdinalIgnoreCase), "loads with another comparer");
         AssertNamed(() => 0.0, double.NaN, "State.odd cannot be saved");
     }
 
     [Fact]
-    public void A_field_that_gets_the_value_of_another_entry_is_found()
+    public void The_last_entry_may_not_be_the_object_of_the_first()
     {
-        Loan shared = new(1);
-        List<Loan> loans = [shared, shared, .. Enumerable.Range(0, Entries).Select(amount => new Loan(amount))];
-        StateHolder<List<Loan>> machine = new(loans, LargeJson.Default);
+        List<Box<int>> boxes = [.. Enumerable.Range(0, Entries).Select(_ => new Box<int>())];
+        StateHolder<List<Box<int>>> machine = new(boxes);
         machine.TakeSnapshot();
 
-        loans[^1].Left = 1;
+        boxes.Add(boxes[0]);
 
-        string error = Assert.Throws<LossySnapshotException>(machine.TakeSnapshot).Message;
-        Assert.Contains("State.Left loads as another value", error, StringComparison.Ordinal);
+        Assert.Matches("shared Box<Int32>", Assert.Throws<LossySnapshotException>(machine.TakeSnapshot).Message);
     }
 
     [Fact]
-    public void Time_that_passes_before_the_check_is_no_loss_but_a_hidden_time_is()
+    public void Time_that_passes_before_the_check_is_no_loss()
     {
         StateHolder<Lease> machine = new(new(), LargeJson.Default);
         using ISnapshotSource source = ((IStateMachine)machine).Capture()!;
+
         Lease.Now += TimeSpan.FromSeconds(5);
-        source.ReadAll(100);
 
-        machine.Value.Renew();
-
-        Assert.Throws<LossySnapshotException>(machine.TakeSnapshot);
+        Assert.Equal("""{"Created":"00:00:00","AgeSeconds":0}"""u8, source.ReadAll(100));
     }
 
     [Fact]
-    public void Values_are_compared_with_preserved_references_and_ignored_read_only_properties()
+    public void Values_are_compared_with_preserved_references()
     {
-        StateHolder<Omitted> omitted = new(new() { Lives = 0 }, StrictJson.Default);
-        Assert.Throws<LossySnapshotException>(omitted.TakeSnapshot);
-        StateHolder<Counter> counter = new(new(), StrictJson.Default);
-        counter.TakeSnapshot();
-        counter.Value.At = new();
-        Assert.Throws<LossySnapshotException>(counter.TakeSnapshot);
+        StateHolder<Loan> machine = new(new(), GraphJson.Default);
+        machine.TakeSnapshot();
+
+        machine.Value.Repay();
+
+        Assert.Throws<LossySnapshotException>(machine.TakeSnapshot);
     }
 
     [Fact]
@@ -190,34 +187,44 @@ public sealed partial class LargeStateTests
 
     private sealed record Label(string Text);
 
-    private sealed record Loan(long Amount)
+    private record Setting;
+
+    private sealed record Setting<T>(T Value) : Setting;
+
+    // Its setter does not accept every value that it can have.
+    private sealed class Loan
     {
-        public long Left = Amount;
+        private int _left;
+
+        public int Left
+        {
+            get => _left;
+            set => _left = Math.Max(0, value);
+        }
+
+        public Loan Repay()
+        {
+            _left--;
+            return this;
+        }
     }
 
     private sealed class Lease
     {
-        private TimeSpan _expires;
-
         public static TimeSpan Now { get; set; }
 
         public TimeSpan Created { get; set; }
 
-        public TimeSpan Expires => _expires;
-
         public long AgeSeconds => (long)(Now - Created).TotalSeconds;
-
-        public void Renew() => _expires += TimeSpan.FromMinutes(1);
     }
 
-    [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.Preserve, IgnoreReadOnlyProperties = true)]
-    [JsonSerializable(typeof(Omitted)), JsonSerializable(typeof(Counter))]
-    private sealed partial class StrictJson : JsonSerializerContext;
+    [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.Preserve), JsonSerializable(typeof(Loan))]
+    private sealed partial class GraphJson : JsonSerializerContext;
 
-    [JsonSerializable(typeof(List<Loan>)), JsonSerializable(typeof(Lease))]
+    [JsonSerializable(typeof(Lease)), JsonSerializable(typeof(List<Probe>))]
     [JsonSerializable(typeof(Dictionary<string, Label>)), JsonSerializable(typeof(ConcurrentDictionary<string, Label>))]
-    [JsonSerializable(typeof(List<Probe>)), JsonSerializable(typeof(Dictionary<string, PublicField>))]
-    [JsonSerializable(typeof(Dictionary<string, Animal>)), JsonSerializable(typeof(Dictionary<string, Omitted>))]
+    [JsonSerializable(typeof(Dictionary<string, Loan>)), JsonSerializable(typeof(Dictionary<string, Setting>))]
+    [JsonSerializable(typeof(Dictionary<string, HashSet<string>>))]
     [JsonSerializable(typeof(Dictionary<string, double>)), JsonSerializable(typeof(Dictionary<string, string>))]
     private sealed partial class LargeJson : JsonSerializerContext;
 }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using RaftSim.Server;
@@ -83,31 +84,20 @@ public sealed class NestedTypeChangeTests
     // The values are empty, the old default, a new default and another one. Only the second object has them.
     [Theory]
     [MemberData(nameof(ShapeNames))]
-    public void A_renamed_member_stops_the_server_unless_every_value_is_the_new_default(string shape) =>
+    public void A_renamed_member_stops_the_server_whatever_its_value(string shape) =>
         AssertEach(_renames, rename => AssertEach<int>([0, 5, 7, 9], value =>
         {
             string snapshot = VersionOf(shape, typeof(Limited))
                 .Save(new Limited(3) { Limit = rename.Default }, new Limited(4) { Limit = value });
-            string expected = value == rename.Default ? "^reads 3, 4; warns.*Limit" : "^stops.*Limit.*Cap";
-            Assert.Matches(expected, VersionOf(shape, rename.Reader).Load(snapshot));
+            Assert.Matches("^stops.*Limit.*Cap", VersionOf(shape, rename.Reader).Load(snapshot));
         }));
 
     [Theory]
     [MemberData(nameof(ShapeNames))]
-    public void An_unreadable_type_stops_the_server_unless_a_public_setter_holds_it(string shape)
-    {
-        bool hasSetter = shape is "SettableList" or "SettableStack" or "DictionaryWithComparer";
-
-        string outcome = VersionOf(shape, typeof(Zoned)).Load(VersionOf(shape, typeof(First)).Save());
-
-        Assert.Matches(hasSetter ? Whole : @"^stops.*\.(Items|Inner), which is not read.*TimeZoneInfo", outcome);
-    }
-
-    [Fact]
-    public void A_list_that_is_not_read_is_named_beside_its_cause() => Assert.Collection(
-        Depot.With([TypeRole.Command], nameof(UnreadLines)).FindTypeProblems(),
-        cause => Assert.StartsWith("PromotedLine.Promotion: the type Promotion is abstract", cause, StringComparison.Ordinal),
-        effect => Assert.StartsWith("UnreadLines.Lines is not read at all", effect, StringComparison.Ordinal));
+    public void An_unreadable_type_is_refused(string shape) => Assert.Contains(
+        "Zoned.Zone: the type TimeZoneInfo is not supported",
+        Assert.Throws<TargetInvocationException>(() => VersionOf(shape, typeof(Zoned))).InnerException!.Message,
+        StringComparison.Ordinal);
 
     private static IVersion VersionOf(string shape, Type item)
     {

@@ -14,7 +14,12 @@ public sealed partial class SchemaDriftTests
         "Debit.Max", "Debit.Limit")]
     [InlineData("""{"Accounts":{},"Cards":[],"Total":5}""", "Book.Total", "Book.Sum")]
     [InlineData("""{"alice":1,"bob":2}""", "Book.alice", "Book.Accounts")]
-    public void A_renamed_member_is_refused_and_leaves_the_state_alone(string snapshot, string stored, string successor)
+    [InlineData("""{"Accounts":{"a":1},"Legacy":"a list cannot hold this","Sum":0}""", "Book.Legacy", "Book.Cards")]
+    [InlineData("""{"Accounts":{"a":1},"Cards":[],"Unused":0}""", "Book.Unused", "Book.Sum")]
+    [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1,"Limit":1,"Sum":5}]}""", "Debit.Sum", "Book.Sum")]
+    [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1}],"Sum":0,"Limit":0}""", "Book.Limit", "Debit.Limit")]
+    [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1,"Max":5}]}""", "Debit.Max", "Debit.Limit")]
+    public void A_removed_member_beside_a_new_one_is_refused_and_leaves_the_state_alone(string snapshot, string stored, string successor)
     {
         StateHolder<Book> machine = new(new() { Accounts = { ["kept"] = 1 } }, DriftJson.Default);
 
@@ -26,10 +31,11 @@ public sealed partial class SchemaDriftTests
 
     [Theory]
     [InlineData("""{"Accounts":{"a":1},"Cards":[],"Sum":0,"Legacy":{"b":2}}""", "Book.Legacy")]
-    [InlineData("""{"Accounts":{"a":1},"Legacy":"a list cannot hold this","Sum":0}""", "Book.Legacy")]
-    [InlineData("""{"Accounts":{"a":1},"Cards":[],"Unused":0}""", "Book.Unused")]
     [InlineData(
-        """{"Accounts":{"a":1},"Cards":[{"$type":"debit","Limit":1,"Pin":"a"},{"$type":"debit","Limit":1,"Pin":"b"}]}""",
+        """
+        {"Accounts":{"a":1},"Sum":0,
+        "Cards":[{"$type":"debit","Id":1,"Limit":1,"Pin":"a"},{"$type":"debit","Id":2,"Limit":1,"Pin":"b"}]}
+        """,
         "Debit.Pin")]
     public void A_removed_member_gets_one_warning(string snapshot, string member)
     {
@@ -53,27 +59,10 @@ public sealed partial class SchemaDriftTests
     }
 
     [Fact]
-    public void A_removed_null_is_no_rename_to_a_member_that_is_not_nullable()
-    {
-        StateHolder<User> machine = new(new(), DriftJson.Default);
-
-        Assert.Contains("User.Photo", Assert.Single(WarningsOf(machine, """{"Id":1,"Photo":null}""")), StringComparison.Ordinal);
-        Assert.Equal(["user"], machine.Value.Roles);
-    }
-
-    [Fact]
     public void An_omitted_default_or_extension_data_is_no_rename()
     {
         Assert.Single(WarningsOf(new StateHolder<Terse>(new(), DriftJson.Default), """{"Legacy":5}"""));
         Assert.Empty(WarningsOf(new StateHolder<Extensible>(new(), DriftJson.Default), """{"Legacy":5}"""));
-    }
-
-    [Fact]
-    public void A_renamed_member_is_refused_only_if_its_value_would_change()
-    {
-        StateHolder<Retrying> machine = new(new(), DriftJson.Default);
-        Assert.Equal(3, machine.LoadSnapshot("""{"MaxRetries":3}""").RetryLimit);
-        Assert.Throws<JsonException>(() => machine.LoadSnapshot("""{"MaxRetries":4}"""));
     }
 
     [Theory]
@@ -81,7 +70,7 @@ public sealed partial class SchemaDriftTests
     [InlineData("""[{"Id":1,"Paid":true}]""", "Invoice.Paid")]
     [InlineData("""[{"Id":1,"IsPaid":true,"Remind":true,"Size":"big"},{"Id":2,"IsPaid":true,"Size":false}]""", "Invoice.Size")]
     [InlineData("""[{"Id":1,"IsPaid":true,"Notify":true},{"Id":2,"IsPaid":true,"Notify":false}]""", "Invoice.Notify")]
-    public void A_value_that_some_new_member_would_change_is_refused(string snapshot, string member)
+    public void A_removed_or_aliased_member_of_any_item_is_refused(string snapshot, string member)
     {
         StateHolder<List<Invoice>> machine = new([], DriftJson.Default);
 
@@ -89,10 +78,6 @@ public sealed partial class SchemaDriftTests
 
         Assert.Contains(member, error, StringComparison.Ordinal);
     }
-
-    [Fact]
-    public void Two_empty_values_are_equal() => Assert.Single(
-        WarningsOf(new StateHolder<Book>(new(), DriftJson.Default), """{"Accounts":{},"Sum":0,"Wallet":null}"""));
 
     [Fact]
     public void An_overridden_Load_is_trusted_only_if_it_migrates()
@@ -180,23 +165,11 @@ public sealed partial class SchemaDriftTests
         public int Limit { get; init; } = 5;
     }
 
-    private sealed class Retrying
-    {
-        public int RetryLimit { get; set; } = 3;
-    }
-
     private sealed record Invoice(int Id, bool IsPaid)
     {
         public bool Remind { get; set; } = true;
 
         public bool Notify => Remind;
-    }
-
-    private sealed class User
-    {
-        public int Id { get; set; }
-
-        public List<string> Roles { get; set; } = ["user"];
     }
 
     private sealed class Terse
@@ -214,7 +187,7 @@ public sealed partial class SchemaDriftTests
     }
 
     [JsonSerializable(typeof(Book)), JsonSerializable(typeof(Bank)), JsonSerializable(typeof(List<Branch>))]
-    [JsonSerializable(typeof(Terse)), JsonSerializable(typeof(Extensible)), JsonSerializable(typeof(Retrying))]
-    [JsonSerializable(typeof(List<Invoice>)), JsonSerializable(typeof(User))]
+    [JsonSerializable(typeof(Terse)), JsonSerializable(typeof(Extensible))]
+    [JsonSerializable(typeof(List<Invoice>))]
     private sealed partial class DriftJson : JsonSerializerContext;
 }

@@ -109,6 +109,8 @@ internal static partial class Shapes
         private static readonly List<string> _allUnits = ["kg"];
         private readonly Lock _gate = new();
         private int _backed;
+
+        [JsonIgnore]
         private List<int>? _sorted;
 
         public List<int> Items { get; set; } = [];
@@ -125,9 +127,9 @@ internal static partial class Shapes
             }
         }
 
-        public int Version { get; } = 2;
+        public int Version => 2;
 
-        public List<string> Units { get; } = _allUnits;
+        public List<string> Units => _allUnits;
 
         public IReadOnlyList<int> View => Items;
 
@@ -202,6 +204,17 @@ internal static partial class Shapes
         public void Add(int item) => _items.Add(item);
     }
 
+    internal sealed class WrappedWithSetter
+    {
+        private readonly List<int> _items = [];
+
+        public WrappedWithSetter() => Items = _items.AsReadOnly();
+
+        public IReadOnlyList<int> Items { get; private set; }
+
+        public void Add(int item) => _items.Add(item);
+    }
+
     internal readonly struct Money(int cents)
     {
         public int Amount { get; } = cents;
@@ -220,7 +233,10 @@ internal static partial class Shapes
 
     internal sealed class Cached
     {
+        [JsonIgnore]
         public readonly List<short> Limits = [1];
+
+        [JsonIgnore]
         private int? _sum;
 
         public List<int> Items { get; set; } = [];
@@ -286,6 +302,7 @@ internal static partial class Shapes
     [JsonSerializable(typeof(List<Box<int>>)), JsonSerializable(typeof(List<List<int>>))]
     [JsonSerializable(typeof(Encapsulated)), JsonSerializable(typeof(Cached)), JsonSerializable(typeof(Wrapped))]
     [JsonSerializable(typeof(Box<Money>)), JsonSerializable(typeof(Box<Route>)), JsonSerializable(typeof(Extensible))]
+    [JsonSerializable(typeof(WrappedWithSetter)), JsonSerializable(typeof(List<System.Drawing.Rectangle>))]
     internal sealed partial class ShapeJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(

@@ -6,8 +6,8 @@ namespace RaftSim.Core.Tests.Server;
 
 /// <summary>A typed state machine whose state is its last command.</summary>
 /// <typeparam name="T">The type of the state and the commands.</typeparam>
-internal class StateHolder<T>(T state, RaftSerializer? serializer = null)
-    : TypedStateMachine<T, T, int, int, int>(serializer ?? Shapes.ShapeJson.Default, state)
+internal class StateHolder<T>(T state, RaftSerializer? serializer = null, bool strict = true)
+    : TypedStateMachine<T, T, int, int, int>(serializer ?? Shapes.ShapeJson.Default, state, strict)
 {
     public T Value
     {

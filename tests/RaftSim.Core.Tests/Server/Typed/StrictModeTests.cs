@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests which declarations a strict state machine refuses.</summary>
+/// <summary>Tests which declarations a state machine refuses, with and without the strict mode.</summary>
 public sealed partial class StrictModeTests
 {
     [Fact]
@@ -14,28 +14,33 @@ public sealed partial class StrictModeTests
 
         Assert.Collection(
             lines[1..],
-            line => Assert.Matches(@"Cart\.Items is saved but not loaded: give it a setter, .*must fill any field[^\[]*$", line),
-            line => Assert.Matches(@"Cart\.Version is saved but not loaded: [^\[]*$", line),
-            line => Assert.Matches(@"Cart\._items is not public.*public property", line),
+            line => Assert.Matches(@"Cart\.Version is saved but not loaded: give it a setter.*constant, write it with =>", line),
+            line => Assert.Matches(@"Cart\._items is not public.*public auto-property", line),
             line => Assert.Matches(@"Note\.Text is not saved.*IncludeFields", line));
     }
 
     [Fact]
-    public void Only_a_type_without_unsaved_fields_is_offered_to_ignore_a_property() => Assert.Matches(
-        @"Doubled\.Twice .*\[JsonIgnore\] if it follows from other members, unless an earlier version stored data in it",
-        Assert.Throws<ArgumentException>(() => new Machine<Doubled, Doubled>(new(1))).Message);
+    public void Without_the_strict_mode_only_the_state_is_checked() => Assert.Equal(
+        ["Cart.Version", "Cart._items"],
+        Assert.Throws<ArgumentException>(() => new Machine<List<Cart>, Note>([], strict: false)).Message
+            .Split("\n  ")[1..].Select(problem => problem.Split(' ')[0]));
 
     [Fact]
-    public void The_default_mode_starts_with_those_types_and_its_usual_warnings() => Assert.Equal(
-        ["Cart._items", "Note.Text"],
-        new Machine<List<Cart>, Note>([], strict: false).FindTypeProblems().Select(problem => problem.Split(' ')[0]));
+    public void Loaded_ignored_and_computed_members_are_accepted()
+    {
+        Assert.Null(Record.Exception(() => new Machine<Ledger, Doubled>(new())));
+        Assert.Null(Record.Exception(() => new Machine<Doubled, Ledger>(new(1))));
+    }
 
     [Fact]
-    public void Loaded_and_ignored_members_and_a_computed_member_of_a_command_are_accepted() =>
-        Assert.Empty(new Machine<Ledger, Doubled>(new()).FindTypeProblems());
+    public void A_state_in_a_custom_format_is_not_checked() => Assert.Null(Record.Exception(() => new CustomFormat()));
 
     [Fact]
-    public void A_state_in_a_custom_format_is_not_checked() => Assert.Empty(new CustomFormat().FindTypeProblems());
+    public void One_override_does_not_turn_off_the_check_of_the_state()
+    {
+        Assert.Throws<ArgumentException>(() => new CustomSave());
+        Assert.Throws<ArgumentException>(() => new CustomLoad());
+    }
 
     [Fact]
     public void An_event_type_that_may_lose_data_only_warns()
@@ -64,6 +69,16 @@ public sealed partial class StrictModeTests
     {
         protected override void Save(IBufferWriter<byte> state) => state.Write([(byte)State.Count]);
 
+        protected override void Load(ReadOnlyMemory<byte> state) => State = [];
+    }
+
+    private sealed class CustomSave() : Machine<List<Cart>, Doubled>([])
+    {
+        protected override void Save(IBufferWriter<byte> state) => Serializer.Write(State, state);
+    }
+
+    private sealed class CustomLoad() : Machine<List<Cart>, Doubled>([])
+    {
         protected override void Load(ReadOnlyMemory<byte> state) => State = [];
     }
 

@@ -9,53 +9,49 @@ using static RaftSim.Core.Tests.Server.Shapes;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests that a shape which does not survive is reported, and gets no snapshot.</summary>
+/// <summary>Tests that a shape which does not survive is refused, and that a value which does not gets no snapshot.</summary>
 public sealed class TypedDataLossTests
 {
     [Fact]
-    public void Fields_are_reported()
+    public void Fields_are_refused()
     {
-        AssertReported<List<PublicField>>([new() { Count = 1 }], "PublicField.Count", "IncludeFields");
-        AssertMemberReported((1, 2), "IncludeFields");
+        AssertRefused<List<PublicField>>("PublicField.Count", "IncludeFields");
+        AssertMemberRefused<(int, int)>("IncludeFields");
     }
 
     [Fact]
-    public void Private_fields_are_reported()
+    public void Private_fields_are_refused()
     {
-        Encapsulated ledger = new();
-        ledger.Add(1);
-        AssertReported(ledger, "Encapsulated._entries", "public property");
-        PrivateField hidden = new();
-        hidden.Issue();
-        AssertReported(hidden, "PrivateField._next", "[JsonIgnore]");
+        AssertRefused<Encapsulated>("Encapsulated._entries", "public auto-property");
+        AssertRefused<PrivateField>("PrivateField._next", "[JsonIgnore]");
     }
 
     [Fact]
-    public void Properties_that_are_not_loaded_are_reported()
+    public void Properties_that_are_not_loaded_are_refused()
     {
-        AssertReported(new Unbound(1), "Unbound.Id", "setter");
-        AssertReported(new Omitted { Lives = 0 }, "Omitted.Lives", "Never");
-        AssertReported(new Page { Number = 1 }, "Page.Number", "class that has the collection");
+        AssertRefused<Unbound>("Unbound.Id", "setter");
+        AssertRefused<Omitted>("Omitted.Lives", "Never");
+        AssertRefused<Page>("Page.Number", "move it out of the collection");
     }
 
     [Fact]
-    public void Undeclared_runtime_types_are_reported()
+    public void Undeclared_runtime_types_are_refused()
     {
-        AssertMemberReported<Animal>(new Dog("a", 1), "JsonDerivedType");
-        AssertMemberReported<IPet>(new Dog("a", 1), "JsonDerivedType");
-        AssertMemberReported<object>(1, "JsonElement");
+        AssertMemberRefused<Animal>("JsonDerivedType");
+        AssertMemberRefused<IPet>("JsonDerivedType");
+        AssertMemberRefused<object>("JsonElement");
     }
 
     [Fact]
-    public void Unsupported_framework_types_are_reported()
+    public void Unsupported_framework_types_are_refused()
     {
-        AssertMemberReported(new BigInteger(6), "JsonConverter");
-        AssertMemberReported(new StringBuilder("a"), "JsonConverter");
-        AssertMemberReported(new PriorityQueue<int, int>([(1, 1)]), "JsonConverter");
-        AssertMemberReported(new ConcurrentBag<int>([1]), "JsonConverter");
-        AssertMemberReported(new int[1, 1], "JsonConverter");
-        AssertMemberReported(ImmutableStack.Create(1, 2), "ImmutableList");
-        AssertMemberReported(new Dictionary<Point, int> { [default] = 1 }, "keys");
+        AssertMemberRefused<BigInteger>("JsonConverter");
+        AssertMemberRefused<StringBuilder>("JsonConverter");
+        AssertMemberRefused<PriorityQueue<int, int>>("JsonConverter");
+        AssertMemberRefused<ConcurrentBag<int>>("JsonConverter");
+        AssertMemberRefused<int[,]>("JsonConverter");
+        AssertMemberRefused<ImmutableStack<int>>("ImmutableList");
+        AssertMemberRefused<Dictionary<Point, int>>("keys");
     }
 
     [Fact]
@@ -63,28 +59,26 @@ public sealed class TypedDataLossTests
     {
         AssertNoSnapshot(new Box<double> { Value = double.NaN }, "infinity");
         AssertNoSnapshot(new Box<Dictionary<string, int>> { Value = new(StringComparer.OrdinalIgnoreCase) }, "comparer");
-        AssertNoSnapshot(new Box<ICollection<int>> { Value = new HashSet<int>() }, "State.Value loads as another type");
+        AssertNoSnapshot(new Box<ICollection<int>> { Value = new HashSet<int>() }, "declare it with its class");
         AssertNoSnapshot(Enumerable.Range(0, 70).Aggregate(new Node(), (next, _) => new() { Next = next }), "depth");
     }
 
     [Fact]
-    public void A_stored_view_of_a_private_field_is_reported()
+    public void A_stored_view_of_a_private_field_is_refused_even_with_a_setter()
     {
-        Wrapped wrapped = new();
-        wrapped.Add(1);
-        AssertReported(wrapped, "Wrapped._items", "public property");
+        Assert.Equal(["Wrapped.Items", "Wrapped._items"], ProblemsOf<Wrapped>().Select(problem => problem.Split(' ')[0]));
+        AssertRefused<WrappedWithSetter>("WrappedWithSetter._items", "public auto-property");
     }
 
     [Fact]
-    public void Get_only_members_of_a_struct_are_reported()
+    public void Get_only_members_of_a_struct_are_refused()
     {
-        AssertReported(new Box<Money> { Value = new(1) }, "Money.Amount", "JsonConstructor");
-        AssertReported(new Box<Route> { Value = new(1) }, "Route.Stops", "JsonConstructor");
+        AssertRefused<Box<Money>>("Money.Amount", "JsonConstructor");
+        AssertRefused<Box<Route>>("Route.Stops", "JsonConstructor");
     }
 
     [Fact]
-    public void Get_only_extension_data_is_reported() =>
-        AssertReported(new Extensible { Rest = { ["a"] = JsonElement.Parse("1") } }, "Extensible.Rest", "setter");
+    public void Get_only_extension_data_is_refused() => AssertRefused<Extensible>("Extensible.Rest", "setter");
 
     [Fact]
     public void The_JSON_of_a_custom_serializer_is_checked()
@@ -98,36 +92,37 @@ public sealed class TypedDataLossTests
     [Fact]
     public void A_rejected_archive_leaves_the_state_alone()
     {
-        StateHolder<PublicField> machine = new(new() { Count = 1 });
+        StateHolder<Box<double>> machine = new(new() { Value = 1 });
         Assert.Throws<JsonException>(() => machine.LoadSnapshot("[]"));
-        Assert.Equal(1, machine.Value.Count);
+        Assert.Equal(1, machine.Value.Value);
     }
 
     [Fact]
     public void A_state_machine_that_was_added_later_still_starts() =>
         Assert.NotNull(new SessionMachine(new AddedLater()).Capture());
 
-    private static void AssertMemberReported<T>(T value, string remedy) =>
-        AssertReported(new Box<T> { Value = value }, ">.Value", remedy);
+    // Even a state machine that is not strict refuses them.
+    private static string[] ProblemsOf<T>() =>
+        Assert.Throws<ArgumentException>(() => new StateHolder<T>(default!, strict: false)).Message.Split("\n  ")[1..];
 
-    private static void AssertReported<T>(T state, string member, string remedy)
-        where T : class
+    private static void AssertMemberRefused<T>(string remedy) => AssertRefused<Box<T>>(">.Value", remedy);
+
+    private static void AssertRefused<T>(string member, string remedy)
     {
-        string problem = Assert.Single(new StateHolder<T>(state).FindTypeProblems());
+        string problem = Assert.Single(ProblemsOf<T>());
         Assert.Contains(member, problem, StringComparison.Ordinal);
         Assert.Contains(remedy, problem, StringComparison.Ordinal);
-        AssertNoSnapshot(state, "");
     }
 
     private static void AssertNoSnapshot<T>(T state, string reason)
         where T : class
     {
-        StateHolder<T> machine = new(default!) { Value = state };
+        StateHolder<T> machine = new(default!, strict: false) { Value = state };
         Assert.Contains(reason, Assert.ThrowsAny<Exception>(machine.TakeSnapshot).Message, StringComparison.Ordinal);
         Assert.Same(state, machine.Value);
     }
 
-    private sealed class AddedLater() : StateHolder<PublicField>(new() { Count = 1 })
+    private sealed class AddedLater() : StateHolder<Box<ICollection<int>>>(new() { Value = new HashSet<int>() })
     {
         public override bool IsAddedLater => true;
 

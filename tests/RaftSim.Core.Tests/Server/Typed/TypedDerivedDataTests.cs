@@ -54,7 +54,7 @@ public sealed partial class TypedDerivedDataTests
     public void A_constant_keeps_what_JSON_lacks()
     {
         StateHolder<Zoo> machine = new(new(), DerivedJson.Default);
-        Assert.IsType<Dog>(machine.LoadSnapshot(machine.TakeSnapshot()).Animals.Single());
+        Assert.Equal(1, machine.LoadSnapshot(machine.TakeSnapshot()).Animals.Single().Tricks);
     }
 
     private static Ledger Restore(string snapshot, Action<Ledger> restored)
@@ -81,7 +81,13 @@ public sealed partial class TypedDerivedDataTests
 
     private sealed class Zoo
     {
-        public List<Animal> Animals { get; } = [new Dog("a", 1)];
+        public List<Pet> Animals { get; } = [new("a") { Tricks = 1 }];
+    }
+
+    private sealed record Pet(string Name)
+    {
+        [JsonIgnore]
+        public int Tricks { get; init; }
     }
 
     private sealed class Buffers

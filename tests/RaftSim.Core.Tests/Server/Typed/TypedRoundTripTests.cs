@@ -41,6 +41,10 @@ public sealed class TypedRoundTripTests
     }
 
     [Fact]
+    public void A_struct_of_the_framework_with_setters_survives() =>
+        AssertSurvives<List<System.Drawing.Rectangle>>([new(1, 2, 3, 4)], copy => Assert.Equal(6, copy[0].Bottom));
+
+    [Fact]
     public void The_comparers_of_initializers_survive()
     {
         Comparers value = new() { Names = { ["a"] = 1 }, Descending = { 1, 2 } };
@@ -70,7 +74,7 @@ public sealed class TypedRoundTripTests
 
     [Theory]
     [InlineData("""{"Stack":[2,1],"Copy":[2,1],"Sum":3}""")]
-    [InlineData("""{"Stack":[2,1],"Copy":[2,1],"Removed":3}""")]
+    [InlineData("""{"Stack":[2,1],"Copy":[2,1],"Sum":3,"Removed":3}""")]
     public void A_type_that_repairs_itself_is_not_repaired_twice(string snapshot)
     {
         StateHolder<SelfRepairing> machine = new(new());
@@ -93,7 +97,6 @@ public sealed class TypedRoundTripTests
     {
         Assert.Equal([2, 1], new CustomLoad<Stack<int>>(new(), stack => stack).LoadSnapshot("[2,1]"));
         Assert.Equal([2, 1], new CustomLoad<Stack<int>>(new(), stack => new(stack)).LoadSnapshot("[2,1]"));
-        Assert.Equal("{}", new CustomLoad<PublicField>(new() { Count = 1 }, _ => new() { Count = 1 }).TakeSnapshot());
     }
 
     [Fact]
@@ -108,7 +111,6 @@ public sealed class TypedRoundTripTests
         };
         Assert.Equal([2, 3], state.Sorted);
         StateHolder<Correct> machine = new(state);
-        Assert.Empty(machine.FindTypeProblems());
         ulong? checksum = machine.GetStateChecksum();
         Assert.NotNull(checksum);
         machine.LoadSnapshot(machine.TakeSnapshot());
@@ -116,7 +118,7 @@ public sealed class TypedRoundTripTests
     }
 
     [Fact]
-    public void A_private_cache_and_a_constant_field_do_not_prevent_snapshots()
+    public void An_ignored_cache_and_an_ignored_constant_do_not_prevent_snapshots()
     {
         StateHolder<Cached> machine = new(new() { Items = [1, 2] });
         Assert.Equal(3, machine.Value.Sum());
@@ -124,18 +126,9 @@ public sealed class TypedRoundTripTests
     }
 
     [Fact]
-    public void A_cache_that_Restored_rebuilds_does_not_prevent_snapshots()
-    {
-        Rebuilding machine = new();
-        machine.Restored(default, RestoreReason.Start);
-        Assert.Equal("""{"Prefix":"","Issued":1}""", machine.TakeSnapshot());
-    }
-
-    [Fact]
     public void The_remedies_for_fields_and_cycles_work()
     {
         StateHolder<Box<(int, int)>> tuple = new(new() { Value = (1, 2) }, RemedyJson.Default);
-        Assert.Empty(tuple.FindTypeProblems());
         Assert.Equal((1, 2), tuple.LoadSnapshot(tuple.TakeSnapshot()).Value);
         StateHolder<Node> tree = new(new(), RemedyJson.Default);
         tree.Value.Children.Add(new() { Next = tree.Value });
@@ -147,7 +140,6 @@ public sealed class TypedRoundTripTests
     {
         string json = JsonSerializer.Serialize(value, typeof(T), ShapeJson.Default);
         StateHolder<T> machine = new(value);
-        Assert.Empty(machine.FindTypeProblems());
         Assert.Equal(json, machine.TakeSnapshot());
         machine.ValidateCommand(Encoding.UTF8.GetBytes(json));
         T result = RaftSerializer.Json(ShapeJson.Default).ReadResult<T>(Encoding.UTF8.GetBytes(json));
@@ -156,11 +148,6 @@ public sealed class TypedRoundTripTests
             Assert.Equal(json, JsonSerializer.Serialize(copy, typeof(T), ShapeJson.Default));
             check(copy);
         }
-    }
-
-    private sealed class Rebuilding() : StateHolder<PrivateField>(new())
-    {
-        public override void Restored(LogIndex index, RestoreReason reason) => State.Issue();
     }
 
     private sealed class CustomLoad<T>(T initial, Func<T, T> repair) : StateHolder<T>(initial)
