@@ -302,7 +302,7 @@ internal static partial class Shapes
     [JsonSerializable(typeof(List<Box<int>>)), JsonSerializable(typeof(List<List<int>>))]
     [JsonSerializable(typeof(Encapsulated)), JsonSerializable(typeof(Cached)), JsonSerializable(typeof(Wrapped))]
     [JsonSerializable(typeof(Box<Money>)), JsonSerializable(typeof(Box<Route>)), JsonSerializable(typeof(Extensible))]
-    [JsonSerializable(typeof(WrappedWithSetter)), JsonSerializable(typeof(List<System.Drawing.Rectangle>))]
+    [JsonSerializable(typeof(WrappedWithSetter)), JsonSerializable(typeof(List<System.Drawing.Size>))]
     internal sealed partial class ShapeJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(

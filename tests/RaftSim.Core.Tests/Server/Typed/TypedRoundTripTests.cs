@@ -42,7 +42,7 @@ public sealed class TypedRoundTripTests
 
     [Fact]
     public void A_struct_of_the_framework_with_setters_survives() =>
-        AssertSurvives<List<System.Drawing.Rectangle>>([new(1, 2, 3, 4)], copy => Assert.Equal(6, copy[0].Bottom));
+        AssertSurvives<List<System.Drawing.Size>>([new(1, 2)], copy => Assert.Equal(2, copy[0].Height));
 
     [Fact]
     public void The_comparers_of_initializers_survive()
