@@ -53,10 +53,10 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
     [Benchmark(Description = "typed", OperationsPerInvoke = Concurrency)]
     public Task TypedAsync() => SendAsync();
 
-    [Benchmark(Description = "typed client", OperationsPerInvoke = Concurrency)]
+    [Benchmark(Description = "unchecked client", OperationsPerInvoke = Concurrency)]
     public Task ClientAsync() => Task.WhenAll(Enumerable.Range(0, Concurrency).Select(_ => _applyTyped()));
 
-    [Benchmark(Description = "strict client", OperationsPerInvoke = Concurrency)]
+    [Benchmark(Description = "typed client", OperationsPerInvoke = Concurrency)]
     public Task StrictClientAsync() => ClientAsync();
 
     private Task StartClientAsync(bool strict) =>
@@ -114,7 +114,7 @@ public partial class TypedCommandBenchmarks : IAsyncDisposable
     private sealed record Order(
         string Customer, Line[] Lines, decimal Vat = 0.19m, decimal Discount = 0, string? Note = null, bool IsGift = false);
 
-    private sealed class Counter<TCommand>(bool strict = false)
+    private sealed class Counter<TCommand>(bool strict = true)
         : TypedStateMachine<int, TCommand, int, int, int>(OrderJson.Default, 0, strict)
     {
         protected override int Apply(TCommand command, in AppliedEntry entry) => ++State;

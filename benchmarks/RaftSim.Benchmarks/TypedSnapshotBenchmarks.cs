@@ -18,7 +18,7 @@ public partial class TypedSnapshotBenchmarks
 {
     private IStore _store = null!;
 
-    public enum EntryType { Record, RecordInHashOrder, GetOnlyMembers, UnusedField }
+    public enum EntryType { Record, RecordInHashOrder, GetOnlyMembers, MutableClass }
 
     private interface IStore
     {
@@ -30,7 +30,7 @@ public partial class TypedSnapshotBenchmarks
     [Params(10_000, 100_000, 1_000_000)]
     public int Entries { get; set; }
 
-    // The check must look at each entry that has a field, because JSON does not show its value.
+    // The check must look at each mutable object, because JSON does not show that one is shared.
     [ParamsAllValues]
     public EntryType Type { get; set; }
 
@@ -88,10 +88,6 @@ public partial class TypedSnapshotBenchmarks
 
     private sealed class Counter
     {
-#pragma warning disable CS0649 // The snapshot would be refused if it were set.
-        public int Hits;
-#pragma warning restore CS0649
-
         public string Owner { get; set; } = "";
 
         public long Balance { get; set; }

@@ -64,8 +64,8 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
 
     private bool AreEqual<T>(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)
     {
-        byte[] first = serializer.ToBytes(serializer.Read<T>(one));
-        byte[] second = serializer.ToBytes(serializer.Read<T>(other));
+        byte[] first = serializer.ToBytesKeepingNulls(serializer.Read<T>(one));
+        byte[] second = serializer.ToBytesKeepingNulls(serializer.Read<T>(other));
         return serializer is JsonRaftSerializer
             ? JsonElement.DeepEquals(JsonElement.Parse(first), JsonElement.Parse(second))
             : first.AsSpan().SequenceEqual(second);

@@ -20,6 +20,9 @@ public sealed class TidySignatureTests
             // never changes.
             "RaftSim.Duration.ReadComponent: Double", "RaftSim.Duration.ReadFraction: Double", "RaftSim.Duration.TryAdd: Double",
             "RaftSim.Lookup`2._values: Dictionary`2", "RaftSim.Raft.Configuration._positions: FrozenDictionary`2",
+
+            // It refuses a time of the user that depends on the time zone.
+            "RaftSim.Server.RequestCheck.IsLocal: DateTime",
         ],
         SignatureRules.Nondeterministic(SignatureRules.WithClosures(_core), mayUseFiles: false));
 

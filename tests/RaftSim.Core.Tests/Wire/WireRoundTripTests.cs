@@ -189,6 +189,30 @@ public sealed class WireRoundTripTests
         Assert.Equal(commit, ((RestoreCommand)read[^1]).Step);
     }
 
+    // Release 0.12.0 stops at a command that has none of the bodies that it knows.
+    [Fact]
+    public void Commands_that_require_null_bytes_have_bodies_of_their_own()
+    {
+        CommandId id = new(new("a"), 1, 2);
+        ClusterCommand[] commands =
+        [
+            new UserCommand(default) { Id = id, Time = default, RequiredVersion = 2 },
+            new SessionCommand(new(SessionVerb.Keep, default, default, default), default) { Id = id, Time = default },
+            new TickCommand { Id = id, Time = default },
+        ];
+
+        ReadOnlyMemory<byte>[] encoded =
+            [.. commands.Select(one => WireCodec.EncodeCommand(one with { RequiresNullBytes = true }))];
+
+        Assert.Equal(
+            [78, 79, 80],
+            encoded.Select(one => (int)RaftSim.Wire.Proto.ClusterCommand.Parser.ParseFrom(one.Span[1..]).CommandCase));
+        Assert.Equal(
+            commands.Select(one => (one.GetType(), one.RequiredVersion, true)),
+            encoded.Select(one => WireCodec.DecodeCommand(one))
+                .Select(one => (one.GetType(), one.RequiredVersion, one.RequiresNullBytes)));
+    }
+
     // The messages for read indexes survive the wire. They are internal, so the shared samples cannot contain them.
     [Fact]
     public void Read_indexes_survive_the_wire()

@@ -34,7 +34,7 @@ public sealed partial class StrictEventTests
     }
 
     [Fact]
-    public Task It_passes_in_the_default_mode() => new FaultTest<Publisher>(() => new(strict: false)).RunAsync(_schedule);
+    public Task It_passes_without_the_checks() => new FaultTest<Publisher>(() => new(strict: false)).RunAsync(_schedule);
 
     private sealed class Publisher(bool strict) : TypedStateMachine<int, int, int, int, int>(PublisherJson.Default, 0, strict)
     {

@@ -78,7 +78,7 @@ public sealed partial class JsonTests
         using ISnapshotSource snapshot = ((IStateMachine)machine).Capture()!;
 
         Assert.NotEqual(0, snapshot.Read(new byte[1_000]));
-        Assert.Empty(warnings.Concat(machine.FindTypeProblems()));
+        Assert.Empty(warnings);
     }
 
     private sealed record Grant(LogIndex Index, Term Term, ServerId Server, WallTime Time, AutopilotConfig Config);

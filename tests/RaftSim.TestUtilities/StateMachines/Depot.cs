@@ -1,3 +1,4 @@
+using System.Reflection;
 using RaftSim.Server;
 
 namespace RaftSim.TestUtilities;
@@ -26,7 +27,8 @@ public static class Depot
     {
         Type changed = typeof(Parcels).GetNestedType(parcel)!;
         Type[] types = [.. Enum.GetValues<TypeRole>().Select(role => roles.Contains(role) ? changed : typeof(Parcels.First))];
-        return (SimpleStateMachine)Activator.CreateInstance(typeof(Machine<,,,,,>).MakeGenericType(types), codeVersion)!;
+        ConstructorInfo constructor = typeof(Machine<,,,,,>).MakeGenericType(types).GetConstructors()[0];
+        return (SimpleStateMachine)constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, [codeVersion], null);
     }
 
     private sealed class Machine<TItem, TCommand, TAnswer, TQuery, TResult, TEvent>(int codeVersion)

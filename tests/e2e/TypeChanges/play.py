@@ -36,7 +36,6 @@ CHANGED_DEFAULTS = [("OneCopy", "TwoCopies"), ("OneCopy", "RequiredCopies")]
 UNSAFE = [
     ("State", "First", "RenamedMember", "has data in RenamedMember.Count"),
     ("State", "Limited", "Capped", "has data in Capped.Limit"),
-    ("State", "Order", "UnreadLines", "has data in UnreadLines.Lines"),
     ("State", "First", "OtherType", "$[0].Count"),
     ("State", "OneKind", "RenamedKind", "'box'"),
     ("Command", "First", "RequiredMember", "'Fee'"),

@@ -24,6 +24,10 @@ internal sealed class Proposer(
     /// <summary>The reply to a command that is rejected for lack of capacity.</summary>
     public static ErrorReply Busy => new(ServerErrorKind.Busy, "too many commands are waiting to be committed");
 
+    /// <summary>The value of <see cref="ClusterCommand.RequiresNullBytes"/> for a new command.</summary>
+    public bool RequiresNullBytes =>
+        self.HasBytesInJson && (state.KeepsNullBytes || compatibility.IsSupportedByAll(ClusterCommand.NullBytesLevel));
+
     private bool HasCapacity => self.Raft.HasCapacity;
 
     /// <summary>Proposes a client's command, or defers it if the consensus engine has no capacity.</summary>
@@ -102,7 +106,7 @@ internal sealed class Proposer(
     {
         if (command is UserCommand or SessionCommand or RestoreCommand)
         {
-            command = command with { Clock = clock.Advance(now) };
+            command = command with { Clock = clock.Advance(now), RequiresNullBytes = RequiresNullBytes };
         }
 
         if (!CommandWire.TryEncode(command, out ReadOnlyMemory<byte> bytes, out string problem))

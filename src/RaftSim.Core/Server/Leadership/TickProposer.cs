@@ -66,7 +66,13 @@ internal sealed class TickProposer(ThisServer self, IdGenerator identities, Appl
 
         _earliest = now + _gapMin;
         NextDeadline = _earliest;
-        TickCommand tick = new() { Id = identities.NextCommand(self.Id), Time = self.WallTimeAt(now), Clock = time };
+        TickCommand tick = new()
+        {
+            Id = identities.NextCommand(self.Id),
+            Time = self.WallTimeAt(now),
+            Clock = time,
+            RequiresNullBytes = proposer.RequiresNullBytes,
+        };
         _proposedIndex = proposer.ProposeInternal(tick, now) ?? LogIndex.Zero;
         return _proposedIndex > LogIndex.Zero;
     }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections;
 using System.Collections.Immutable;
 using System.Text.Json;
@@ -7,22 +8,33 @@ using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests which values of commands the serializer of a strict state machine refuses.</summary>
+/// <summary>Tests which commands and queries a strict client or server refuses.</summary>
 public sealed partial class CommandCheckTests
 {
     [Fact]
     public void An_undeclared_subclass_is_refused_at_any_depth()
     {
-        AssertRefused<ContractOrder>(new RushOrder(), "ContractOrder is a RushOrder, but loads as ContractOrder");
-        AssertRefused(new Batch([new(), new RushOrder()]), "Batch.Orders is a RushOrder");
+        AssertRefused<Order>(new RushOrder<int>(), "Order is a RushOrder");
+        AssertRefused(new Batch([new(), new RushOrder<int>()]), "Batch.Orders is a RushOrder");
         AssertSent(new Batch([new() { Item = "a" }]));
     }
 
     [Fact]
-    public void A_get_only_member_is_refused_only_if_its_value_is_lost()
+    public void A_type_with_a_member_that_is_not_loaded_is_refused_whatever_its_value()
     {
-        AssertRefused(new Payment("a7"), "Payment.AccountId loads as another value");
-        AssertSent(new Payment(""));
+        AssertRefused(new Payment(""), "Payment.AccountId is saved but not loaded");
+        Assert.Throws<ArgumentException>(static () => new Machine<Payment>(strict: true));
+    }
+
+    [Fact]
+    public void A_value_that_a_setter_changes_again_is_refused() =>
+        AssertRefused(new Prefixed { Name = "a" }, "Prefixed.Name loads as another value");
+
+    [Fact]
+    public void Half_of_a_surrogate_pair_is_refused()
+    {
+        AssertRefused(new Order { Item = "a\uD83D" }, "Order.Item has half of a surrogate pair");
+        AssertSent(new Order { Item = "a\U0001F600\uFFFD" });
     }
 
     [Fact]
@@ -30,10 +42,25 @@ public sealed partial class CommandCheckTests
 
     [Theory]
     [InlineData(DateTimeKind.Utc)]
-    [InlineData(DateTimeKind.Local)]
     [InlineData(DateTimeKind.Unspecified)]
-    public void Every_kind_of_time_passes(DateTimeKind kind) =>
-        AssertSent(new Signup { At = new DateTime(2030, 1, 2, 3, 4, 5, kind).AddTicks(7) });
+    public void A_time_that_is_not_local_passes(DateTimeKind kind) => new Machine<Signup>(strict: true).ValidateCommand(
+        SerializerOf(strict: true).RequestToBytes(new Signup { At = new DateTime(2030, 1, 2, 3, 4, 5, kind).AddTicks(7) }));
+
+    [Fact]
+    public void A_server_refuses_a_local_time_from_any_client_but_applies_a_logged_one()
+    {
+        byte[] request = """{"At":"2030-01-02T03:04:05+00:00"}"""u8.ToArray();
+        Machine<Signup> machine = new(strict: true);
+
+        Exception command = Assert.Throws<LocalTimeException>(() => machine.ValidateCommand(request));
+        Assert.Throws<LocalTimeException>(() => machine.Query(request, new ArrayBufferWriter<byte>()));
+        Assert.Throws<LocalTimeException>(() => machine.BeginQuery(request));
+
+        Assert.StartsWith("Signup.At is a local time", command.Message, StringComparison.Ordinal);
+        new Machine<Signup>(strict: false).ValidateCommand(request);
+        ApplyResult applied = new SessionMachine(machine).Apply(new(new(1), new(1), default, default, request));
+        Assert.Equal("0"u8, applied.Result.Span);
+    }
 
     [Fact]
     public void Collection_types_comparers_and_hash_order_do_not_count()
@@ -53,17 +80,17 @@ public sealed partial class CommandCheckTests
         int next = 0;
         IEnumerable<int> numbers = Enumerable.Range(0, 2).Select(_ => next++);
 
-        Assert.Equal("[0,1]"u8.ToArray(), SerializerOf<IEnumerable<int>>(strict: true).CommandToBytes(numbers));
+        Assert.Equal("[0,1]"u8.ToArray(), SerializerOf(strict: true).RequestToBytes(numbers));
     }
 
     [Fact]
-    public void Each_sequence_is_enumerated_once_and_sent_as_in_the_default_mode()
+    public void Each_sequence_is_enumerated_once_and_sent_as_without_the_checks()
     {
         AssertEnumeratedOnce<int, IEnumerable<int>>(7, static items => items);
         AssertEnumeratedOnce<int, Upload<IReadOnlyCollection<int>>>(7, static items => new(items, null));
-        AssertEnumeratedOnce<ContractOrder, IEnumerable<ContractOrder>>(new(), static items => items);
-        AssertEnumeratedOnce<ContractOrder, Import>(new(), static items => new(items));
-        AssertEnumeratedOnce<ContractOrder, Upload<List<IReadOnlyCollection<ContractOrder>>>>(
+        AssertEnumeratedOnce<Order, IEnumerable<Order>>(new(), static items => items);
+        AssertEnumeratedOnce<Order, Import>(new(), static items => new(items));
+        AssertEnumeratedOnce<Order, Upload<List<IReadOnlyCollection<Order>>>>(
             new(), static items => new([items], null));
         AssertEnumeratedOnce<int, Summed>(7, static items => new(items, new()));
     }
@@ -71,9 +98,9 @@ public sealed partial class CommandCheckTests
     [Fact]
     public void A_subclass_counts_in_a_lazy_sequence_and_beside_one_but_not_in_an_unloaded_member()
     {
-        AssertRefused(new Import(new Counted<ContractOrder>(new RushOrder())), "Import.Orders is a RushOrder");
-        AssertRefused(new Summed([1], new RushOrder()), "Summed.Order is a RushOrder");
-        AssertRefused(new Upload<ContractOrder>(new RushOrder(), null), ".Content is a RushOrder");
+        AssertRefused(new Import(new Counted<Order>(new RushOrder<int>())), "Import.Orders is a RushOrder");
+        AssertRefused(new Summed([1], new RushOrder<int>()), "Summed.Order is a RushOrder");
+        AssertRefused(new Upload<Order>(new RushOrder<int>(), null), ".Content is a RushOrder");
         AssertSent(new Import([new()]));
     }
 
@@ -84,26 +111,26 @@ public sealed partial class CommandCheckTests
         AssertSent(new Upload<int>(1, null));
         AssertSent(Enumerable.Range(0, 3).Select(static _ => Guid.NewGuid()));
         AssertSent(new Upload<Salted>(new("pin"), []));
-        AssertSent(new Guarded());
+        AssertSent(new Guarded(3));
         AssertSent(new Form { Title = "a", Tags = { "b" }, Rest = new() { ["c"] = JsonElement.Parse("1") } });
         AssertSent(Enumerable.Range(0, 30).Select(static number => new Signup { Email = $"{number}" }).ToImmutableHashSet());
     }
 
     [Fact]
-    public void A_get_only_member_is_compared_even_if_it_is_converted_or_free_JSON()
+    public void A_get_only_member_is_refused_even_if_it_is_converted_or_free_JSON()
     {
-        AssertRefused(new Login(new Salted("pin")), "Login.Pin loads as another value");
-        AssertRefused(new Noted(JsonElement.Parse("[1]")), "Noted.Note loads as another value");
+        AssertRefused(new Login(new Salted("pin")), "Login.Pin ");
+        AssertRefused(new Noted(JsonElement.Parse("[1]")), "Noted.Note ");
     }
 
     [Fact]
     public void An_error_has_the_path_and_a_remedy_but_neither_keys_nor_values()
     {
-        Dictionary<string, Payment> payments = new() { ["secret key"] = new("secret value") };
-        Dictionary<string, ContractOrder> orders = new() { ["secret key"] = new RushOrder { Item = "secret value" } };
+        Dictionary<string, Prefixed> names = new() { ["secret key"] = new() { Name = "secret value" } };
+        Dictionary<string, Order> orders = new() { ["secret key"] = new RushOrder<int> { Item = "secret value" } };
 
-        string lost = AssertRefused(payments, "[*].AccountId loads as another value: give the member a setter");
-        string undeclared = AssertRefused(orders, "is a RushOrder, but loads as ContractOrder: add [JsonDerivedType]");
+        string lost = AssertRefused(names, "[*].Name loads as another value: give the member a setter");
+        string undeclared = AssertRefused(orders, "is a RushOrder");
 
         Assert.DoesNotContain("secret", lost + undeclared, StringComparison.Ordinal);
     }
@@ -131,43 +158,49 @@ public sealed partial class CommandCheckTests
         link.Next.Add(link);
         RaftSerializer serializer = new Machine<Link>(strict: true, LinkJson.Default).TypedSerializer;
 
-        Link copy = serializer.ReadRequest<Link>(serializer.CommandToBytes(link));
+        Link copy = serializer.ReadRequest<Link>(serializer.RequestToBytes(link));
 
         Assert.Same(copy, Assert.Single(copy.Next));
     }
 
-    private static void AssertSent<T>(T command) => Assert.NotEmpty(SerializerOf<T>(strict: true).CommandToBytes(command));
+    private static void AssertSent<T>(T command) => Assert.NotEmpty(SerializerOf(strict: true).RequestToBytes(command));
 
     private static void AssertEnumeratedOnce<TItem, T>(TItem item, Func<Counted<TItem>, T> create)
     {
         Counted<TItem> items = new(item);
 
-        byte[] bytes = SerializerOf<T>(strict: true).CommandToBytes(create(items));
+        byte[] bytes = SerializerOf(strict: true).RequestToBytes(create(items));
 
         Assert.Equal(1, items.Enumerations);
-        Assert.Equal(SerializerOf<T>(strict: false).CommandToBytes(create(new(item))), bytes);
+        Assert.Equal(SerializerOf(strict: false).RequestToBytes(create(new(item))), bytes);
     }
 
     private static string AssertRefused<T>(T command, string difference)
     {
-        ArgumentException error = Assert.Throws<ArgumentException>(() => SerializerOf<T>(strict: true).CommandToBytes(command));
+        ArgumentException error = Assert.Throws<ArgumentException>(() => SerializerOf(strict: true).RequestToBytes(command));
 
         Assert.Contains(difference, error.Message, StringComparison.Ordinal);
-        Assert.NotEmpty(SerializerOf<T>(strict: false).CommandToBytes(command));
+        Assert.NotEmpty(SerializerOf(strict: false).RequestToBytes(command));
         return error.ToString();
     }
 
-    private static RaftSerializer SerializerOf<T>(bool strict) => new Machine<T>(strict).TypedSerializer;
+    private static RaftSerializer SerializerOf(bool strict) => RaftSerializer.Json(CommandJson.Default, strict);
 
     private sealed class Machine<TCommand>(bool strict, JsonSerializerContext? json = null)
-        : TypedStateMachine<int, TCommand, int, int, int>(json ?? CommandJson.Default, 0, strict)
+        : TypedStateMachine<int, TCommand, int, TCommand, int>(json ?? CommandJson.Default, 0, strict)
     {
         protected override int Apply(TCommand command, in AppliedEntry entry) => 0;
     }
 
-    private sealed class RushOrder : ContractOrder;
+    private class Order
+    {
+        public string Item { get; set; } = "";
+    }
 
-    private sealed record Batch(ContractOrder[] Orders);
+    // The check of a type finds every other subclass.
+    private sealed class RushOrder<T> : Order;
+
+    private sealed record Batch(Order[] Orders);
 
     private sealed class Payment
     {
@@ -179,6 +212,15 @@ public sealed partial class CommandCheckTests
         public Payment(string account) => AccountId = account;
 
         public string AccountId { get; } = "";
+    }
+
+    private sealed class Prefixed
+    {
+        public string Name
+        {
+            get;
+            set => field = $"Dr. {value}";
+        } = "";
     }
 
     private sealed class Signup
@@ -194,23 +236,23 @@ public sealed partial class CommandCheckTests
 
         public DateTime At { get; init; }
 
-        public List<ContractOrder> Orders { get; } = [];
+        public List<Order> Orders { get; } = [];
 
         public DateTime Now => At.AddTicks(++_reads);
 
         public string Receipt => $"{Guid.NewGuid()} {Email}";
 
-        public ContractOrder Preview => new RushOrder { Item = Email };
+        public Order Preview => new RushOrder<int> { Item = Email };
     }
 
     private sealed class Search
     {
         public string Text { get; init; } = "";
 
-        public StringComparer Comparer { get; } = StringComparer.Ordinal;
+        public StringComparer Comparer => Text.Length > 0 ? StringComparer.Ordinal : StringComparer.OrdinalIgnoreCase;
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
-        public ContractOrder Preview => new RushOrder { Item = Text };
+        public Order Preview => new RushOrder<int> { Item = Text };
     }
 
     private sealed class Counted<T>(T item) : IReadOnlyCollection<T>
@@ -233,15 +275,15 @@ public sealed partial class CommandCheckTests
         public bool HasContent => Content is not null;
     }
 
-    private sealed record Import(IEnumerable<ContractOrder> Orders)
+    private sealed record Import(IEnumerable<Order> Orders)
     {
-        public ContractOrder Preview => new RushOrder { Item = Orders is null ? "" : "a+b" };
+        public Order Preview => new RushOrder<int> { Item = Orders is null ? "" : "a+b" };
 
-        public IReadOnlyList<IRule> Rules { get; } = [new Limit(3)];
+        public IReadOnlyList<IRule> Rules => [new Limit(Preview.Item.Length)];
 
-        public KeyValuePair<int, ContractOrder>? First => new(1, Preview);
+        public KeyValuePair<int, Order>? First => new(1, Preview);
 
-        public KeyValuePair<int, ContractOrder>? Last { get; }
+        public KeyValuePair<int, Order>? Last => Orders is null ? First : null;
     }
 
     private sealed class Form
@@ -249,7 +291,7 @@ public sealed partial class CommandCheckTests
         [JsonRequired]
         public string Title { get; set; } = "";
 
-        public ContractOrder Order { get; set; } = new();
+        public Order Order { get; set; } = new();
 
         [JsonObjectCreationHandling(JsonObjectCreationHandling.Populate)]
         public List<string> Tags { get; } = [];
@@ -258,7 +300,7 @@ public sealed partial class CommandCheckTests
         public Dictionary<string, JsonElement>? Rest { get; set; }
     }
 
-    private sealed record Summed([property: JsonConverter(typeof(SumConverter))] IEnumerable<int> Parts, ContractOrder Order);
+    private sealed record Summed([property: JsonConverter(typeof(SumConverter))] IEnumerable<int> Parts, Order Order);
 
     private sealed class SumConverter : JsonConverter<IEnumerable<int>>
     {
@@ -288,9 +330,9 @@ public sealed partial class CommandCheckTests
 
     private sealed record Limit(int Most) : IRule;
 
-    private sealed class Guarded
+    private sealed record Guarded(int Most)
     {
-        public IReadOnlyList<IRule> Rules { get; } = [new Limit(3)];
+        public IReadOnlyList<IRule> Rules => [new Limit(Most)];
     }
 
     private sealed class Login
@@ -327,11 +369,11 @@ public sealed partial class CommandCheckTests
     [JsonSerializable(typeof(Batch)), JsonSerializable(typeof(Payment)), JsonSerializable(typeof(Signup))]
     [JsonSerializable(typeof(Tagged)), JsonSerializable(typeof(IEnumerable<int>)), JsonSerializable(typeof(Search))]
     [JsonSerializable(typeof(Upload<IReadOnlyCollection<int>>)), JsonSerializable(typeof(Upload<int>))]
-    [JsonSerializable(typeof(Upload<List<IReadOnlyCollection<ContractOrder>>>)), JsonSerializable(typeof(Upload<ContractOrder>))]
+    [JsonSerializable(typeof(Upload<List<IReadOnlyCollection<Order>>>)), JsonSerializable(typeof(Upload<Order>))]
     [JsonSerializable(typeof(Upload<Salted>)), JsonSerializable(typeof(Upload<JsonObject>)), JsonSerializable(typeof(Import))]
     [JsonSerializable(typeof(Summed)), JsonSerializable(typeof(Guarded)), JsonSerializable(typeof(IEnumerable<Guid>))]
     [JsonSerializable(typeof(Login)), JsonSerializable(typeof(Noted)), JsonSerializable(typeof(ImmutableHashSet<Signup>))]
-    [JsonSerializable(typeof(Dictionary<string, Payment>)), JsonSerializable(typeof(Dictionary<string, ContractOrder>))]
+    [JsonSerializable(typeof(Dictionary<string, Prefixed>)), JsonSerializable(typeof(Dictionary<string, Order>))]
     [JsonSerializable(typeof(Form))]
     private sealed partial class CommandJson : JsonSerializerContext;
 

@@ -1,11 +1,12 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
 
-/// <summary>Tests where a null array of bytes is kept, and where it must be written as in release 0.11.0.</summary>
+/// <summary>Tests where a null array of bytes is kept, and where it must be written as in release 0.12.0.</summary>
 public sealed partial class NullBytesTests
 {
     private const string WithNull = """{"Data":null}""";
@@ -33,14 +34,14 @@ public sealed partial class NullBytesTests
     {
         Delegating machine = new();
 
-        Assert.Throws<System.Text.Json.JsonException>(() => machine.LoadSnapshot("[]"));
+        Assert.Throws<JsonException>(() => machine.LoadSnapshot("[]"));
         Assert.Equal(WithNull, machine.TakeSnapshot());
     }
 
     [Fact]
     public void A_query_and_its_result_keep_null()
     {
-        byte[] query = Json.QueryToBytes(new Blob(null));
+        byte[] query = Json.RequestToBytes(new Blob(null));
         Mirror machine = new();
 
         Assert.Equal(WithNull, Written(result => machine.Query(query, result)));
@@ -48,26 +49,62 @@ public sealed partial class NullBytesTests
     }
 
     [Fact]
-    public void A_query_has_no_null_item_because_servers_refuse_it()
-    {
-        byte[] query = Json.QueryToBytes(new Store([new(null)], [], [null], null));
+    public void A_null_item_of_a_request_is_refused_by_the_server() => Assert.Throws<JsonException>(
+        static () => Json.ReadRequest<Store>(Json.RequestToBytes(new Store([], [], [null], null))));
 
-        Assert.Equal("""{"Blobs":[{"Data":null}],"Rows":{},"Items":[""],"Cell":null}""", Encoding.UTF8.GetString(query));
-        Assert.Empty(Json.ReadRequest<Store>(query).Items[0]!);
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_request_keeps_null_only_in_a_nullable_member(bool strict)
+    {
+        RaftSerializer json = RaftSerializer.Json(BytesJson.Default, strict);
+
+        Assert.Null(json.ReadRequest<Keyed>(json.RequestToBytes(new Keyed(null, []))).Data);
+        Assert.Throws<JsonException>(() => json.ReadRequest<Keyed>(json.RequestToBytes(new Keyed([], null!))));
     }
 
     [Fact]
-    public void Commands_results_events_and_public_methods_have_the_bytes_of_earlier_releases()
+    public void Null_in_a_member_without_annotations_never_reaches_Apply()
     {
-        Blob blob = new(null);
-        ApplyResult applied = new SessionMachine(new Mirror()).Apply(Entry(1, WithNull));
+        RaftSerializer lenient = RaftSerializer.Json(BytesJson.Default, strict: false);
 
-        Assert.Equal(WithEmpty, Encoding.UTF8.GetString(Json.CommandToBytes(blob)));
-        Assert.Equal(WithEmpty, Encoding.UTF8.GetString(Json.Strict.CommandToBytes(blob)));
-        Assert.Equal(WithEmpty, Encoding.UTF8.GetString(Json.ToBytes(blob)));
-        Assert.Equal(WithEmpty, Written(bytes => Json.Write(blob, bytes)));
-        Assert.Equal(WithEmpty, Written(result => new Mirror().Apply(Entry(1, WithNull), result)));
-        Assert.Equal("""{"Body":""}""", Encoding.UTF8.GetString(Assert.Single(applied.Events!.Events).Span));
+        Exception property = Assert.Throws<ArgumentException>(() => Json.RequestToBytes(new Unannotated { Field = [] }));
+        Exception field = Assert.Throws<ArgumentException>(() => Json.RequestToBytes(new Unannotated { Key = [] }));
+
+        Assert.Contains("Unannotated.Key is null: send an empty array", property.Message, StringComparison.Ordinal);
+        Assert.Contains("Unannotated.Field is null", field.Message, StringComparison.Ordinal);
+        Assert.Equal("""{"Key":"","Field":""}""", Encoding.UTF8.GetString(lenient.RequestToBytes(new Unannotated())));
+    }
+
+    [Theory]
+    [InlineData(0, false, WithEmpty)]
+    [InlineData(ClusterCommand.RemovedPartsLevel, false, WithEmpty)]
+    [InlineData(ClusterCommand.RemovedPartsLevel, true, WithNull)]
+    [InlineData(ClusterCommand.NullBytesLevel, false, WithNull)]
+    public void Results_and_events_keep_null_once_the_log_says_that_all_servers_do(int level, bool isRequired, string expected)
+    {
+        ReplicatedState state = new();
+        InitializeAutopilotCommand record = new(new()) { Id = default, Time = default, CommonVersion = new(level, 0) };
+        state.Apply(record, new(1), new(1), out _);
+        ReplicatedState restarted = new();
+        restarted.Cluster.Restore(state.CaptureManifest(default, default, null));
+        UserCommand command = new(Encoding.UTF8.GetBytes(WithNull)) { Id = default, Time = default };
+
+        AssertEach([state, restarted], server =>
+        {
+            server.Apply(command with { RequiresNullBytes = isRequired }, new(2), new(1), out AppliedEntry entry);
+            ApplyResult applied = new SessionMachine(new Mirror()).Apply(entry);
+
+            Assert.Equal(expected, Encoding.UTF8.GetString(applied.Result.Span));
+            Assert.Equal(expected, Encoding.UTF8.GetString(Assert.Single(applied.Events!.Events).Span));
+        });
+    }
+
+    [Fact]
+    public void Public_methods_have_the_bytes_of_earlier_releases()
+    {
+        Assert.Equal(WithEmpty, Encoding.UTF8.GetString(Json.ToBytes(new Blob(null))));
+        Assert.Equal(WithEmpty, Written(static bytes => Json.Write(new Blob(null), bytes)));
     }
 
     [Theory]
@@ -88,64 +125,22 @@ public sealed partial class NullBytesTests
     }
 
     [Fact]
-    public void Members_that_are_not_declared_nullable_stay_empty_beside_one_that_is()
+    public void A_snapshot_keeps_null_in_members_that_are_not_declared_nullable()
     {
-        Assert.Equal("""{"Data":null,"Key":""}""", SnapshotOf(new Keyed(null, null!), Json));
-        Assert.Equal("""{"Inner":{"Data":null},"Key":""}""", SnapshotOf(new Unannotated { Inner = new(null) }, Json));
-    }
-
-    // An empty array would give the restored state another checksum.
-    [Fact]
-    public void Members_that_are_not_declared_nullable_stay_null_where_the_context_writes_null()
-    {
-        Assert.Equal("""{"Data":null,"Key":null}""", SnapshotOf(new Keyed(null, null!), MetadataJson.Default));
+        Assert.Equal("""{"Data":null,"Key":null}""", SnapshotOf(new Keyed(null, null!), Json));
+        Assert.Equal("""{"Key":null,"Field":null}""", SnapshotOf(new Unannotated(), Json));
         Assert.Equal("""{"$type":"kind","Key":null,"Data":null}""", SnapshotOf<Base>(new Kind(null!), Json));
     }
 
     [Fact]
-    public void A_context_that_ignores_read_only_members_writes_as_before() =>
-        Assert.Equal(WithEmpty, SnapshotOf(new Blob(null), ReadOnlyJson.Default));
+    public void A_context_that_ignores_read_only_members_keeps_null() =>
+        Assert.Equal(WithNull, SnapshotOf(new Blob(null), ReadOnlyJson.Default));
 
     [Fact]
     public void The_snapshot_check_accepts_a_null_that_loads_as_an_empty_array() =>
         Assert.Equal(WithNull, SnapshotOf(new Defaulted(), Json));
 
-    [Fact]
-    public void A_strict_machine_warns_at_startup_and_at_the_first_event()
-    {
-        List<string> warnings = [];
-        SessionMachine machine = new(new Mirror());
-        machine.ReportTypeProblems(warnings.Add);
-        Assert.Matches(@"^Blob\.Data .*WhenWritingNull", Assert.Single(warnings));
-
-        warnings.Clear();
-        machine.Apply(Entry(1, WithNull));
-        machine.Apply(Entry(2, WithNull));
-        Assert.Matches(@"^Notice\.Body .*WhenWritingNull", Assert.Single(warnings));
-    }
-
-    [Fact]
-    public void The_command_and_its_result_get_a_warning_but_the_state_and_queries_do_not() =>
-        Assert.Equal(["Keyed.Data", "Notice.Body"], new Roles().FindNullBytes().Select(static warning => warning.Split(' ')[0]));
-
-    [Theory]
-    [InlineData(typeof(Remedied))]
-    [InlineData(typeof(Base))]
-    public void A_member_whose_null_arrives_gets_no_warning(Type type) => Assert.Empty(Json.FindNullBytes(type));
-
-    [Fact]
-    public void A_context_with_references_keeps_the_null_and_gets_no_warning()
-    {
-        RaftSerializer serializer = RaftSerializer.Json(ReferenceJson.Default);
-
-        Assert.Null(serializer.Read<Blob>(serializer.ToBytes(new Blob(null))).Data);
-        Assert.Empty(serializer.FindNullBytes(typeof(Blob)));
-    }
-
     private static string SnapshotOf<T>(T state, RaftSerializer json) => new StateHolder<T>(state, json).TakeSnapshot();
-
-    private static AppliedEntry Entry(ulong index, string command) =>
-        new(new(index), new(1), default, default, Encoding.UTF8.GetBytes(command));
 
     private static string Written(Action<IBufferWriter<byte>> write)
     {
@@ -156,11 +151,7 @@ public sealed partial class NullBytesTests
 
     internal sealed record Blob(byte[]? Data);
 
-    internal sealed record Notice(byte[]? Body);
-
     internal sealed record Keyed(byte[]? Data, byte[] Key);
-
-    internal sealed record Remedied([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? Data);
 
     internal sealed record Store(List<Blob> Blobs, Dictionary<string, byte[]?> Rows, byte[]?[] Items, Cell? Cell);
 
@@ -181,28 +172,24 @@ public sealed partial class NullBytesTests
 #nullable disable
     internal sealed class Unannotated
     {
-        public Blob Inner { get; set; }
+        [JsonInclude]
+        public byte[] Field;
 
         public byte[] Key { get; set; }
     }
 #nullable restore
 
-    private sealed class Mirror() : TypedStateMachine<int, Blob, Blob, Blob, Blob>(Json, 0, strict: true)
+    private sealed class Mirror() : TypedStateMachine<int, Blob, Blob, Blob, Blob>(Json, 0)
     {
         protected override Blob Apply(Blob command, in AppliedEntry entry)
         {
-            entry.Publish(new Notice(command.Data), Serializer);
+            entry.Publish(command, Serializer);
             return command;
         }
 
         protected override Blob Query(Blob query) => query;
 
         protected override Func<Blob> BeginQuery(Blob query) => () => query;
-    }
-
-    private sealed class Roles() : TypedStateMachine<Blob, Keyed, Notice, Blob, Blob>(Json, new(null), strict: true)
-    {
-        protected override Notice Apply(Keyed command, in AppliedEntry entry) => new(null);
     }
 
     private sealed class Checksummed() : StateHolder<Blob>(new(null), Json)
@@ -221,18 +208,10 @@ public sealed partial class NullBytesTests
 #pragma warning restore RCS1132
     }
 
-    [JsonSerializable(typeof(Store)), JsonSerializable(typeof(Notice)), JsonSerializable(typeof(Keyed))]
-    [JsonSerializable(typeof(Remedied)), JsonSerializable(typeof(Base)), JsonSerializable(typeof(Defaulted))]
+    [JsonSerializable(typeof(Store)), JsonSerializable(typeof(Keyed))]
+    [JsonSerializable(typeof(Base)), JsonSerializable(typeof(Defaulted))]
     [JsonSerializable(typeof(Unannotated)), JsonSerializable(typeof(int))]
     private sealed partial class BytesJson : JsonSerializerContext;
-
-    [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
-    [JsonSerializable(typeof(Keyed)), JsonSerializable(typeof(int))]
-    private sealed partial class MetadataJson : JsonSerializerContext;
-
-    [JsonSourceGenerationOptions(ReferenceHandler = JsonKnownReferenceHandler.IgnoreCycles)]
-    [JsonSerializable(typeof(Blob))]
-    private sealed partial class ReferenceJson : JsonSerializerContext;
 
     [JsonSourceGenerationOptions(IgnoreReadOnlyProperties = true)]
     [JsonSerializable(typeof(Blob)), JsonSerializable(typeof(int))]

@@ -14,9 +14,9 @@ public sealed partial class StrictCommandTests
 {
     private static readonly (Checkout Command, string Path)[] _lossy =
     [
-        (new(Order: new RushOrder()), "Checkout.Order is a RushOrder"),
-        (new(Basket: new Basket("me").With("tea")), "Checkout.Basket.Lines has 1 items"),
-        (new(Payment: new("a7")), "Checkout.Payment.AccountId loads as another value"),
+        (new(Order: new RushOrder<int>()), "Checkout.Order is a RushOrder"),
+        (new(Note: "a\uD83D"), "Checkout.Note has half of a surrogate pair"),
+        (new(Payer: new() { Name = "a" }), "Checkout.Payer.Name loads as another value"),
     ];
 
     [Theory]
@@ -34,9 +34,14 @@ public sealed partial class StrictCommandTests
         await AssertRefusedAsync(command => client.ApplyWithIndexAsync(command));
         await AssertRefusedAsync(command => session.ApplyAsync(command));
         await AssertRefusedAsync(command => session.ApplyWithIndexAsync(command));
+        RaftClient bare = new(cluster.Servers[1]);
+        await AssertRefusedAsync(command => bare.ApplyAsync<Checkout, int>(command, TillJson.Default));
+        RaftRequestException local = await Assert.ThrowsAsync<RaftRequestException>(
+            () => bare.ApplyAsync("""{"At":"2030-01-02T03:04:05+01:00"}"""u8.ToArray()));
+        Assert.Contains("Checkout.At is a local time", local.Message, StringComparison.Ordinal);
 
         // The result counts the applied commands.
-        Assert.Equal(1, await session.ApplyAsync(new Checkout(new(), new("me"), new())).DefaultTimeout());
+        Assert.Equal(1, await session.ApplyAsync(new Checkout(new(), "me")).DefaultTimeout());
     }
 
     [Fact]
@@ -80,47 +85,28 @@ public sealed partial class StrictCommandTests
         }
     }
 
-    private sealed class Till() : TypedStateMachine<int, Checkout, int, int, int>(TillJson.Default, 0, strict: true)
+    private sealed class Till() : TypedStateMachine<int, Checkout, int, int, int>(TillJson.Default, 0)
     {
         protected override int Apply(Checkout command, in AppliedEntry entry) => ++State;
     }
 
-    private sealed record Checkout(ContractOrder? Order = null, Basket? Basket = null, Payment? Payment = null);
+    private sealed record Checkout(Order? Order = null, string? Note = null, Payer? Payer = null, DateTime? At = null);
 
-    private sealed class RushOrder : ContractOrder;
-
-    private sealed class Basket
+    private class Order
     {
-        private readonly List<string> _lines = [];
-
-        public Basket(string owner)
-        {
-            ArgumentException.ThrowIfNullOrEmpty(owner);
-            Owner = owner;
-            Lines = _lines.AsReadOnly();
-        }
-
-        public string Owner { get; }
-
-        public IReadOnlyList<string> Lines { get; }
-
-        public Basket With(string line)
-        {
-            _lines.Add(line);
-            return this;
-        }
+        public string Item { get; set; } = "";
     }
 
-    private sealed class Payment
+    // The constructor of the state machine finds every other subclass.
+    private sealed class RushOrder<T> : Order;
+
+    private sealed class Payer
     {
-        [JsonConstructor]
-        public Payment()
+        public string Name
         {
-        }
-
-        public Payment(string account) => AccountId = account;
-
-        public string AccountId { get; } = "";
+            get;
+            set => field = $"Dr. {value}";
+        } = "";
     }
 
     [JsonSerializable(typeof(Checkout)), JsonSerializable(typeof(int))]

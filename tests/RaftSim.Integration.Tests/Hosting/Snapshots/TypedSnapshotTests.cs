@@ -26,9 +26,9 @@ public sealed partial class TypedSnapshotTests
     public async Task A_state_that_JSON_loses_is_reported_and_keeps_its_log(string engine)
     {
         ListeningLogger log = await WriteAndRestartAsync(engine, tally: 1, "no snapshot of index");
-        Assert.StartsWith("Warning:", await log.LineWithAsync("Basket.Tally is not saved"), StringComparison.Ordinal);
         Assert.StartsWith("Warning:", await log.LineWithAsync("Added.Position is not saved"), StringComparison.Ordinal);
-        Assert.StartsWith("Error:", await log.LineWithAsync("the log is kept: State.Tally"), StringComparison.Ordinal);
+        Assert.StartsWith("Error:", await log.LineWithAsync("the log is kept: State"), StringComparison.Ordinal);
+        Assert.Contains("Tags", await log.LineWithAsync("the log is kept: State"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -44,6 +44,9 @@ public sealed partial class TypedSnapshotTests
         (_, LogIndex index) = await raft.QueryWithIndexAsync<int, Totals>(0, json);
         await Assert.ThrowsAsync<JsonException>(() => session.ApplyWithIndexAsync<int, Basket>(0, json));
         await Assert.ThrowsAsync<JsonException>(() => raft.WatchAsync<Basket>(index, json).FirstAsync().AsTask());
+        Assert.Throws<ArgumentException>(() => raft.WatchAsync<Added>(index, json));
+        RaftSerializer lenient = RaftSerializer.Json(BasketJson.Default, strict: false);
+        Assert.Single((await raft.WatchAsync<Added>(index, lenient).FirstAsync()).Events);
     }
 
     private static async Task<ListeningLogger> WriteAndRestartAsync(string engine, int tally, string outcome)
@@ -87,9 +90,9 @@ public sealed partial class TypedSnapshotTests
 
     internal sealed class Basket
     {
-        public int Tally;
-
         public List<int> Items { get; } = [];
+
+        public List<HashSet<string>> Tags { get; } = [];
     }
 
     internal sealed class Added
@@ -107,11 +110,15 @@ public sealed partial class TypedSnapshotTests
         protected override Totals Apply(int command, in AppliedEntry entry)
         {
             State.Items.Add(command);
-            State.Tally += command;
+            if (command > 0)
+            {
+                State.Tags.Add(new(["a"], StringComparer.OrdinalIgnoreCase));
+            }
+
             entry.Publish(new Added { Position = State.Items.Count }, Serializer);
             return Query(0);
         }
 
-        protected override Totals Query(int query) => new(State.Items.Count, State.Tally);
+        protected override Totals Query(int query) => new(State.Items.Count, State.Tags.Count(tags => tags.Contains("A")));
     }
 }

@@ -1,11 +1,13 @@
+using System.Text;
 using System.Text.Json.Serialization;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Testing;
+using RaftSim.Wire;
 
 namespace RaftSim.Simulation.Tests.Worlds;
 
-/// <summary>Tests a nullable array of bytes, and the remedy of its warning, in fault tests.</summary>
+/// <summary>Tests a nullable array of bytes in fault tests, and beside servers of release 0.12.0.</summary>
 public sealed partial class NullBytesUpgradeTests
 {
     private static RaftSerializer Json => BytesJson.Default;
@@ -16,7 +18,7 @@ public sealed partial class NullBytesUpgradeTests
     }
 
     [Fact]
-    public async Task A_strict_machine_passes_and_its_client_code_gets_the_null_of_a_query()
+    public async Task Client_code_gets_the_null_of_a_command_and_a_query()
     {
         int compared = 0;
         FaultTest<Machine<Plain, Plain>> test = new(static () => new());
@@ -24,7 +26,7 @@ public sealed partial class NullBytesUpgradeTests
             static client => client,
             static (client, command) => client.Session.ApplyAsync(command),
             static (client, query) => client.Raft.QueryAsync(query));
-        test.WithModel(0, static (state, _) => (state, new Plain([])), static (_, _) => new Plain(null),
+        test.WithModel(0, static (state, _) => (state, new Plain(null)), static (_, _) => new Plain(null),
             sameQueryResult: (_, actual) => ++compared > 0 && actual.Data is null);
 
         await test.RunAsync(new(3, 1,
@@ -35,22 +37,85 @@ public sealed partial class NullBytesUpgradeTests
     }
 
     [Fact]
-    public async Task The_remedy_is_safe_in_a_command()
+    public void Results_keep_null_once_all_servers_are_upgraded_and_an_older_one_must_then_stop()
     {
-        byte[] command = Json.ToBytes(new Remedied(null));
-        FaultTest<SimpleStateMachine> test = await UpgradeAsync(static () => new Machine<Remedied, Plain>(), command);
+        SimWorld world = new(seed: 1, 3, new() { StateMachine = static () => new Machine<Plain, Plain>() });
+        int older = (world.AwaitLeader() + 1) % 3;
+
+        Assert.Equal(("""{"Data":""}""", false), ApplyBeside(world, older));
+        Assert.Equal(("""{"Data":null}""", true), ApplyBeside(world, older: null));
+    }
+
+    [Fact]
+    public void An_older_server_need_not_stop_if_the_context_has_no_bytes()
+    {
+        SimWorld world = new(seed: 1, 3, new() { StateMachine = static () => new Counter() });
+
+        Assert.Equal(("1", false), ApplyBeside(world, older: null, "1"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_older_server_is_admitted_only_if_the_context_has_no_bytes(bool hasBytes)
+    {
+        SimWorld world = new(seed: 1, 4, new()
+        {
+            StateMachine = () => hasBytes ? new Machine<Plain, Plain>() : new Counter(), Newcomers = 1, NewcomersJoin = true,
+        });
+        world.AwaitLeader();
+        RunBeside(world, older: 3, static _ => { });
+
+        world.AddServer();
+        world.RunFor(Duration.Seconds(10));
+
+        Assert.Equal(hasBytes ? 3 : 4, world.Node(world.AwaitLeader()).Raft.Configuration.Servers.Length);
+        Assert.Equal(hasBytes, world.ServerEvents.Any(static one => one.Code.Reason == ReasonCode.OlderRelease));
+    }
+
+    [Fact]
+    public async Task Omitting_null_is_safe_in_a_command()
+    {
+        byte[] command = Json.ToBytes(new Omitting(null));
+        FaultTest<SimpleStateMachine> test = await UpgradeAsync(static () => new Machine<Omitting, Plain>(), command);
 
         Assert.Equal((2, 0), (test.Coverage.CommandsApplied, test.Coverage.CommandsRefused));
         Assert.Null(Json.ReadRequest<Plain>(command).Data);
     }
 
     [Fact]
-    public async Task The_remedy_in_the_result_of_an_old_command_fails_with_both_versions_named()
+    public async Task Omitting_null_in_the_result_of_an_old_command_fails_with_both_versions_named()
     {
         Exception? failure = await Record.ExceptionAsync(
-            static () => UpgradeAsync(static () => new Machine<Plain, Remedied>(), Json.ToBytes(new Plain(null))));
+            static () => UpgradeAsync(static () => new Machine<Plain, Omitting>(), Json.ToBytes(new Plain(null))));
 
         Assert.Matches(@"but the older version on server \d with .*WhenWritingNull", failure?.Message);
+    }
+
+    private static (string Result, bool RequiresNullBytes) ApplyBeside(SimWorld world, int? older, string command = "{}")
+    {
+        UserCommand? logged = null;
+        RunBeside(world, older, entry => logged = WireCodec.DecodeCommand(entry.Payload) as UserCommand ?? logged);
+        SimRequest request = world.Propose(world.AwaitLeader(), Encoding.UTF8.GetBytes(command));
+        world.RunUntil(() => request.IsOver, Duration.Seconds(5));
+        return (Encoding.UTF8.GetString(Assert.IsType<CommandReply>(request.Reply).Result.Span), logged!.RequiresNullBytes);
+    }
+
+    // One server announces the level of release 0.12.0 from now on.
+    private static void RunBeside(SimWorld world, int? older, Action<LogEntry> onCommand)
+    {
+        world.Network.Rewrite = (from, sent) =>
+        {
+            if (sent.Message.Raft.Entries.Span is [.., { Kind: EntryKind.Command } entry])
+            {
+                onCommand(entry);
+            }
+
+            return from == older && sent.Message.Body is Announcement said
+                ? sent with { Message = ServerMessage.Of(said with { CommandLevel = ClusterCommand.RemovedPartsLevel }) }
+                : sent;
+        };
+        world.RunFor(Duration.Seconds(10));
     }
 
     private static async Task<FaultTest<SimpleStateMachine>> UpgradeAsync(Func<SimpleStateMachine> newer, byte[] command)
@@ -66,11 +131,11 @@ public sealed partial class NullBytesUpgradeTests
 
     internal sealed record Plain(byte[]? Data) : IBytes;
 
-    internal sealed record Remedied([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? Data)
+    internal sealed record Omitting([property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] byte[]? Data)
         : IBytes;
 
     private sealed class Machine<TCommand, TAnswer>()
-        : TypedStateMachine<Plain, TCommand, TAnswer, Plain, Plain>(Json, new(null), strict: true)
+        : TypedStateMachine<Plain, TCommand, TAnswer, Plain, Plain>(Json, new(null))
         where TCommand : IBytes
     {
         protected override TAnswer Apply(TCommand command, in AppliedEntry entry)
@@ -83,6 +148,14 @@ public sealed partial class NullBytesUpgradeTests
         protected override Plain Query(Plain query) => query;
     }
 
-    [JsonSerializable(typeof(Plain)), JsonSerializable(typeof(Remedied))]
+    private sealed class Counter() : TypedStateMachine<int, int, int, int, int>(NumberJson.Default, 0)
+    {
+        protected override int Apply(int command, in AppliedEntry entry) => State += command;
+    }
+
+    [JsonSerializable(typeof(int))]
+    private sealed partial class NumberJson : JsonSerializerContext;
+
+    [JsonSerializable(typeof(Plain)), JsonSerializable(typeof(Omitting))]
     private sealed partial class BytesJson : JsonSerializerContext;
 }

@@ -41,8 +41,8 @@ public sealed class TypeChangeTests
     [InlineData(TypeRole.Command, nameof(RequiredMember), nameof(OptionalMembers), "RequiredMember.Fee changes from none to 0")]
     [InlineData(TypeRole.State, nameof(WiderType), nameof(First), "WiderType.Count changes from Int64 to Int32")]
     [InlineData(TypeRole.Command, nameof(Order), nameof(RenamedLines), Renamed)]
-    [InlineData(TypeRole.Command, nameof(Order), nameof(UnreadLines), "does not read Order.Lines at all")]
-    [InlineData(TypeRole.State, nameof(Order), nameof(UnreadLines), "does not read Order.Lines at all")]
+    [InlineData(TypeRole.Command, nameof(Order), nameof(UnreadLines), "PromotedLine.Promotion: the type Promotion")]
+    [InlineData(TypeRole.State, nameof(Order), nameof(UnreadLines), "PromotedLine.Promotion: the type Promotion")]
     public async Task The_upgrade_test_fails_by_name_exactly_for_an_unsafe_change(
         TypeRole role, string older, string newer, string verdict)
     {
