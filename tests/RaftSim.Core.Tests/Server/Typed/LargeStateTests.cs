@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -75,10 +76,43 @@ public sealed partial class LargeStateTests
     }
 
     [Fact]
+    public void A_later_command_does_not_hide_a_loss()
+    {
+        Box<Setting> box = new() { Value = new Setting<int>(1) };
+        List<Setting> list = [new Setting<int>(1)];
+        using ISnapshotSource ofMember = ((IStateMachine)new StateHolder<Box<Setting>>(box, LargeJson.Default)).Capture()!;
+        using ISnapshotSource ofItem = ((IStateMachine)new StateHolder<Profile>(new(list), LargeJson.Default)).Capture()!;
+
+        box.Value = null;
+        list.Clear();
+
+        Assert.Throws<LossySnapshotException>(() => ofMember.ReadAll(100));
+        Assert.Throws<LossySnapshotException>(() => ofItem.ReadAll(100));
+    }
+
+    [Fact]
+    public void A_capture_does_not_enter_an_immutable_state()
+    {
+        ImmutableList<Setting> settings = [.. Enumerable.Range(0, Entries).Select(_ => new Setting()), new Setting<int>(1)];
+        TypeShape shape = RaftSerializer.Json(LargeJson.Default).ShapeOf(settings.GetType())!;
+        int visits = 0;
+
+        Action complete = new ValueWalk(static _ => true, entersLazy: true).Begin(settings, shape, (_, _, _) =>
+        {
+            visits++;
+            return null;
+        });
+
+        Assert.Equal(0, visits);
+        complete();
+        Assert.Equal(1 + settings.Count, visits);
+    }
+
+    [Fact]
     public void One_lossy_entry_is_found_and_named()
     {
         AssertNamed(() => new Loan(), new Loan().Repay(), "State[\"odd\"].Left loads as another value");
-        AssertNamed<Setting>(() => new(), new Setting<int>(1), "State[*] is a Setting<Int32>, but loads as Setting");
+        AssertNamed<Setting>(() => new(), new Setting<int>(1), "is a Setting<Int32>, but loads as Setting");
         AssertNamed(() => new HashSet<string>(), new(StringComparer.OrdinalIgnoreCase), "loads with another comparer");
         AssertNamed(() => 0.0, double.NaN, "State.odd cannot be saved");
     }
@@ -191,6 +225,8 @@ public sealed partial class LargeStateTests
 
     private sealed record Setting<T>(T Value) : Setting;
 
+    private sealed record Profile(List<Setting> Settings);
+
     // Its setter does not accept every value that it can have.
     private sealed class Loan
     {
@@ -224,7 +260,8 @@ public sealed partial class LargeStateTests
     [JsonSerializable(typeof(Lease)), JsonSerializable(typeof(List<Probe>))]
     [JsonSerializable(typeof(Dictionary<string, Label>)), JsonSerializable(typeof(ConcurrentDictionary<string, Label>))]
     [JsonSerializable(typeof(Dictionary<string, Loan>)), JsonSerializable(typeof(Dictionary<string, Setting>))]
-    [JsonSerializable(typeof(Dictionary<string, HashSet<string>>))]
+    [JsonSerializable(typeof(Dictionary<string, HashSet<string>>)), JsonSerializable(typeof(ImmutableList<Setting>))]
+    [JsonSerializable(typeof(Box<Setting>)), JsonSerializable(typeof(Profile))]
     [JsonSerializable(typeof(Dictionary<string, double>)), JsonSerializable(typeof(Dictionary<string, string>))]
     private sealed partial class LargeJson : JsonSerializerContext;
 }

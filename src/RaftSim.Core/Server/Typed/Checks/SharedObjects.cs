@@ -25,10 +25,10 @@ internal sealed class SharedObjects(ValueWalk walk)
     public string? FindLoss(bool allowsAll, Action<object?, string> warn)
     {
         Lookup<object, Place> firstPlaces = new(ReferenceEqualityComparer.Instance);
-        Lookup<object, bool> allowed = new(ReferenceEqualityComparer.Instance);
+        Lookup<object, bool> constants = new(ReferenceEqualityComparer.Instance);
         foreach (Place place in _places)
         {
-            if (firstPlaces.Add(place.Value, place) || allowed.Contains(place.Value))
+            if (firstPlaces.Add(place.Value, place) || constants.Contains(place.Value))
             {
                 continue;
             }
@@ -39,17 +39,12 @@ internal sealed class SharedObjects(ValueWalk walk)
                 continue;
             }
 
-            if (!allowsAll && !IsConstant(place.Value))
+            if (!allowsAll && !AddPartsOfConstant(place, constants))
             {
                 return $"{Describe(first, place)}, or pass strict: false and let Restored make them share it again";
             }
 
             warn(place.Holder?.Member, Describe(first, place));
-            walk.Find(place.Value, place.Shape, (part, _, _) =>
-            {
-                allowed[part] = true;
-                return null;
-            });
         }
 
         return null;
@@ -71,6 +66,22 @@ internal sealed class SharedObjects(ValueWalk walk)
     private static bool IsConstant(object value) => TypeFacts.WithBaseTypes(value.GetType())
         .SelectMany(static type => type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic))
         .Any(stored => stored.IsInitOnly && stored.FieldType.IsInstanceOfType(value) && stored.GetValue(null) == value);
+
+    // Returns false for any other object, whose parts a command may be changing now.
+    private bool AddPartsOfConstant(Place place, Lookup<object, bool> constants)
+    {
+        if (!IsConstant(place.Value))
+        {
+            return false;
+        }
+
+        walk.Find(place.Value, place.Shape, (part, _, _) =>
+        {
+            constants[part] = true;
+            return null;
+        });
+        return true;
+    }
 
     // Programs share arrays as if they were immutable.
     private bool IsMutableCollection(object collection)
