@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 
 namespace RaftSim.Server;
@@ -10,9 +9,9 @@ internal static class JsonPaths
     private const int DepthMax = 1_000;
 
     /// <summary>Formats the key of a dictionary, which may be any text from a client.</summary>
-    public static string OfKey(object key)
+    public static string OfKey(string key)
     {
-        IEnumerable<string> characters = Convert.ToString(key, CultureInfo.InvariantCulture)!.Take(KeyLengthMax)
+        IEnumerable<string> characters = key.Take(KeyLengthMax)
             .Select(static one => char.IsControl(one) || char.IsSurrogate(one) ? $"\\u{(int)one:X4}" : one.ToString());
         return $"[\"{string.Concat(characters)}\"]";
     }
