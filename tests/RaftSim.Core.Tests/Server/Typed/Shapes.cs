@@ -127,9 +127,11 @@ internal static partial class Shapes
             }
         }
 
+#pragma warning disable CA1822 // Static members are not written.
         public int Version => 2;
 
         public List<string> Units => _allUnits;
+#pragma warning restore CA1822
 
         public IReadOnlyList<int> View => Items;
 
@@ -210,7 +212,7 @@ internal static partial class Shapes
 
         public WrappedWithSetter() => Items = _items.AsReadOnly();
 
-        public IReadOnlyList<int> Items { get; private set; }
+        public IReadOnlyList<int> Items { get; set; }
 
         public void Add(int item) => _items.Add(item);
     }
