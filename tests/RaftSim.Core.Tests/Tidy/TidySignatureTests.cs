@@ -31,11 +31,15 @@ public sealed class TidySignatureTests
     public void Simulation_declares_nothing_that_is_not_deterministic() => Assert.Empty(
         SignatureRules.Nondeterministic(SignatureRules.WithClosures(_simulation), mayUseFiles: true));
 
-    // A world is one object graph. No static holds state that a second world in the same process could see. The cache of
-    // serializers holds only what follows from the declarations of types.
+    // A world is one object graph. No static holds state that a second world in the same process could see. These caches
+    // hold only what follows from the declarations of types.
     [Fact]
     public void Core_and_Simulation_keep_no_state_in_statics() => Assert.Equal(
-        ["RaftSim.Server.JsonRaftSerializer._byContext can be changed inside"],
+        [
+            "RaftSim.Server.CollectionComparers._properties can be changed inside",
+            "RaftSim.Server.JsonRaftSerializer._byContext can be changed inside",
+            "RaftSim.Server.StateTraits._walk can be changed inside",
+        ],
         SignatureRules.MutableStatics(SignatureRules.HandWritten(_core).Concat(SignatureRules.HandWritten(_simulation))));
 
     // Classes are not made for inheritance: they are sealed, static, or abstract with constructors closed to

@@ -19,7 +19,7 @@ public sealed partial class SchemaDriftTests
     [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1,"Limit":1,"Sum":5}]}""", "Debit.Sum", "Book.Sum")]
     [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1}],"Sum":0,"Limit":0}""", "Book.Limit", "Debit.Limit")]
     [InlineData("""{"Accounts":{},"Cards":[{"$type":"debit","Id":1,"Max":5}]}""", "Debit.Max", "Debit.Limit")]
-    public void A_removed_member_beside_a_new_one_is_refused_and_leaves_the_state_alone(string snapshot, string stored, string successor)
+    public void A_removal_beside_an_addition_is_refused_and_changes_nothing(string snapshot, string stored, string successor)
     {
         StateHolder<Book> machine = new(new() { Accounts = { ["kept"] = 1 } }, DriftJson.Default);
 
