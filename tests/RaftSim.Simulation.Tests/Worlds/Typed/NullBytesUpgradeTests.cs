@@ -69,7 +69,7 @@ public sealed partial class NullBytesUpgradeTests
         world.AddServer();
         world.RunFor(Duration.Seconds(10));
 
-        Assert.Equal(hasBytes ? 3 : 4, world.Node(world.AwaitLeader()).Raft.Configuration.Servers.Length);
+        Assert.Equal(hasBytes ? 3 : 4, world.Node(world.AwaitLeader()).Raft!.Configuration.Servers.Length);
         Assert.Equal(hasBytes, world.ServerEvents.Any(static one => one.Code.Reason == ReasonCode.OlderRelease));
     }
 
