@@ -27,7 +27,8 @@ public sealed class ReplicatedStateTests
 
         Assert.Equal(CommandEffect.ForStateMachine, _state.Apply(command, new(8), new(2), out AppliedEntry entry));
 
-        Assert.Equal(new AppliedEntry(new(8), new(2), new(5), _id, command.Payload), entry);
+        // This log has not recorded that all servers keep null bytes.
+        Assert.Equal(new AppliedEntry(new(8), new(2), new(5), _id, command.Payload) { PrecedesNullBytes = true }, entry);
     }
 
     [Fact]

@@ -157,6 +157,34 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal([12, 12, 12], totals.Select(total => client.ReadTotal(total.Result)));
     }
 
+    // The log has a null in a plain command and in one of a session, and a tick, each of the kind that keeps null bytes.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Stored_commands_with_null_bytes_are_replayed(string engine)
+    {
+        _stateMachine = static () => new BlobCounter();
+        await Archives.ExtractStoredAsync($"null-bytes-{engine}.tar.gz", _directory.Path);
+        await StartAsync(engine, servers: 1);
+
+        QueryReply counts = await TestBed.ReplyAsync<QueryReply>(_servers[0], new QueryRequest("0"u8.ToArray()));
+
+        Assert.Equal(
+            new BlobCounts(Nulls: 2, Wakes: 1), JsonSerializer.Deserialize(counts.Result.Span, BlobJson.Default.BlobCounts));
+    }
+
+    // The log has an acquisition that keeps the items, and a holder's write with lock-cas, which need version 2.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Stored_acquisitions_keep_the_items(string engine)
+    {
+        await Archives.ExtractStoredAsync($"variables-2-{engine}.tar.gz", _directory.Path);
+        await StartAsync(engine, servers: 1);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+
+        Assert.Contains("""Items":{"a":"kept"}""", (await api.SendAsync("GET", "/v1/var/kept")).Text, StringComparison.Ordinal);
+        Assert.Contains("""Items":{"a":"new"}""", (await api.SendAsync("GET", "/v1/var/held")).Text, StringComparison.Ordinal);
+    }
+
     // The JSON file beside each archive records what that release had stored.
     [Theory]
     [InlineData("release-0.2.0", Engines.Builtin)]
