@@ -22,6 +22,15 @@ public sealed partial class SnapshotCheckTests
     }
 
     [Fact]
+    public void A_cycle_is_refused_with_a_remedy()
+    {
+        StateHolder<Folder> machine = new(new(), CheckJson.Default);
+        machine.Value.Children.Add(new() { Parent = machine.Value });
+
+        Assert.Matches("State cannot be saved.*store an id", Assert.Throws<LossySnapshotException>(machine.TakeSnapshot).Message);
+    }
+
+    [Fact]
     public void An_overridden_Save_may_write_another_value()
     {
         SortingSave machine = new() { Value = { Scores = [2, 1] } };
@@ -80,6 +89,13 @@ public sealed partial class SnapshotCheckTests
         public void OnDeserialized() => Teams = Teams.ConvertAll(team => team.ToHashSet(StringComparer.OrdinalIgnoreCase));
     }
 
-    [JsonSerializable(typeof(Team)), JsonSerializable(typeof(League))]
+    private sealed class Folder
+    {
+        public Folder? Parent { get; set; }
+
+        public List<Folder> Children { get; set; } = [];
+    }
+
+    [JsonSerializable(typeof(Team)), JsonSerializable(typeof(League)), JsonSerializable(typeof(Folder))]
     private sealed partial class CheckJson : JsonSerializerContext;
 }
