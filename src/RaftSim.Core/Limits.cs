@@ -21,10 +21,10 @@ public static class Limits
     public const int AppendEntriesMax = 4_096;
 
     /// <summary>Maximum size of one log frame: 64 MiB. A larger length means that the frame is corrupt.</summary>
-    public const int LogFrameBytesMax = 64 << 20;
+    internal const int LogFrameBytesMax = 64 << 20;
 
     /// <summary>Maximum number of pending requests on one server; further ones are refused as busy.</summary>
-    public const int PendingRequestsMax = 65_536;
+    internal const int PendingRequestsMax = 65_536;
 
     /// <summary>
     /// Maximum number of client sessions that are open at the same time; further ones are refused as busy.
@@ -40,19 +40,19 @@ public static class Limits
     public const int SessionAnswerBytesMax = 1 << 20;
 
     /// <summary>Maximum size of all ACL records of a cluster together, names and values: 8 MiB.</summary>
-    public const int RecordBytesMax = 8 << 20;
+    internal const int RecordBytesMax = 8 << 20;
 
     /// <summary>Maximum size of a server's id in UTF-8, in bytes.</summary>
-    public const int ServerIdBytesMax = 256;
+    internal const int ServerIdBytesMax = 256;
 
     /// <summary>Maximum number of servers in a configuration.</summary>
-    public const int ConfigurationServersMax = 1_000;
+    internal const int ConfigurationServersMax = 1_000;
 
     /// <summary>Maximum number of autopilot events that a leader retains; it drops the oldest first.</summary>
-    public const int AutopilotEventsMax = 256;
+    internal const int AutopilotEventsMax = 256;
 
     /// <summary>Maximum length of such an event's message, in characters; longer messages are truncated.</summary>
-    public const int AutopilotEventCharsMax = 1_000;
+    internal const int AutopilotEventCharsMax = 1_000;
 
     /// <summary>Returns an error message if the size exceeds the command limit; otherwise <see langword="null"/>.</summary>
     internal static string? SizeError(string subject, int bytes) =>

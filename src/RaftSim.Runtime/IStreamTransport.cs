@@ -4,7 +4,7 @@ namespace RaftSim.Runtime;
 
 /// <summary>
 /// A transport that also provides reliable, ordered, bidirectional byte streams between servers. Engines with their own protocol
-/// need it; the built-in one does not. Implemented by <see cref="TcpTransport"/> and <see cref="LoopbackTransport"/>.
+/// need it; the built-in one does not. Implemented by the TCP transport and <see cref="LoopbackTransport"/>.
 /// </summary>
 public interface IStreamTransport : ITransport
 {

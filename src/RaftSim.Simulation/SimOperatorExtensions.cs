@@ -71,10 +71,6 @@ public static class SimOperatorExtensions
         ClientOf(world, via).Send<DoneReply>(new RemoveServerRequest(id.ToString(), Address: null));
 
     /// <inheritdoc cref="RemovePeer(SimWorld, ServerId, int?)"/>
-    public static void RemovePeer(this SimWorld world, string id, int? via = null) =>
-        world.RemovePeer(new ServerId(id ?? throw new ArgumentNullException(nameof(id))), via);
-
-    /// <inheritdoc cref="RemovePeer(SimWorld, ServerId, int?)"/>
     /// <remarks>A number stands for the server's id if the configuration has that, and otherwise for its address.</remarks>
     public static void RemovePeer(this SimWorld world, int server, int? via = null)
     {

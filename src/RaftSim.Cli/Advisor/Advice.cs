@@ -1,5 +1,5 @@
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 

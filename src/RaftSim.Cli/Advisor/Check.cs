@@ -1,5 +1,5 @@
 using RaftSim.Cli.Commands.WhatIf;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 

@@ -1,6 +1,6 @@
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 
@@ -64,8 +64,8 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     public static CheckUp Run(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
-        RunStory[] idleRuns = runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
-        if (idleRuns is not [RunStory idle])
+        RunReport[] idleRuns = runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
+        if (idleRuns is not [RunReport idle])
         {
             throw new UsageException("interrupted before the first scenario");
         }

@@ -1,6 +1,6 @@
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 
@@ -64,7 +64,7 @@ internal sealed class RemedySearch(WhatIfInput input, WhatIfOutcome failed, What
         }
 
         string label = $"trying: {remedy.ShortText ?? remedy.Text}";
-        RunStory[] reports = runner.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
+        RunReport[] reports = runner.Run(_ => whatIf.Scenario, _seeds, label, failFast: true);
         if (Array.Find(reports, WhatIfOutcome.Fails) is { } failure)
         {
             _seeds.Remove(failure.Seed);

@@ -2,7 +2,7 @@ using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Nomad;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 
@@ -66,7 +66,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     // Reboots of all lengths, up to one during which autopilot removes the server.
     private RunbookWait Reboot()
     {
-        RunStory[] reports = tolerance == 0 ? [] : runner.Run(ScenarioOf, Seeds, Label);
+        RunReport[] reports = tolerance == 0 ? [] : runner.Run(ScenarioOf, Seeds, Label);
         Duration? needed = Longest(reports, report => IsRemoved(report) ? null : SettlingTime(report, RestartAt(report.Seed)));
         string fallback = tolerance == 0 ? NoTolerance : "Check that each server votes again.";
         const string Title = "From starting a rebooted server to stopping the next";
@@ -89,7 +89,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
         int unreachable = replaced + (list?.UnresponsiveCount ?? 0);
         Duration joinDuration = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * unreachable);
         Duration stop = Start + _timeToPromote + joinDuration - TimingJitter.StartDelayMax;
-        RunStory[] reports = runner.Run(
+        RunReport[] reports = runner.Run(
             seed => Build(stop + (_timeToRemove * 3), new(Start, $"add 1{Zone(seed)}"), new(stop, $"stop {Name(seed)}"))
                 with { StartDelay = TimingJitter.StartDelayMax + (NomadNetwork.DialTimeout * replaced) },
             Seeds, Label);
@@ -135,14 +135,14 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
         }
     }
 
-    private static Duration? Longest(RunStory[] reports, Func<RunStory, Duration?> measure) =>
+    private static Duration? Longest(RunReport[] reports, Func<RunReport, Duration?> measure) =>
         reports.Length > 0 && Array.TrueForAll(reports, report => report.Survives && measure(report) is not null)
             ? RunbookWait.RoundUp(reports.Max(measure)!.Value, 1)
             : null;
 
     // How long after a step the servers' roles and fault states keep changing. Until then, a next step would hit a degraded
     // cluster.
-    private static Duration SettlingTime(RunStory report, Duration from, Duration? until = null)
+    private static Duration SettlingTime(RunReport report, Duration from, Duration? until = null)
     {
         Dictionary<int, TimelineStatus> states = [];
         List<Duration> changeTimes = [from];
@@ -164,7 +164,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     private string Name(ulong seed) => _servers.NameOf(Server(seed));
 
-    private bool IsRemoved(RunStory report) => report.Removed.Contains(Name(report.Seed), StringComparer.Ordinal);
+    private bool IsRemoved(RunReport report) => report.Removed.Contains(Name(report.Seed), StringComparer.Ordinal);
 
     private SimScenario Build(Duration length, TimedLine first, TimedLine second)
     {

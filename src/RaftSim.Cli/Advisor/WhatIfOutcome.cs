@@ -1,6 +1,6 @@
 using RaftSim.Cli.Commands.WhatIf;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 
@@ -69,7 +69,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
     }
 
     /// <summary>Returns whether a run loses the cluster or fails an expectation.</summary>
-    public static bool Fails(RunStory report) => !report.Survives || report.Broken.Count > 0;
+    public static bool Fails(RunReport report) => !report.Survives || report.Broken.Count > 0;
 
     /// <summary>Runs a scenario; returns null if it is interrupted before any run is complete.</summary>
     public static WhatIfOutcome? Of(WhatIfInput input, WhatIfScenario whatIf, WhatIfRunner runner, string label)
@@ -124,7 +124,7 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
             IsUncertain = Survives && worst.Level >= GradeLevel.MayBeLost,
         };
 
-        RunStory[] RunWithout(int server)
+        RunReport[] RunWithout(int server)
         {
             ScenarioCluster degraded = cluster.With(server, static one => one with { HasJustFailed = true });
             string label = $"without {cluster.NameOf(server)}";

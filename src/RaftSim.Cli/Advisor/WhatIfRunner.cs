@@ -1,5 +1,5 @@
 using RaftSim.Simulation;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Advisor;
@@ -21,11 +21,11 @@ internal sealed class WhatIfRunner(Terminal terminal)
     /// <param name="seeds">The seeds. They are started in this order.</param>
     /// <param name="label">The progress label; empty for the main scenario.</param>
     /// <param name="failFast">Whether the first run that fails cancels the others.</param>
-    public RunStory[] Run(
+    public RunReport[] Run(
         Func<ulong, SimScenario> scenarioOf, IReadOnlyList<ulong> seeds, string label, bool failFast = false)
     {
         using CancellationTokenSource cancellation = CancellationTokenSource.CreateLinkedTokenSource(_interruption);
-        RunStory?[] reports = new RunStory?[seeds.Count];
+        RunReport?[] reports = new RunReport?[seeds.Count];
         int started = 0;
         int done = 0;
         int workers = Math.Min(Environment.ProcessorCount, seeds.Count);
@@ -34,7 +34,7 @@ internal sealed class WhatIfRunner(Terminal terminal)
         ShowProgress(task, () => Volatile.Read(ref done), seeds.Count, label);
         task.GetAwaiter().GetResult();
         IsInterrupted |= _interruption.IsCancellationRequested && done < seeds.Count;
-        return [.. reports.OfType<RunStory>()];
+        return [.. reports.OfType<RunReport>()];
 
         void Work()
         {
@@ -48,7 +48,7 @@ internal sealed class WhatIfRunner(Terminal terminal)
                         return;
                     }
 
-                    RunStory report = scenarioOf(seeds[run]).RunReport(
+                    RunReport report = scenarioOf(seeds[run]).Report(
                         () => cancellation.IsCancellationRequested, seeds[run], isChecked: seeds.Count == 1);
                     reports[run] = report;
                     Interlocked.Increment(ref done);

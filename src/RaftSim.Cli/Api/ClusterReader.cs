@@ -42,7 +42,7 @@ internal static class ClusterReader
         Task<ApiResponse> settings = GetAsync(AutopilotConfiguration.Path + "?stale", knowsLeader);
         Task<ApiResponse> peers = GetAsync(PeersPath);
         Task<ApiResponse> raft = GetAsync(RaftConfiguration.Path + "?stale");
-        Task<ApiResponse> members = GetAsync(MemberList.Path);
+        Task<ApiResponse> members = GetAsync(AgentMembers.Path);
         Task<ApiResponse> self = GetAsync(SelfPath);
         await Task.WhenAll(leader, health, explanation, settings, peers, raft, members, self);
         string confirmed = (await leader).TryRead(static address => address.Text) ?? "";
@@ -57,7 +57,7 @@ internal static class ClusterReader
             Leader = confirmed,
             Peers = (await peers).TryRead(static addresses => addresses.Strings),
             Raft = (await raft).TryRead(RaftConfiguration.Read) is { Servers.Count: > 0 } configuration ? configuration : null,
-            Members = (await members).TryRead(MemberList.Read),
+            Members = (await members).TryRead(AgentMembers.Read),
             Settings = (await settings).TryRead(AutopilotConfiguration.Read),
             Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
             Explanation = (await explanation).TryRead(static json => json),
@@ -91,7 +91,7 @@ internal static class ClusterReader
         {
             // The health report lists the servers for a token that may not read the configuration.
             Raft = raft.Status is 403 && health?.Servers is [_, ..] ? null : RaftConfiguration.Read(Require(raft)),
-            Members = MemberList.Read(Require(await GetAsync(MemberList.Path))),
+            Members = AgentMembers.Read(Require(await GetAsync(AgentMembers.Path))),
             RawSettings = Require(await GetAsync(AutopilotConfiguration.Path + query)),
             Health = health,
             Liveness = liveness,

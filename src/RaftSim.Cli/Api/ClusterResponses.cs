@@ -22,7 +22,7 @@ internal sealed record ClusterResponses
     public RaftConfiguration? Raft { get; init; }
 
     /// <summary>The members that the queried server knows.</summary>
-    public MemberList? Members { get; init; }
+    public AgentMembers? Members { get; init; }
 
     /// <summary>The members of all regions; none without a member list.</summary>
     public IReadOnlyList<ClusterMember> AllMembers => Members?.Members ?? [];

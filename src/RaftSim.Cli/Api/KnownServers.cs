@@ -26,7 +26,7 @@ internal static class KnownServers
     /// <summary>Returns the members; none if the token may not list them.</summary>
     public static async Task<IReadOnlyList<ClusterMember>> MembersAsync(
         OperatorClient client, string errorPrefix, CancellationToken cancellation) =>
-        (await client.GetAsync(MemberList.Path, errorPrefix, cancellation)).TryRead(MemberList.Read)?.Members ?? [];
+        (await client.GetAsync(AgentMembers.Path, errorPrefix, cancellation)).TryRead(AgentMembers.Read)?.Members ?? [];
 
     /// <summary>Returns a member's ID, name, address and region.</summary>
     public static ServerLabel LabelOf(ClusterMember member) =>

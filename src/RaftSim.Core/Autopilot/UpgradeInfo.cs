@@ -29,8 +29,8 @@ public enum UpgradeStatus : byte
 }
 
 /// <summary>
-/// An upgrade migration: which servers run the newest version, and which do not. All lists are sorted by
-/// <see cref="AutopilotEngine.CompareVoters"/>, best first.
+/// An upgrade migration: which servers run the newest version, and which do not. All lists are sorted like
+/// <see cref="AutopilotState.Voters"/>.
 /// </summary>
 public sealed record UpgradeInfo
 {
@@ -73,7 +73,7 @@ public sealed record UpgradeZone(string Name, UpgradeSide Target, UpgradeSide Ot
 /// <summary>A redundancy zone.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Servers">
-/// All its servers except read replicas, sorted by <see cref="AutopilotEngine.CompareVoters"/>, best first.
+/// All its servers except read replicas, sorted like <see cref="AutopilotState.Voters"/>.
 /// </param>
 /// <param name="Voters">The servers that vote.</param>
 /// <param name="FailureTolerance">How many healthy servers may fail while one remains: one less than there are.</param>

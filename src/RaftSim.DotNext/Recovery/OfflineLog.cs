@@ -165,11 +165,10 @@ internal sealed class OfflineLog
         }
     }
 
-    private static LogReading Combine(LogReading server, RecoveredState state, Action<Action<LogEntry>>? rescan) => new(new())
+    private static LogReading Combine(LogReading server, RecoveredState state, Action<Action<LogEntry>>? rescan) => new(new(), state)
     {
         Id = server.Id,
         Disk = server.Disk,
-        State = state,
         Segments = [.. server.Segments.Select(static segment => segment with { File = InServerDirectory(segment.File) })],
         Snapshot = server.Snapshot is { } snapshot ? snapshot with { File = InServerDirectory(snapshot.File) } : null,
         Unfinished = [.. server.Unfinished.Select(InServerDirectory)],

@@ -7,7 +7,7 @@ namespace RaftSim.Http.Ui;
 
 /// <summary>The result of one poll, serialized once and shared by all open pages.</summary>
 /// <param name="Time">The time of the poll, in Unix milliseconds.</param>
-/// <param name="Current">A <see cref="ClusterView"/> as JSON.</param>
+/// <param name="Current">A <see cref="ClusterOverview"/> as JSON.</param>
 /// <param name="History">The history of the last hour as JSON.</param>
 /// <param name="HistoryVersion">Changes with <paramref name="History"/>.</param>
 internal sealed record Observation(long Time, byte[] Current, byte[] History, int HistoryVersion);
@@ -146,17 +146,17 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         }
 
         RecordHistory(error.Length > 0, now);
-        ClusterView view = new()
+        ClusterOverview view = new()
         {
             Time = now, Server = Server.Name, Region = Server.Region, Silence = error, NoLeaderSince = _leader.LeaderlessSince,
         };
-        view = ClusterViewBuilder.Fill(view, _agent, _leaderReport, _settings);
+        view = OverviewBuilder.Fill(view, _agent, _leaderReport, _settings);
         if (_agent is not null)
         {
             _members.Observe(view.Servers, _history, now);
         }
 
-        Publish(view with { Gone = _members.Removed, Commits = ClusterViewBuilder.CommitsOf(commits) });
+        Publish(view with { Gone = _members.Removed, Commits = OverviewBuilder.CommitsOf(commits) });
     }
 
     // Returns the commit statistics instead of caching them, because stale ones would be misleading.
@@ -202,13 +202,13 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         _lastPollAt = now;
     }
 
-    private void Publish(ClusterView view)
+    private void Publish(ClusterOverview view)
     {
         byte[] history = _latest?.HistoryVersion == _history.Version
             ? _latest.History
             : JsonSerializer.SerializeToUtf8Bytes(
                 new HistoryView(_history.States, _history.Events), UiJsonContext.Default.HistoryView);
-        byte[] now = JsonSerializer.SerializeToUtf8Bytes(view, UiJsonContext.Default.ClusterView);
+        byte[] now = JsonSerializer.SerializeToUtf8Bytes(view, UiJsonContext.Default.ClusterOverview);
         Observation observation = new(view.Time, now, history, _history.Version);
         TaskCompletionSource<Observation> completion;
         lock (_gate)

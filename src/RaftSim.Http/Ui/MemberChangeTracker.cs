@@ -10,20 +10,20 @@ internal sealed class MemberChangeTracker
     // A removal that autopilot reported within this window is not recorded again.
     private const long DedupWindowMs = 15_000;
 
-    private readonly List<RemovedServerView> _removed = [];
-    private IReadOnlyList<ServerView>? _members;
+    private readonly List<RemovedServer> _removed = [];
+    private IReadOnlyList<ServerOverview>? _members;
 
     /// <summary>The servers removed in the last hour, oldest first.</summary>
-    public IReadOnlyList<RemovedServerView> Removed => [.. _removed];
+    public IReadOnlyList<RemovedServer> Removed => [.. _removed];
 
     /// <summary>Compares the membership with that of the previous poll, and records the changes.</summary>
-    public void Observe(IReadOnlyList<ServerView> members, ClusterHistory history, long now)
+    public void Observe(IReadOnlyList<ServerOverview> members, ClusterHistory history, long now)
     {
         // Neither cluster formation nor the membership at the first poll counts as a change.
-        IReadOnlyList<ServerView> before = _members is { Count: > 0 } previous ? previous : members;
-        foreach (ServerView left in Except(before, members))
+        IReadOnlyList<ServerOverview> before = _members is { Count: > 0 } previous ? previous : members;
+        foreach (ServerOverview left in Except(before, members))
         {
-            _removed.Add(new RemovedServerView(left.Id, left.Name, now));
+            _removed.Add(new RemovedServer(left.Id, left.Name, now));
             bool isReportedByAutopilot = history.Events.Any(
                 logged => logged.Kind is "action" && IsSame(logged.Server, left.Id) && logged.Time > now - DedupWindowMs);
             if (!isReportedByAutopilot)
@@ -32,7 +32,7 @@ internal sealed class MemberChangeTracker
             }
         }
 
-        foreach (ServerView joined in Except(members, before))
+        foreach (ServerOverview joined in Except(members, before))
         {
             history.Add(new HistoryEvent(now, "member", joined.Id, $"{joined.Name} joined the cluster"));
         }
@@ -47,7 +47,7 @@ internal sealed class MemberChangeTracker
         _members = members;
     }
 
-    private static IEnumerable<ServerView> Except(IReadOnlyList<ServerView> servers, IReadOnlyList<ServerView> others) =>
+    private static IEnumerable<ServerOverview> Except(IReadOnlyList<ServerOverview> servers, IReadOnlyList<ServerOverview> others) =>
         servers.Where(server => !others.Any(other => IsSame(server.Id, other.Id)));
 
     private static bool IsSame(string id, string other) => string.Equals(id, other, StringComparison.Ordinal);

@@ -15,7 +15,7 @@ internal sealed record HistoryView(IReadOnlyList<HistoryState> States, IReadOnly
 /// <summary>Source-generated JSON serialization for the web UI.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(AccessView))]
-[JsonSerializable(typeof(ClusterView))]
+[JsonSerializable(typeof(ClusterOverview))]
 [JsonSerializable(typeof(HistoryView))]
 [JsonSerializable(typeof(PermissionsView))]
 [JsonSerializable(typeof(ControlBody))]

@@ -70,10 +70,9 @@ public static class OperatorExtensions
         this IOperator server, bool stale = false, CancellationToken cancellationToken = default) =>
         SendAsync<RaftConfigurationReply>(server, new GetRaftConfigurationRequest(stale), cancellationToken);
 
-#pragma warning disable RS0026 // The overloads differ in a required parameter.
     /// <summary>
     /// Removes a failed server from the Raft configuration, or from <see cref="RaftConfigurationReply.Absent"/>. That needs a
-    /// quorum, which two voters lose when one stops. A running server would join again: send it a <see cref="LeaveRequest"/>.
+    /// quorum, which two voters lose when one stops. A running server would join again: call its <see cref="LeaveAsync"/>.
     /// </summary>
     /// <param name="server">Any other server of the cluster.</param>
     /// <param name="id">The <see cref="RaftConfigurationServer.Id"/> of the peer, which is not its name.</param>
@@ -82,10 +81,39 @@ public static class OperatorExtensions
     public static Task RemovePeerAsync(this IOperator server, ServerId id, CancellationToken cancellationToken = default) =>
         SendAsync<DoneReply>(server, new RemoveServerRequest(id.ToString(), Address: null), cancellationToken);
 
-    /// <inheritdoc cref="RemovePeerAsync(IOperator, ServerId, CancellationToken)"/>
-    public static Task RemovePeerAsync(this IOperator server, string id, CancellationToken cancellationToken = default) =>
-        server.RemovePeerAsync(new ServerId(id ?? throw new ArgumentNullException(nameof(id))), cancellationToken);
-#pragma warning restore RS0026
+    /// <summary>Transfers the leadership to another voter, and returns the old and the new leader.</summary>
+    /// <param name="server">Any server of the cluster.</param>
+    /// <param name="to">The id of the new leader. Default: the voter whose log is most up to date.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">No voter has that id, the transfer has failed, or its outcome is unknown.</exception>
+    public static Task<TransferLeadershipReply> TransferLeadershipAsync(
+        this IOperator server, ServerId? to = null, CancellationToken cancellationToken = default) =>
+        SendAsync<TransferLeadershipReply>(server, new TransferLeadershipRequest(to?.ToString(), Address: null), cancellationToken);
+
+    /// <summary>
+    /// Invites other servers into this server's cluster. If this server belongs to no cluster yet, it asks them for admission
+    /// instead. Two existing clusters cannot be merged. If only some of the servers join, the reply has a warning.
+    /// </summary>
+    /// <param name="server">The server that invites or asks.</param>
+    /// <param name="addresses">The Raft addresses of the other servers.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="RaftRequestException">No server has joined, or the outcome is unknown.</exception>
+    public static async Task<JoinReply> JoinAsync(
+        this IOperator server, IReadOnlyList<ServerAddress> addresses, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(addresses);
+        ArgumentOutOfRangeException.ThrowIfZero(addresses.Count);
+        JoinReply reply = await SendAsync<JoinReply>(server, new JoinRequest([.. addresses]), cancellationToken)
+            .ConfigureAwait(false);
+        return reply.Joined > 0 ? reply : throw RaftRequestException.Of(new(ServerErrorKind.Refused, reply.Error));
+    }
+
+    /// <summary>
+    /// Removes this server from its cluster, and stops it. It can rejoin if it is started again, so disable whatever starts it.
+    /// </summary>
+    /// <exception cref="RaftRequestException">The server must stay, or the outcome is unknown.</exception>
+    public static Task LeaveAsync(this IOperator server, CancellationToken cancellationToken = default) =>
+        SendAsync<DoneReply>(server, new LeaveRequest(), cancellationToken);
 
     /// <summary>Sends a request until it is served or refused, or the time for retries has passed.</summary>
     internal static async Task<ServerReply> RetryAsync(

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace RaftSim.Runtime;
 
-/// <summary>Settings of a <see cref="TcpTransport"/>.</summary>
+/// <summary>Settings of the TCP transport.</summary>
 public sealed record TcpTransportOptions
 {
     /// <summary>The endpoint at which to listen; with port 0 the system chooses one.</summary>

@@ -231,12 +231,6 @@ public sealed class AutopilotEngineTests
         Assert.Empty(AutopilotEngine.PruneDeadServers(inputs, null, promoter).Actions);
     }
 
-    // Without a known leader address there is no leader, and an empty address matches no server (raft-autopilot,
-    // gatherNextStateInputs).
-    [Fact]
-    public void An_unknown_leader_address_matches_no_server() =>
-        Assert.True(AutopilotEngine.DetermineLeader([], [new(new("s1"), default, RaftSuffrage.Voter)], default).IsNone);
-
     private static AutopilotState Compute(AutopilotInputs inputs) =>
         AutopilotEngine.ComputeState(inputs, null, new StablePromoter()).State!;
 

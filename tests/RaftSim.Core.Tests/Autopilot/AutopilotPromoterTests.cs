@@ -66,7 +66,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // If a zone loses its newer servers and only an older one is left, the server that substitutes for the zone
-    // keeps its vote until the older one votes. Found by the simulator (seeds 7000256 and 7000825 of an earlier version).
+    // keeps its vote until the older one votes.
     [Fact]
     public void A_substitute_voter_stays_until_a_server_of_an_older_version_votes_for_the_zone()
     {
@@ -165,7 +165,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // Old voters wait for a new server that will soon be stable. If they went first, the cluster would tolerate fewer failures
-    // in between than before and after. Found by the simulator (seed 2365 with three zones, in an earlier version).
+    // in between than before and after.
     [Fact]
     public void Old_voters_stay_until_a_healthy_new_server_is_stable()
     {
@@ -177,8 +177,7 @@ public sealed class AutopilotPromoterTests
         AssertEach(model.Tolerances, tolerance => Assert.Equal(1, tolerance));
     }
 
-    // Within zones, too, no server loses its vote while another is about to get one. Found by the simulator (seed
-    // 1625 with three zones, in an earlier version).
+    // Within zones, too, no server loses its vote while another is about to get one.
     [Fact]
     public void A_surplus_voter_of_a_zone_stays_until_a_healthy_server_is_stable()
     {
@@ -193,7 +192,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // The same holds if the new server is to substitute for a lost zone, because its own zone already has a
-    // voter. Found by the simulator (seed 80041168 of an earlier version).
+    // voter.
     [Fact]
     public void A_voting_replica_stays_until_the_substitute_for_a_lost_zone_is_stable()
     {
@@ -271,8 +270,7 @@ public sealed class AutopilotPromoterTests
     }
 
     // A zone that loses its newer servers during or after an upgrade is represented by an older one, and the
-    // upgrade continues once the zone has a newer one again. Before, the cluster ran with one vote fewer and reported
-    // the older server as safe to remove.
+    // upgrade continues once the zone has a newer one again.
     [Theory]
     [InlineData("a2 leader zone=a 2.0.0; a1 nonvoter zone=a")]
     [InlineData("a1 leader zone=a; a2 voter zone=a 2.0.0")]

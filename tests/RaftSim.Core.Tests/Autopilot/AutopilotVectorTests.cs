@@ -156,20 +156,12 @@ public sealed class AutopilotVectorTests
             AutopilotEngine.IsAskedForStats(VectorReader.Status(one.Input.Text("node_status"))));
     }
 
-    // The inputs name the leader and the time of the first state (raft-autopilot, gatherNextStateInputs).
+    // The inputs name the time of the first state (raft-autopilot, gatherNextStateInputs).
     [Theory]
     [MemberData(nameof(GatherInputs))]
-    public void Inputs_name_the_leader_and_the_first_state(string name)
+    public void Inputs_name_the_first_state(string name)
     {
         VectorTable.Case one = VectorTable.Load("gather-inputs", name);
-        IReadOnlyList<RaftServer> servers = one.Input.RaftServers("raft_servers");
-        var flagged = new ServerId(one.Input.Text("known_server_flagged_leader"));
-        ServerId leader = AutopilotEngine.DetermineLeader(
-            [.. servers.Select(server => new AutopilotServer { Id = server.Id, IsLeader = server.Id == flagged })],
-            servers,
-            new(one.Input.Text("raft_leader_address")));
-        Assert.Equal(new ServerId(one.Expected.Text("leader_id")), leader);
-
         string before = one.Input.Text("previous_first_state_time");
         AutopilotState? previous = before.Length > 0 ? new() { FirstStateTime = VectorReader.Time(before) } : null;
         Assert.Equal(

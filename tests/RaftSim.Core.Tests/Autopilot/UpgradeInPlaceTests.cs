@@ -90,8 +90,7 @@ public sealed class UpgradeInPlaceTests
     }
 
     // Voters that were removed during one upgrade, because they rebooted for too long, still count as missing in
-    // the next one. Found by seed 310001732: two of five servers were away, and the next upgrade demoted one of the
-    // other three.
+    // the next one. Otherwise, with two of five servers away, it would demote one of the other three.
     [Fact]
     public void Voters_that_one_upgrade_lost_are_missing_in_the_next()
     {

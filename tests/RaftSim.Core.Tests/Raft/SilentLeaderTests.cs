@@ -5,8 +5,7 @@ namespace RaftSim.Core.Tests.Raft;
 public sealed class SilentLeaderTests
 {
     // A server that cannot campaign also forgets a silent leader. Otherwise it would contact a dead leader
-    // forever. Found by seed 124 of the simulator: a non-voter that did not know of its removal kept announcing itself
-    // to a leader long gone.
+    // forever. That happens to a non-voter that does not know of its removal.
     [Fact]
     public void Non_voter_forgets_a_leader_that_is_silent_for_an_election_timeout()
     {

@@ -14,6 +14,7 @@ internal static partial class LayeringRules
         ["Storage"] = [],
         ["Autopilot"] = [],
         ["Server"] = ["Autopilot", "Membership", "Raft", "Storage", "Wire"],
+        ["StateMachines"] = ["Server"],
         ["Wire"] = ["Autopilot", "Membership", "Raft", "Server"],
     };
 

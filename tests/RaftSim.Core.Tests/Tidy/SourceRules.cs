@@ -57,8 +57,9 @@ internal static partial class SourceRules
         bool isCore = directory.StartsWith("RaftSim.Core", StringComparison.Ordinal);
         string expected = isCore ? "RaftSim" + directory["RaftSim.Core".Length..] : directory;
 
-        // A forwarded type must keep its namespace.
-        expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal);
+        // The manual shows these namespaces.
+        expected = expected.Replace("RaftSim.FaultTesting", "RaftSim.Testing", StringComparison.Ordinal)
+            .Replace("RaftSim.StateMachines", "RaftSim.Server", StringComparison.Ordinal);
         string found = declared?["namespace ".Length..].TrimEnd(';') ?? expected;
         string[] parts = found.Split('.');
         bool isAround = parts.Length > 1 && expected.Split('.').Intersect(parts).SequenceEqual(parts);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Reflection;
 using System.Runtime.Loader;
 using Microsoft.CodeAnalysis;
@@ -57,18 +56,6 @@ internal sealed class PageCode
             .Select(found => $"{_page}:{found.Location.GetMappedLineSpan().StartLinePosition.Line + 1}: {found.GetMessage()}"),
     ];
 
-    /// <summary>Returns the types and members that the blocks name although completion does not offer them.</summary>
-    public IReadOnlyList<string> HiddenNames() =>
-    [
-        .. from compilation in Enumerable.Range(0, Count).Select(Compile)
-           from tree in compilation.SyntaxTrees
-           where !tree.FilePath.EndsWith(".g.cs", StringComparison.Ordinal)
-           let model = compilation.GetSemanticModel(tree)
-           from name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>()
-           where !name.IsVar && model.GetSymbolInfo(name).Symbol is { } symbol && symbol.GetAttributes().Any(IsNeverOffered)
-           select name.Identifier.Text,
-    ];
-
     /// <summary>Writes a block as a program to a file.</summary>
     public void Write(int block, string path) => Assert.True(Compile(block).Emit(path).Success);
 
@@ -92,10 +79,6 @@ internal sealed class PageCode
         assembly.Position = 0;
         return new AssemblyLoadContext(_page).LoadFromStream(assembly).GetType(type, throwOnError: true)!;
     }
-
-    private static bool IsNeverOffered(AttributeData attribute) =>
-        attribute is { AttributeClass.Name: nameof(EditorBrowsableAttribute), ConstructorArguments: [{ Value: int state }] }
-        && state == (int)EditorBrowsableState.Never;
 
     // Splits a block, because a page may show a type before the statements that use it.
     private static Block Read(string code, int line)

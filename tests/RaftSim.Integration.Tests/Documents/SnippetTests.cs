@@ -1,3 +1,5 @@
+using Microsoft.CodeAnalysis;
+
 namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>Tests the C# code in the documents.</summary>
@@ -7,18 +9,17 @@ public sealed class SnippetTests
     /// <summary>Every page that has C# code.</summary>
     public static TheoryData<string> Pages => [.. WithCode()];
 
-    /// <summary>The same without the page that describes the inside.</summary>
-    public static TheoryData<string> PagesForUsers =>
-        [.. WithCode().Where(static page => page is not "docs/internals/ARCHITECTURE.md")];
-
     [Theory]
     [MemberData(nameof(Pages))]
     public void Code_of_a_page_compiles(string page) => Assert.Empty(new PageCode(page).Errors());
 
-    // Completion offers everything that an example for users names.
+    // Their own project sees internals. The first is the golden file of the test that --shrink writes.
     [Theory]
-    [MemberData(nameof(PagesForUsers))]
-    public void Code_for_users_names_nothing_hidden(string page) => Assert.Empty(new PageCode(page).HiddenNames());
+    [InlineData("tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs")]
+    [InlineData("tests/RaftSim.Simulation.Tests/SampleTests.cs")]
+    public void A_test_that_users_copy_compiles_in_their_project(string file) => Assert.Empty(
+        UserProject.Compile("Tests", isWeb: false, [UserProject.Parse("global using Xunit;"), UserProject.Parse(Golden.Read(file))])
+            .GetDiagnostics().Where(static found => found.Severity == DiagnosticSeverity.Error));
 
     [Theory]
     [InlineData("docs/guides/LIBRARY.md", """session.ApplyAsync(new Put("sea", "green"))""", """session.ApplyAsync("sea")""")]

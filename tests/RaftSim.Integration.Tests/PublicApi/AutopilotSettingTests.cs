@@ -22,7 +22,7 @@ public sealed class AutopilotSettingTests
     // These only display a setting, or draw a value for it, so their mention of its name is checked.
     private static readonly string[] _lists =
     [
-        "src/RaftSim.Http/Ui/ClusterView.cs", "src/RaftSim.Http/Ui/Page/settings.js",
+        "src/RaftSim.Http/Ui/ClusterOverview.cs", "src/RaftSim.Http/Ui/Page/settings.js",
         "src/RaftSim.Simulation/Faults/OperatorFaults.cs", "src/RaftSim.Testing/Conformance/EnvelopeSamples.cs",
     ];
 

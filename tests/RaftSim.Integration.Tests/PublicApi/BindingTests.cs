@@ -48,7 +48,7 @@ public sealed class BindingTests
     public void The_binder_sets_each_setting_that_text_can_express()
     {
         IEnumerable<PropertyInfo> settings = PublicTypes
-            .Reachable(PublicTypes.Visible.Where(type => type.Name.EndsWith("Options", StringComparison.Ordinal)))
+            .Reachable(PublicTypes.All.Where(type => type.Name.EndsWith("Options", StringComparison.Ordinal)))
             .Where(type => type.Namespace is "RaftSim.Runtime" or "RaftSim.Http" or "RaftSim.Client" or "RaftSim.Autopilot")
             .Where(type => type.GetConstructor([]) is not null)
             .SelectMany(PublicTypes.SettersOf);

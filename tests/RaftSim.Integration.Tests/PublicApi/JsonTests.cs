@@ -15,8 +15,8 @@ public sealed partial class JsonTests
 {
     private static IEnumerable<Type> Values => PublicTypes.Reachable(
     [
-        .. PublicTypes.Visible.Where(type => type is { IsValueType: true, Namespace: "RaftSim" }),
-        .. PublicTypes.Visible.Where(type => type.IsSubclassOf(typeof(ServerReply))),
+        .. PublicTypes.All.Where(type => type is { IsValueType: true, Namespace: "RaftSim" }),
+        .. PublicTypes.All.Where(type => type.IsSubclassOf(typeof(ServerReply))),
         typeof(ServerStatus), typeof(RaftStatus), typeof(ServerEvent), typeof(EventBatch), typeof(AppliedEntry),
         typeof(ListedPeer), typeof(ClusterHealth), typeof(RaftConfiguration), typeof(AutopilotConfiguration), typeof(Variable),
     ]);
@@ -41,11 +41,6 @@ public sealed partial class JsonTests
     public void The_default_of_each_struct_can_be_written() => AssertEach(
         Values.Where(type => type.IsValueType),
         type => Assert.NotEmpty(JsonSerializer.Serialize(Activator.CreateInstance(type), type, ValueJson.Default)));
-
-    [Fact]
-    public void Each_hidden_reply_can_be_written() => AssertEach(
-        PublicTypes.All.Where(type => type.IsSubclassOf(typeof(ServerReply))),
-        type => Assert.NotEmpty(JsonSerializer.Serialize(SampleValues.Ordinary(type), JsonSerializerOptions.Web)));
 
     [Fact]
     public async Task An_endpoint_returns_a_status_with_its_members()

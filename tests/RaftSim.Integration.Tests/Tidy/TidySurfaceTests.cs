@@ -1,62 +1,50 @@
 using System.ComponentModel;
 using System.Reflection;
+using System.Runtime.CompilerServices;
+using RaftSim.Grpc;
+using RaftSim.Http;
+using RaftSim.Integration.Tests.PublicApi;
+using RaftSim.Runtime;
+using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Tidy;
 
-/// <summary>Tests that completion offers exactly the types that docs/reference/TYPES.md lists.</summary>
+/// <summary>Tests that the public API is what docs/reference/TYPES.md lists.</summary>
 [Deterministic]
 public sealed class TidySurfaceTests
 {
-    // The plumbing that earlier releases made public. No type may join it; lower the number when one becomes internal.
-    private const int HiddenTypes = 187;
+    // The compiler generates types with special names for extension blocks.
+    private static string[] PublicNames =>
+        [.. PublicTypes.All.Where(static type => !type.IsSpecialName).Select(static type => type.Name.Split('`')[0])];
 
-    // Every public type is listed for users, or is old plumbing that completion does not offer.
-    [Fact]
-    public void Public_types_are_listed_or_hidden() => Assert.Empty(Problems(PublicTypes(), ListedTypes()));
-
-    // A new type cannot be made public by hiding it and writing it into the list of shipped types.
-    [Fact]
-    public void No_type_joins_the_hidden_ones() => Assert.Equal(HiddenTypes, PublicTypes().Count(static type => type.IsHidden));
-
-    [Fact]
-    public void Rule_finds_each_kind_of_violation()
-    {
-        PublicType[] types =
-        [
-            new("Listed", IsHidden: false, IsShipped: false),
-            new("Plumbing", IsHidden: true, IsShipped: true),
-            new("Unlisted", IsHidden: false, IsShipped: true),
-            new("NewPlumbing", IsHidden: true, IsShipped: false),
-            new("Needed", IsHidden: true, IsShipped: true),
-        ];
-
-        IEnumerable<string> found = Problems(types, ["Listed", "Needed", "Misspelled"]);
-
-        Assert.Equal(["Unlisted", "NewPlumbing", "Needed", "Misspelled"], found.Select(static line => line.Split(' ')[0]));
-    }
-
-    private static IEnumerable<string> Problems(PublicType[] types, string[] listed) => types
-        .Where(type => !(type.IsHidden && type.IsShipped) && !listed.Contains(type.Name, StringComparer.Ordinal))
-        .Select(static type => $"{type.Name} is public: make it internal, or list it in TYPES.md")
-        .Concat(listed
-            .Except(types.Where(static type => !type.IsHidden).Select(static type => type.Name), StringComparer.Ordinal)
-            .Select(static name => $"{name} is listed in TYPES.md, but is hidden or not public"));
-
-    // Returns the words in backticks.
-    private static string[] ListedTypes() =>
+    // The words in backticks.
+    private static string[] ListedNames =>
         [.. Golden.Read("docs/reference/TYPES.md").Split('`').Where(static (_, index) => index % 2 == 1)];
 
-    private static PublicType[] PublicTypes() =>
-    [
-        .. from list in Golden.Find("src", "PublicAPI.Shipped.txt")
-           let shipped = Golden.Read("src/" + list).Split('\n').Select(static line => line.Split('<')[0]).ToArray()
-           from type in Assembly.Load(list.Split('/')[0]).GetExportedTypes()
-           where !type.IsSpecialName // The compiler generates such types for extension blocks.
-           select new PublicType(
-               type.Name.Split('`')[0],
-               type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State is EditorBrowsableState.Never,
-               shipped.Contains(type.FullName!.Split('`')[0].Replace('+', '.'), StringComparer.Ordinal)),
-    ];
+    [Fact]
+    public void Each_public_type_is_listed() => Assert.Empty(PublicNames.Except(ListedNames, StringComparer.Ordinal));
 
-    private sealed record PublicType(string Name, bool IsHidden, bool IsShipped);
+    [Fact]
+    public void Each_listed_type_is_public() => Assert.Empty(ListedNames.Except(PublicNames, StringComparer.Ordinal));
+
+    [Fact]
+    public void Nothing_public_is_hidden_or_obsolete() => Assert.Empty(
+        from type in PublicTypes.All
+        from member in type.GetMembers().Append(type)
+        where member.Module == type.Module
+        where member.IsDefined(typeof(EditorBrowsableAttribute)) || member.IsDefined(typeof(ObsoleteAttribute))
+        where !member.IsDefined(typeof(CompilerFeatureRequiredAttribute))
+        select $"{type.Name}.{member.Name}");
+
+    // The gRPC package sees internals, so the rule can fail.
+    [Fact]
+    public void Variables_use_only_the_public_API()
+    {
+        Assert.False(SeesInternals(typeof(VariableStore).Assembly));
+        Assert.True(SeesInternals(typeof(RemoteServer).Assembly));
+    }
+
+    private static bool SeesInternals(Assembly user) => new[] { typeof(Duration), typeof(RaftClient), typeof(ApiCall) }
+        .SelectMany(static type => type.Assembly.GetCustomAttributes<InternalsVisibleToAttribute>())
+        .Any(grant => string.Equals(grant.AssemblyName, user.GetName().Name, StringComparison.Ordinal));
 }

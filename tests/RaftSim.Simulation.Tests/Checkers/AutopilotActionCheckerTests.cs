@@ -170,7 +170,7 @@ public sealed class AutopilotActionCheckerTests
     }
 
     // No false alarm for a non-voter that has not reported its zone yet. It may belong to any zone, so it is not
-    // expected to get a vote. Found by seed 310002943.
+    // expected to get a vote.
     [Fact]
     public void Servers_of_unknown_zones_are_expected_to_add_no_votes()
     {

@@ -185,7 +185,7 @@ public sealed class AutopilotLivenessTests
     }
 
     // No false alarm if only a read replica runs the newest version. The upgrade then waits for other servers with that
-    // version. Found by seed 310000194.
+    // version.
     [Fact]
     public void Votes_wait_for_the_version_of_a_replica()
     {

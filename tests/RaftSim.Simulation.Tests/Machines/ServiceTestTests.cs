@@ -108,7 +108,7 @@ public sealed class ServiceTestTests
         SimulationResult failed = SimWorld.Swarm(2, Adjust).Run(scenario.Duration);
 
         DecisionLog log = new();
-        Assert.Equal(failed.TraceHash, scenario.Run(decisions: log, adjust: Adjust).TraceHash);
+        Assert.Equal(failed.TraceHash, scenario.Record(log, Adjust).TraceHash);
         Assert.Contains(log.Entries, entry => entry.Words.Contains(command, StringComparison.Ordinal));
         Assert.NotNull(new Shrinker(scenario, Adjust) { RunsMax = 3 }.Shrink());
 

@@ -1,5 +1,5 @@
 using RaftSim.Simulation.Nomad;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Tests.Nomad;
 
@@ -95,19 +95,19 @@ public sealed class NomadRuleTests
         Assert.Equal(reports[0], reports[1]);
         Assert.NotEqual(reports[0], reports[2]);
         Assert.Throws<OperationCanceledException>(
-            () => SimScenario.Parse("product nomad\nfor 8760h").RunReport(static () => true, 1));
+            () => SimScenario.Parse("product nomad\nfor 8760h").Report(static () => true, 1));
     }
 
     private static void AssertMet(string defaults, string lines)
     {
         for (ulong seed = 1; seed <= 3; seed++)
         {
-            RunStory report = Tell(defaults, lines, seed);
+            RunReport report = Tell(defaults, lines, seed);
             Assert.True(report.Broken.Count == 0, $"seed {seed}:\n{string.Join('\n', report.Lines)}");
         }
     }
 
-    private static RunStory Tell(string defaults, string lines, ulong seed)
+    private static RunReport Tell(string defaults, string lines, ulong seed)
     {
         IEnumerable<string> all = $"{lines};{defaults}".Split(';')
             .DistinctBy(static line => line.StartsWith("for ", StringComparison.Ordinal) ? "for" : line, StringComparer.Ordinal);

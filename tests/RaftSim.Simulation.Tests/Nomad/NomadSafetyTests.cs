@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Tests.Nomad;
 
@@ -19,7 +19,7 @@ public sealed class NomadSafetyTests
         foreach (ulong seed in FaultSeeds.Take(Repeats.Of(12, 1000)))
         {
             string scenario = ScenarioOf(new Prng(seed));
-            RunStory report = SimScenario.Parse(scenario).Tell(seed);
+            RunReport report = SimScenario.Parse(scenario).Tell(seed);
             Assert.True(report.Broken.Count == 0, $"seed {seed}:\n{scenario}\n{string.Join('\n', report.Lines)}");
         }
     }

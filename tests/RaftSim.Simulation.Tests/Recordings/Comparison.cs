@@ -1,5 +1,5 @@
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Simulation.Tests.Recordings;
@@ -105,14 +105,14 @@ internal sealed class Comparison
             _predicted.CountBy(static course => course.Outcome, StringComparer.Ordinal).MaxBy(static one => one.Value);
         bool isMixed = Recorded.DistinctBy(static course => course.Outcome, StringComparer.Ordinal).Skip(1).Any();
         return Recorded.Where(course => isMixed ? Like(course) * 10 < Seeds : Like(course) < count).Select(course =>
-            Invariant($"outcome: {Name} ends with {course.Outcome}, but {count} of {_predicted.Length} stories with {usual}"));
+            Invariant($"outcome: {Name} ends with {course.Outcome}, but {count} of {_predicted.Length} reports with {usual}"));
 
         int Like(RunSummary run) => _predicted.Count(report => report.Outcome.Equals(run.Outcome, StringComparison.Ordinal));
     }
 
     private IEnumerable<string> OrderMisses() => Recorded
         .Where(course => !_predicted.Any(report => course.HasOrderOf(report, Margin)))
-        .Select(course => $"order: no story of {Name} has {course}; the first has {_predicted[0]}");
+        .Select(course => $"order: no report of {Name} has {course}; the first has {_predicted[0]}");
 
     private IEnumerable<string> TimeMisses()
     {

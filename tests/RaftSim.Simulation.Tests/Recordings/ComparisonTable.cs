@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Simulation.Tests.Recordings;

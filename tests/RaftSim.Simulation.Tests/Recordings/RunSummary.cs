@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Tests.Recordings;
 
@@ -31,7 +31,7 @@ internal sealed class RunSummary(RecordedRun run, decimal longestWait)
     public string ShortOutcome { get; private set; } = "";
 
     /// <summary>Returns the predicted summary of a recorded run.</summary>
-    public static RunSummary Of(RunStory report, RecordedRun run)
+    public static RunSummary Of(RunReport report, RecordedRun run)
     {
         RunSummary course = new(run, Seconds(report.Standstill));
         foreach (ReportEvent one in report.Events)

@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Tests.Scenarios;
 
@@ -32,7 +32,7 @@ public sealed class DescribedStartTests
     {
         SimScenario scenario = SimScenario.Parse($"for 32s\nrequests every 500ms\n{lines}");
         Assert.Equal(broken, scenario.Run().Violation?.Explanation[..(broken?.Length ?? ^0)]);
-        Assert.Equal(broken is null, scenario.RunReport(null, 2).Broken.Count == 0);
+        Assert.Equal(broken is null, scenario.Report(null, 2).Broken.Count == 0);
     }
 
     [Theory]
@@ -41,20 +41,20 @@ public sealed class DescribedStartTests
     public void Waiting_servers_do_not_count_for_the_majority(string healthy)
     {
         SimScenario question = SimScenario.Parse($"servers 5\nwaiting s0 s3 healthy {healthy}\nfor 20s\nat 10s kill s1 s4");
-        AssertEach(Enumerable.Range(1, 4), seed => Assert.False(question.RunReport(null, (ulong)seed).Survives));
+        AssertEach(Enumerable.Range(1, 4), seed => Assert.False(question.Report(null, (ulong)seed).Survives));
     }
 
     // A delay applies in each direction, so a write takes twice as long.
     [Fact]
     public void A_delay_slows_writes_down() => Assert.InRange(
-        SimScenario.Parse("leads s0\nfor 20s\nat 0s delay s0 150ms").RunReport(null, 1).Result.Times.Commands.Percentile(1),
+        SimScenario.Parse("leads s0\nfor 20s\nat 0s delay s0 150ms").Report(null, 1).Result.Times.Commands.Percentile(1),
         Duration.Milliseconds(300), Duration.Milliseconds(320), Comparer<Duration>.Default);
 
     [Theory]
     [InlineData("leads s0\ndown s1 s2", "Not as expected: the cluster cannot start as described: s0 is not the leader.")]
     [InlineData("servers 5\ndown s4", "s4 is down, and no longer counts as a member.")]
     public void A_different_start_is_never_silent(string lines, string sentence) => Assert.Contains(
-        SimScenario.Parse($"{lines}\nfor 5s").RunReport(null, 1).Lines,
+        SimScenario.Parse($"{lines}\nfor 5s").Report(null, 1).Lines,
         line => line.Text.Contains(sentence, StringComparison.Ordinal));
 
     // The first event falls anywhere in autopilot's round, as it does in a real cluster.
@@ -63,7 +63,7 @@ public sealed class DescribedStartTests
     {
         SimScenario question = SimScenario.Parse("for 20s\nat 1s kill follower");
         TimeRange removals = TimeRange.Of(Enumerable.Range(1, 8).Select(seed =>
-            question.RunReport(null, (ulong)seed).Events.Single(static one => one.Kind == ReportEventKind.Removed).At));
+            question.Report(null, (ulong)seed).Events.Single(static one => one.Kind == ReportEventKind.Removed).At));
         Assert.InRange(
             removals.Max - removals.Min, Duration.Seconds(7), Duration.Seconds(11), Comparer<Duration>.Default);
     }

@@ -5,7 +5,7 @@ namespace RaftSim.Simulation.Tests.Scenarios;
 /// <summary>Tests parsing and running scenarios, and their error messages.</summary>
 public sealed class SimScenarioTests
 {
-    private const string Story = """
+    private const string Script = """
         # A leader that is cut off is succeeded, and finds back.
         seed 42
         servers 5
@@ -39,7 +39,7 @@ public sealed class SimScenarioTests
     public void A_scenario_does_what_it_says()
     {
         using StringWriter trace = new();
-        SimulationResult result = SimScenario.Parse(Story).Run(trace).RequireSuccess();
+        SimulationResult result = SimScenario.Parse(Script).Run(trace).RequireSuccess();
         Assert.Equal(5, result.Servers);
         Assert.True(result.Elections > 1);
         Assert.True(result.Acknowledged > 100);
@@ -54,7 +54,7 @@ public sealed class SimScenarioTests
     [Fact]
     public void A_scenario_is_read_as_it_is_written()
     {
-        SimScenario report = SimScenario.Parse(Story);
+        SimScenario report = SimScenario.Parse(Script);
         SimScenario again = SimScenario.Parse(report.ToString());
         Assert.Equal(report.ToString(), again.ToString());
         Assert.Equal(report.Run().TraceHash, again.Run().TraceHash);

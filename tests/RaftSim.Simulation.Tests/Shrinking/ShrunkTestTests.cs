@@ -28,26 +28,9 @@ public sealed class ShrunkTestTests
             ],
         };
         DecisionLog log = new();
-        SimulationResult result = few.Run(decisions: log).RequireSuccess();
+        SimulationResult result = few.Record(log).RequireSuccess();
         Golden.Check(
             "tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs", new ShrunkRun(few, result, log.Entries, null).ToTest());
-    }
-
-    [Fact]
-    public void Worlds_without_a_swarm_are_written_with_their_workload()
-    {
-        SimScenario scenario = new()
-        {
-            Seed = 9,
-            Faults = FaultPlan.Of(FaultKind.Crash, FaultKind.Pause),
-            RequestGap = Duration.Milliseconds(50),
-            Only = [],
-        };
-        string test = new ShrunkRun(scenario, scenario.Run(), [], null).ToTest();
-        const string World = "new SimWorld(9, 3).WithFaults(FaultPlan.Of(FaultKind.Crash, FaultKind.Pause))";
-        Assert.Contains(World, test, StringComparison.Ordinal);
-        Assert.Contains(".WithWorkload(new Workload { Gap = new Duration(50000000) })", test, StringComparison.Ordinal);
-        Assert.Contains(".WithOnly([])", test, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -55,7 +38,9 @@ public sealed class ShrunkTestTests
     [InlineData("swarm\nfor 5s\nrequire commands max <= 1ns\n", "required after ")]
     [InlineData("never no-leader for 9s\nfor 5s\n", "")]
     [InlineData("replica s2\nfor 5s\n", "")]
-    public void Worlds_with_a_script_are_written_as_their_script(string lines, string failure)
+    [InlineData("swarm\nfaults crash\nfor 5s\nplanned 9s\n", "")]
+    [InlineData("faults crash,pause\nrequests every 50ms\nfor 5s\n", "")]
+    public void A_world_is_written_as_its_scenario(string lines, string failure)
     {
         SimScenario scenario = SimScenario.Parse($"seed 3\n{lines}");
         string test = new ShrunkRun(scenario, scenario.Run(), [], null).ToTest();
@@ -63,6 +48,15 @@ public sealed class ShrunkTestTests
         Assert.Contains($"SimScenario.Parse(\"\"\"\n            # {failure}", test, StringComparison.Ordinal);
         Assert.Equal(scenario.ToString(), SimScenario.Parse(script).ToString());
         Assert.Contains("            .Run()\n            .RequireSuccess();", test, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Quotes_in_a_scenario_do_not_end_its_literal()
+    {
+        SimScenario scenario = SimScenario.Parse("at 1s propose s0 a\"\"\"\"b\nfor 2s\n");
+        string[] parts = new ShrunkRun(scenario, scenario.Run(), [], null).ToTest().Split(new string('"', 5));
+        Assert.Equal(3, parts.Length);
+        Assert.Contains("a\"\"\"\"b", parts[1], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -77,15 +71,12 @@ public sealed class ShrunkTestTests
                         .Run(adjust: TheOptionsOfTheRun)
                         .RequireSuccess();
             """, test, StringComparison.Ordinal);
-        string plain = new ShrunkRun(scenario, scenario.Run(), [], null).ToTest();
-        Assert.Contains(".WithPlanned(new Duration(9000000000))", plain, StringComparison.Ordinal);
-        Assert.DoesNotContain("adjust", plain, StringComparison.Ordinal);
     }
 
     private static IReadOnlyList<DecisionEntry> Record(SimScenario scenario)
     {
         DecisionLog log = new();
-        scenario.Run(decisions: log).RequireSuccess();
+        scenario.Record(log).RequireSuccess();
         return log.Entries;
     }
 }

@@ -114,7 +114,6 @@ public sealed class MembershipTests
 
     // Servers with configured ids keep them when their disks are wiped one after another. A server that reads the
     // log from the beginning first sees the old disks of the others. It must still reply to the leader's current disk.
-    // Found by seed 241.
     [Fact]
     public void Servers_with_given_ids_come_back_after_each_of_them_was_emptied()
     {

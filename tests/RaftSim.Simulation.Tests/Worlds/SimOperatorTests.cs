@@ -66,7 +66,7 @@ public sealed class SimOperatorTests
     public void A_failure_has_its_reason()
     {
         SimWorld world = Healthy(7);
-        Assert.Matches("NotFound.*nobody", ErrorOf(() => world.RemovePeer("nobody")));
+        Assert.Matches("NotFound.*nobody", ErrorOf(() => world.RemovePeer(new ServerId("nobody"))));
         Assert.Matches("use WaitForHealth", ErrorOf(() => world.RunUntil(() => world.GetHealth().Healthy, Duration.Seconds(1))));
         Assert.Throws<ArgumentOutOfRangeException>("via", () => world.GetHealth(via: 3));
         Assert.Throws<ArgumentOutOfRangeException>("limit", () => world.WaitForHealth(_ => true, Duration.Zero));

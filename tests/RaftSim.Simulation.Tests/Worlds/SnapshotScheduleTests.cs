@@ -92,6 +92,6 @@ public sealed class SnapshotScheduleTests
         public int Taken { get; private set; }
 
         public void Raised(int server, in ServerEvent raised) =>
-            Taken += raised.Text.StartsWith("snapshot taken", StringComparison.Ordinal) ? 1 : 0;
+            Taken += raised.Code is { Action: EventAction.TakeSnapshot, Phase: EventPhase.Done } ? 1 : 0;
     }
 }

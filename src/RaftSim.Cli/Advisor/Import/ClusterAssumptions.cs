@@ -2,7 +2,7 @@ using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using static RaftSim.Cli.Advisor.ClusterFindings;
 
 namespace RaftSim.Cli.Advisor;

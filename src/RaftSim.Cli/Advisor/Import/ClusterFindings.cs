@@ -1,7 +1,7 @@
 using System.Globalization;
 using RaftSim.Autopilot;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Advisor;
 

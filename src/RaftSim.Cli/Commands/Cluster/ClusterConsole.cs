@@ -155,8 +155,8 @@ internal sealed class ClusterConsole : IAsyncDisposable
         }
     }
 
-    private ClusterView View() => new(
-        ClusterView.RowsOf(_run.Control, _explanation), _selected, _run.Control.CanAdd, _notice);
+    private ClusterPanel View() => new(
+        ClusterPanel.RowsOf(_run.Control, _explanation), _selected, _run.Control.CanAdd, _notice);
 
     private void Render()
     {

@@ -44,7 +44,7 @@ internal static class ExplanationText
         })]);
     }
 
-    private static string[] Row(ServerView server, DateTimeOffset now) =>
+    private static string[] Row(ExplainedServer server, DateTimeOffset now) =>
     [
         server.Name.Length > 0 ? server.Name : server.ID,
         server.State,

@@ -17,10 +17,10 @@ internal sealed class ClusterStatus
         HasHealthReport = responses.Health?.Servers.Count > 0;
         Verdict = (responses.Leader, Peers.Any(static server => server.IsFailing)) switch
         {
-            ("", _) => Verdict.NoLeader,
-            (_, true) => Verdict.Degraded,
-            _ when responses.OwnReasonKind is "copy" or "refused" or "split" => Verdict.Degraded,
-            _ => HasHealthReport ? Verdict.Healthy : Verdict.Unknown,
+            ("", _) => StatusVerdict.NoLeader,
+            (_, true) => StatusVerdict.Degraded,
+            _ when responses.OwnReasonKind is "copy" or "refused" or "split" => StatusVerdict.Degraded,
+            _ => HasHealthReport ? StatusVerdict.Healthy : StatusVerdict.Unknown,
         };
     }
 
@@ -31,7 +31,7 @@ internal sealed class ClusterStatus
     public string AddressOption { get; init; } = "";
 
     /// <summary>The verdict.</summary>
-    public Verdict Verdict { get; }
+    public StatusVerdict Verdict { get; }
 
     /// <summary>All servers, the failing ones first.</summary>
     public IReadOnlyList<StatusServer> Servers { get; }
@@ -75,17 +75,17 @@ internal sealed class ClusterStatus
     /// <summary>The verdict with its cause, in one sentence.</summary>
     public string Summary => Verdict switch
     {
-        Verdict.Healthy => $"Healthy: {Plural(Peers.Count, "server")}, {Plural(Voters ?? 0, "voter")}"
+        StatusVerdict.Healthy => $"Healthy: {Plural(Peers.Count, "server")}, {Plural(Voters ?? 0, "voter")}"
             + (FailureTolerance == 0 ? ", but no voter may fail" : ""),
-        Verdict.Degraded when Responses.OwnReasonKind is "copy" =>
+        StatusVerdict.Degraded when Responses.OwnReasonKind is "copy" =>
             $"Degraded: {QueriedServer} has a running copy, and their writes may differ",
-        Verdict.Degraded when Responses.OwnReasonKind is "refused" =>
+        StatusVerdict.Degraded when Responses.OwnReasonKind is "refused" =>
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
-        Verdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
+        StatusVerdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
             "Degraded: the cluster has split, and the writes of its sides may differ",
-        Verdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
+        StatusVerdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
-        Verdict.NoLeader => $"No leader: {NoLeaderReason}",
+        StatusVerdict.NoLeader => $"No leader: {NoLeaderReason}",
         _ => $"Unknown: {UnknownReason}",
     };
 

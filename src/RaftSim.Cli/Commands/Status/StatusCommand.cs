@@ -63,7 +63,7 @@ internal static class StatusCommand
             new StatusScreen(ApiOptions.ColourOutput(parsed, terminal), parsed.GetValue(_verbose)).Print(status);
         }
 
-        return status.Verdict == Verdict.Unknown
+        return status.Verdict == StatusVerdict.Unknown
             ? throw UsageException.Verbatim(ErrorPrefix + status.UnknownReason)
             : (int)status.Verdict;
     }

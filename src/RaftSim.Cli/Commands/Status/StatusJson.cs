@@ -13,12 +13,12 @@ internal static class StatusJson
     public static string Of(ClusterStatus status) => Write(status.Verdict, status.Summary, status);
 
     /// <summary>Returns the JSON for a server that did not respond.</summary>
-    public static string OfFailure(string error) => Write(Verdict.Unknown, error, null);
+    public static string OfFailure(string error) => Write(StatusVerdict.Unknown, error, null);
 
-    private static string Write(Verdict verdict, string summary, ClusterStatus? status) => new JsonObject
+    private static string Write(StatusVerdict verdict, string summary, ClusterStatus? status) => new JsonObject
     {
         ["Verdict"] = JsonNamingPolicy.KebabCaseLower.ConvertName(verdict.ToString()),
-        ["Healthy"] = verdict == Verdict.Healthy,
+        ["Healthy"] = verdict == StatusVerdict.Healthy,
         ["Summary"] = summary,
         ["Leader"] = status?.Leader,
         ["FailureTolerance"] = status?.FailureTolerance,

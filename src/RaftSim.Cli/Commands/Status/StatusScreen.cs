@@ -66,11 +66,11 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
         string[] steps = [.. StatusAdvice.For(status)];
         string[] throughRemedy = steps[..(Array.IndexOf(steps, status.Remedies.FirstOrDefault()) + 1)];
         int uncut = Lines(throughRemedy, _width - Indent, int.MaxValue).Length;
-        bool needsRepair = status.Verdict == Verdict.NoLeader || status.Reasons.Any();
+        bool needsRepair = status.Verdict == StatusVerdict.NoLeader || status.Reasons.Any();
         return Section("Next", steps, Math.Max(uncut + 1, needsRepair ? 12 : 6));
     }
 
-    private void Highlight(string line, Verdict verdict)
+    private void Highlight(string line, StatusVerdict verdict)
     {
         if (terminal.Display is not { } display)
         {
@@ -80,8 +80,8 @@ internal sealed class StatusScreen(Terminal terminal, bool isVerbose)
 
         string colour = verdict switch
         {
-            Verdict.Healthy => "green",
-            Verdict.NoLeader => "red",
+            StatusVerdict.Healthy => "green",
+            StatusVerdict.NoLeader => "red",
             _ => "yellow",
         };
         display.MarkupLine($"[bold {colour}]{Markup.Escape(line)}[/]");

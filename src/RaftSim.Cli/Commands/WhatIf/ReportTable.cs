@@ -1,5 +1,5 @@
 using System.Globalization;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -7,7 +7,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// <param name="Heading">Identifies the run.</param>
 /// <param name="Lines">The lines.</param>
 /// <param name="TimesOf">Returns a line's time range across all runs that have its events; null for a single-run report.</param>
-internal sealed record ReportTable(string Heading, IReadOnlyList<StoryLine> Lines, Func<StoryLine, TimeRange>? TimesOf)
+internal sealed record ReportTable(string Heading, IReadOnlyList<ReportLine> Lines, Func<ReportLine, TimeRange>? TimesOf)
 {
     /// <summary>The titles of the columns.</summary>
     public string[] Titles => TimesOf is null
@@ -21,23 +21,23 @@ internal sealed record ReportTable(string Heading, IReadOnlyList<StoryLine> Line
     public IEnumerable<string[]> Rows => Lines.Select(RowOf);
 
     /// <summary>Formats a time for a report.</summary>
-    public static string TimeOf(Duration time) => RunStory.Round(time).ToString();
+    public static string TimeOf(Duration time) => RunReport.Round(time).ToString();
 
     /// <summary>Returns the label of a health state.</summary>
-    public static string LabelOf(StoryHealth health) => health switch
+    public static string LabelOf(ReportedHealth health) => health switch
     {
-        StoryHealth.Healthy => "healthy",
-        StoryHealth.Unhealthy => "unhealthy",
+        ReportedHealth.Healthy => "healthy",
+        ReportedHealth.Unhealthy => "unhealthy",
         _ => "no leader",
     };
 
-    private string[] RowOf(StoryLine line) => TimesOf is null
+    private string[] RowOf(ReportLine line) => TimesOf is null
         ? [TimeOf(line.At), LabelOf(line.Health), ToleranceOf(line), line.Text]
         : [TimeOf(line.At), TimesOf(line).ToString(), LabelOf(line.Health), ToleranceOf(line), line.Text];
 
-    private static string ToleranceOf(StoryLine line) => line switch
+    private static string ToleranceOf(ReportLine line) => line switch
     {
-        { Health: StoryHealth.NoLeader } => "-",
+        { Health: ReportedHealth.NoLeader } => "-",
         _ when line.RealTolerance < line.FailureTolerance =>
             string.Create(CultureInfo.InvariantCulture, $"{line.FailureTolerance} (really {line.RealTolerance})"),
         _ => line.FailureTolerance.ToString(CultureInfo.InvariantCulture),

@@ -1,7 +1,7 @@
 using RaftSim.Cli.Advisor;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using static System.FormattableString;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -12,7 +12,7 @@ namespace RaftSim.Cli.Commands.WhatIf;
 /// </summary>
 /// <param name="run">The run.</param>
 /// <param name="cluster">Provides the server names.</param>
-internal sealed class TimelineChart(RunStory run, ScenarioCluster cluster)
+internal sealed class TimelineChart(RunReport run, ScenarioCluster cluster)
 {
     private const int TicksMax = 6;
 
@@ -42,8 +42,8 @@ internal sealed class TimelineChart(RunStory run, ScenarioCluster cluster)
 
     private static RowSegment SegmentOf(HealthSample report) => report.Health switch
     {
-        StoryHealth.NoLeader => new(report.At, "stop", "no leader"),
-        StoryHealth.Healthy => new(report.At, "fine", $"healthy, tolerance {report.Tolerance}"),
+        ReportedHealth.NoLeader => new(report.At, "stop", "no leader"),
+        ReportedHealth.Healthy => new(report.At, "fine", $"healthy, tolerance {report.Tolerance}"),
         _ => new(report.At, "warn", $"unhealthy, tolerance {report.Tolerance}"),
     };
 

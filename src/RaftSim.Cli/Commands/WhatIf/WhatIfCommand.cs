@@ -2,7 +2,7 @@ using System.CommandLine;
 using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -199,10 +199,10 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         else if (_htmlPath is not null)
         {
             using TimelinePage page = TimelinePage.Open(_htmlPath, terminal)!;
-            RunStory worst = outcome.WhatIf.Scenario.Tell(outcome.Result.Worst.Seed, page.Watch);
+            RunReport worst = outcome.WhatIf.Scenario.Tell(outcome.Result.Worst.Seed, page.Watch);
             page.Write(worst.Result, WhatIfPage.TimelineHeader(input, outcome, worst));
             terminal.Error.WriteLine(
-                $"--html {_htmlPath}: on that page the scenario starts at {RunStory.Round(worst.StartedAt)}");
+                $"--html {_htmlPath}: on that page the scenario starts at {RunReport.Round(worst.StartedAt)}");
         }
     }
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Advisor;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -91,7 +91,7 @@ internal static class WhatIfJson
         ["Notes"] = ArrayOf(advice.Notes),
     };
 
-    private static JsonObject Encode(WhatIfScenario scenario, WhatIfAnswer result, RunStory report) => new()
+    private static JsonObject Encode(WhatIfScenario scenario, WhatIfAnswer result, RunReport report) => new()
     {
         ["Seed"] = report.Seed,
         ["Replay"] = scenario.Replay(report.Seed).ToString(),

@@ -5,7 +5,7 @@ using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -61,11 +61,11 @@ internal sealed class WhatIfPage
     }
 
     /// <summary>Returns the verdict and the overview chart, shown above the timeline of the worst run.</summary>
-    public static string TimelineHeader(WhatIfInput input, WhatIfOutcome outcome, RunStory worst)
+    public static string TimelineHeader(WhatIfInput input, WhatIfOutcome outcome, RunReport worst)
     {
         string verdict = Encode(string.Join(' ', [.. input.SuspectWarning, VerdictOf(outcome)]));
         string chart = new TimelineChart(worst, outcome.WhatIf.Scenario.Cluster)
-            .Draw($"The worst run. On the timeline below, it starts at {RunStory.Round(worst.StartedAt)}.");
+            .Draw($"The worst run. On the timeline below, it starts at {RunReport.Round(worst.StartedAt)}.");
 
         // Hide the timeline's own "passed": it only means that no invariant was violated, and would contradict a lost cluster.
         string styles = Style("lanes") + (worst.Result.Violation is null ? "<style>#result { display: none; }</style>" : "");
@@ -110,7 +110,7 @@ internal sealed class WhatIfPage
             _html.Append("<details>");
             Add("summary", report.Heading);
             string CellHtml(string cell, int column) => column == report.HealthColumn ? Badge(cell) : Encode(cell);
-            AddTable("story", report.Titles, report.Rows.Select(row => row.Select(CellHtml).ToArray()));
+            AddTable("report-lines", report.Titles, report.Rows.Select(row => row.Select(CellHtml).ToArray()));
             _html.Append("</details>\n");
         }
 

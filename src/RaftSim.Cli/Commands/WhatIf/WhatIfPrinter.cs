@@ -1,6 +1,6 @@
 using RaftSim.Cli.Advisor;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;

@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Carries messages between servers. It delivers each message to the receiving server as <see cref="ServerInput.Received"/>. A
+/// Carries messages between servers. It delivers each message to the callback of the receiving server. A
 /// transport may drop, delay, duplicate and reorder messages, but never fabricates or corrupts one. Within one lane to one
 /// server, it preserves order as long as nothing is lost. A server calls its transport from one thread at a time. On
 /// <c>dotnext</c>, votes and appends travel in streams, so dropping envelopes cuts off no server: use <c>FaultyNetwork</c>.

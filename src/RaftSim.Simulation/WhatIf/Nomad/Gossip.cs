@@ -34,7 +34,7 @@ internal sealed class Gossip
     }
 
     /// <summary>The server's view of the membership.</summary>
-    public MemberList Members { get; }
+    public GossipView Members { get; }
 
     private EventScheduler Scheduler => _process.Scheduler;
 

@@ -13,7 +13,7 @@ namespace RaftSim.Simulation.Nomad;
 /// <param name="leadership">Its Raft leader state.</param>
 /// <param name="members">Its member list.</param>
 /// <param name="context">The state shared by all servers.</param>
-internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leadership, MemberList members, NomadContext context)
+internal sealed class NomadAutopilot(AgentProcess process, NomadLeadership leadership, GossipView members, NomadContext context)
 {
     private static readonly Duration _statsTimeout = Duration.Seconds(1);
 

@@ -7,7 +7,7 @@ namespace RaftSim.Simulation.Nomad;
 /// <param name="process">The server's process.</param>
 /// <param name="members">Its member list.</param>
 /// <param name="network">The network.</param>
-internal sealed class Prober(AgentProcess process, MemberList members, NomadNetwork network)
+internal sealed class Prober(AgentProcess process, GossipView members, NomadNetwork network)
 {
     private const int IndirectProbes = 3;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 

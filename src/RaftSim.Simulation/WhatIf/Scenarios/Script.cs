@@ -1,6 +1,6 @@
 using RaftSim.Raft;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 

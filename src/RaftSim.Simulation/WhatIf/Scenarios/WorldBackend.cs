@@ -1,7 +1,7 @@
 using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation.Scenarios;
 

@@ -1,4 +1,4 @@
-using RaftSim.Simulation.Stories;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Simulation;
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
 using RaftSim.Autopilot;
-using RaftSim.Integration.Tests.PublicApi;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -25,7 +24,7 @@ public sealed class OperatorExtensionsTests
         Assert.False(await server.TrySetAutopilotAsync(new(), read.ModifyIndex).DefaultTimeout());
         Assert.Equal(3, (await server.GetHealthAsync().DefaultTimeout()).Voters.Count);
 
-        RaftRequestException unknown = await Assert.ThrowsAsync<RaftRequestException>(() => server.RemovePeerAsync("nobody"));
+        RaftRequestException unknown = await Assert.ThrowsAsync<RaftRequestException>(() => server.RemovePeerAsync(new("nobody")));
         Assert.Contains("\"nobody\"", unknown.Message, StringComparison.Ordinal);
 
         await followers[1].KillAsync().DefaultTimeout();
@@ -34,6 +33,41 @@ public sealed class OperatorExtensionsTests
 
         await server.RemovePeerAsync(followers[1].Status.Id).DefaultTimeout();
         Assert.Equal(2, (await server.GetRaftConfigurationAsync().DefaultTimeout()).Servers.Count);
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_follower_transfers_the_leadership_and_leaves(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(configure: TestBed.KeepLeader, engine: engine);
+        await cluster.StabilizeAsync();
+        LocalServer leader = cluster.Leader!;
+        LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
+
+        await Assert.ThrowsAsync<RaftRequestException>(() => followers[0].TransferLeadershipAsync(new ServerId("nobody")));
+        TransferLeadershipReply transfer = await followers[0].TransferLeadershipAsync(followers[1].Status.Id).DefaultTimeout();
+        Assert.Equal((leader.Status.Id, followers[1].Status.Id), (transfer.From, transfer.To));
+
+        ServerId leaving = followers[0].Status.Id;
+        await followers[0].LeaveAsync().DefaultTimeout();
+        RaftConfigurationReply peers = await leader.GetRaftConfigurationAsync().DefaultTimeout();
+        Assert.DoesNotContain(leaving, peers.Servers.Select(server => server.Id));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_join_fails_unless_a_server_is_in_the_cluster(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(engine: engine);
+        await cluster.StabilizeAsync();
+        LocalServer server = cluster.Servers[0];
+
+        JoinReply joined = await server.JoinAsync([cluster.Servers[1].Address]).DefaultTimeout();
+        RaftRequestException refused =
+            await Assert.ThrowsAsync<RaftRequestException>(() => server.JoinAsync([new("127.0.0.1:1")]).DefaultTimeout());
+
+        Assert.Equal(1, joined.Joined);
+        Assert.Contains("127.0.0.1:1", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -204,9 +238,4 @@ public sealed class OperatorExtensionsTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => health.DefaultTimeout());
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => wait.DefaultTimeout());
     }
-
-    [Fact]
-    public void Results_and_events_are_visible_in_IntelliSense() => AssertEach(
-        PublicTypes.Reachable([.. typeof(OperatorExtensions).GetMethods().Select(one => one.ReturnType), typeof(ServerEvent)]),
-        type => Assert.True(PublicTypes.IsVisible(type), type.Name));
 }

@@ -234,7 +234,7 @@ public sealed class StatusScreenTests
                 ? RaftConfiguration.Read(all.Json["Raft"])
                 : null,
             Health = all.TryRead(ClusterHealth.Read),
-            Members = all.TryRead(MemberList.Read),
+            Members = all.TryRead(AgentMembers.Read),
             Settings = all.TryRead(AutopilotConfiguration.Read),
         };
     }

@@ -1,0 +1,48 @@
+namespace RaftSim.Client;
+
+/// <summary>The servers that one server knows, in all regions.</summary>
+/// <param name="ServerName">The name of that server.</param>
+/// <param name="ServerRegion">Its region.</param>
+/// <param name="Members">The servers.</param>
+internal sealed record AgentMembers(string ServerName, string ServerRegion, IReadOnlyList<ClusterMember> Members)
+{
+    public const string Path = "/v1/agent/members";
+
+    /// <summary>Why that server, or one that it refuses, is outside its cluster. Nomad and 0.9.0 give no reasons.</summary>
+    public IReadOnlyList<JsonFields> Reasons { get; init; } = [];
+
+    public static AgentMembers Read(JsonFields json) => new(
+        json[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
+        json[nameof(Members)].List(static member => new ClusterMember(member)))
+    {
+        Reasons = json[nameof(Reasons)].Items,
+    };
+}
+
+/// <summary>One server in the member list.</summary>
+internal sealed class ClusterMember(JsonFields json)
+{
+    /// <summary>Its name with its region.</summary>
+    public string Name => json[nameof(Name)].Text;
+
+    public string Status => json[nameof(Status)].Text;
+
+    public string Host => json["Addr"].Text;
+
+    /// <summary>The port at which other servers join it.</summary>
+    public string Port => json[nameof(Port)].Text;
+
+    public string Protocol => json["ProtocolCur"].Text;
+
+    public IReadOnlyDictionary<string, string> Tags { get; } = json[nameof(Tags)].ToMap();
+
+    public string JoinAddress => Combine(Host, Port);
+
+    public string RaftAddress => Combine(Tags.GetValueOrDefault("rpc_addr", Host), Tag("port"));
+
+    /// <summary>Returns a tag; empty if it is missing.</summary>
+    public string Tag(string name) => Tags.GetValueOrDefault(name, "");
+
+    private static string Combine(string host, string port) =>
+        host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
+}

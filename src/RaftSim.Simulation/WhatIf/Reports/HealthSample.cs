@@ -1,0 +1,7 @@
+namespace RaftSim.Simulation.Reports;
+
+/// <summary>The health that the cluster reports from a given time on.</summary>
+/// <param name="At">The time since the start of the report.</param>
+/// <param name="Health">The health.</param>
+/// <param name="Tolerance">The failure tolerance; 0 without a leader.</param>
+internal readonly record struct HealthSample(Duration At, ReportedHealth Health, int Tolerance);

@@ -1,0 +1,14 @@
+namespace RaftSim.Simulation.Reports;
+
+/// <summary>The health that a cluster reports.</summary>
+internal enum ReportedHealth : byte
+{
+    /// <summary>There is no leader, so nothing is reported.</summary>
+    NoLeader,
+
+    /// <summary>At least one server is unhealthy.</summary>
+    Unhealthy,
+
+    /// <summary>Every server is healthy.</summary>
+    Healthy,
+}
