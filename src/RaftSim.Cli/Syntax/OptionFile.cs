@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 
 namespace RaftSim.Cli;
@@ -39,7 +40,7 @@ internal static class OptionFile
     {
         if (e is not JsonException { LineNumber: { } line, BytePositionInLine: { } column } json)
         {
-            return e.Message;
+            return e is DecoderFallbackException ? InputText.Rule : e.Message;
         }
 
         string cause = e.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)

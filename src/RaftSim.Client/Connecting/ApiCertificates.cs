@@ -98,11 +98,10 @@ internal sealed class ApiCertificates
     {
         X509Certificate2Collection all = CertificatesIn(file);
         return SslStreamCertificateContext.Create(
-            WithPath(key, path => new TlsPemFile(path).KeyFor(all, file.Value)), [.. all.Skip(1)], offline: true);
+            WithPath(key, path => PemFiles.WithKey(all[0], file.Value, path)), [.. all.Skip(1)], offline: true);
     }
 
-    private X509Certificate2Collection CertificatesIn(SourcedValue file) =>
-        WithPath(file, static path => new TlsPemFile(path).Certificates());
+    private X509Certificate2Collection CertificatesIn(SourcedValue file) => WithPath(file, PemFiles.Certificates);
 
     private T WithPath<T>(SourcedValue file, Func<string, T> use)
     {

@@ -25,7 +25,8 @@ internal sealed record StoredPolicy(string Description, string Rules, string? Te
     }
 
     /// <summary>Returns what the policy allows and denies.</summary>
-    public PolicyRules ReadRules() => Text is null ? LegacyPolicyParser.Read(Rules) ?? default : PolicyParser.Read(Text);
+    public PolicyRules ReadRules() =>
+        Text is null ? LegacyPolicyParser.Read(Rules) ?? default : PolicyParser.Read(Text, isStored: true);
 }
 
 /// <summary>The job, group and task that a policy is for.</summary>

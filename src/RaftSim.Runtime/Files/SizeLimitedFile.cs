@@ -1,3 +1,5 @@
+using System.Text;
+
 #if !CLIENT
 namespace RaftSim.Runtime;
 #else
@@ -9,11 +11,8 @@ internal static class SizeLimitedFile
 {
     private const int MebibytesMax = 16;
 
-    /// <summary>Like <see cref="File.ReadAllText(string)"/>, but throws <see cref="IOException"/> above 16 MiB.</summary>
-    public static string ReadAllText(string path) => File.ReadAllText(RequireSmall(path));
-
-    /// <summary>Like <see cref="File.ReadAllBytes"/>, but throws <see cref="IOException"/> above 16 MiB.</summary>
-    public static byte[] ReadAllBytes(string path) => File.ReadAllBytes(RequireSmall(path));
+    /// <summary>Like <see cref="File.ReadAllText(string, Encoding)"/>, but throws an exception above 16 MiB.</summary>
+    public static string ReadAllText(string path, Encoding encoding) => File.ReadAllText(RequireSmall(path), encoding);
 
     // The length of a symbolic link is not that of its target, which Kubernetes mounts behind two of them.
     private static string RequireSmall(string path)

@@ -46,22 +46,21 @@ internal sealed class TlsFiles
         TlsFiles files = new(options);
         string[] paths = [options.CaFile, options.CertFile, options.KeyFile];
         return string.Join(
-            '\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, SizeLimitedFile.ReadAllText) : ""));
+            '\0', paths.Select(path => path.Length > 0 ? files.TryLoad("", path, PemFiles.ReadText) : ""));
     }
 
     private void ReadAll(TlsOptions options, string region)
     {
-        X509Certificate2Collection? all =
-            TryLoad(nameof(options.CertFile), options.CertFile, static path => new TlsPemFile(path).Certificates());
+        X509Certificate2Collection? all = TryLoad(nameof(options.CertFile), options.CertFile, PemFiles.Certificates);
         if (options.CaFile.Length > 0)
         {
             Trust = TryLoad(nameof(options.CaFile), options.CaFile, static path =>
-                new TlsTrust(new TlsPemFile(path).Certificates(), path)) ?? Trust;
+                new TlsTrust(PemFiles.Certificates(path), path)) ?? Trust;
         }
 
         X509Certificate2? certificate = all is null
             ? null
-            : TryLoad(nameof(options.KeyFile), options.KeyFile, path => new TlsPemFile(path).KeyFor(all, options.CertFile));
+            : TryLoad(nameof(options.KeyFile), options.KeyFile, path => PemFiles.WithKey(all[0], options.CertFile, path));
         if (Problems.Count > 0)
         {
             return;

@@ -12,7 +12,7 @@ using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Tls;
 
-/// <summary>Tests that servers and commands accept the chains and files that Go's programs accept, and no others.</summary>
+/// <summary>Tests which chains and files servers and commands accept.</summary>
 public sealed class TlsTrustTests : IDisposable
 {
     private readonly TestAuthority _root = new("root");
@@ -31,7 +31,7 @@ public sealed class TlsTrustTests : IDisposable
     [InlineData("middle", "own middle root")]
     [InlineData("root", "own root middle")]
     [InlineData("own", "own")]
-    [InlineData("namesake junk middle", "own")]
+    [InlineData("namesake middle", "own")]
     public async Task Every_certificate_of_the_CA_file_is_trusted(string trusted, string sent)
     {
         using TestAuthority namesake = new("middle", _root);
@@ -46,7 +46,6 @@ public sealed class TlsTrustTests : IDisposable
         string Join(string names) => string.Concat(names.Split(' ').Select(name => name switch
         {
             "own" => own,
-            "junk" => "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n",
             _ => File.ReadAllText((name switch { "root" => _root, "middle" => _middle, _ => namesake }).CaFile),
         }));
     }
@@ -55,9 +54,7 @@ public sealed class TlsTrustTests : IDisposable
     [InlineData("utf-16")]
     [InlineData("joined")]
     [InlineData("one file")]
-    [InlineData("other label")]
-    [InlineData("two keys")]
-    public async Task Each_file_format_is_accepted_or_refused_as_documented(string form)
+    public async Task Each_file_format_is_accepted(string form)
     {
         TlsOptions options = _root.Issue();
         string key = await File.ReadAllTextAsync(options.KeyFile);
@@ -66,11 +63,9 @@ public sealed class TlsTrustTests : IDisposable
             string text = await File.ReadAllTextAsync(file);
             await File.WriteAllBytesAsync(file, form switch
             {
-                "utf-16" => Encoding.Unicode.GetBytes(text.ReplaceLineEndings("\r\n")),
+                "utf-16" => Encoding.Unicode.GetBytes("\uFEFF" + text.ReplaceLineEndings("\r\n")),
                 "joined" => Encoding.UTF8.GetBytes($"\uFEFF# a note\uFEFF{text.TrimEnd()}\uFEFF{text}"),
-                "one file" => Encoding.UTF8.GetBytes(key + text),
-                "other label" => Encoding.UTF8.GetBytes(text.Replace("PRIVATE", "EC PRIVATE", StringComparison.Ordinal)),
-                _ => Encoding.UTF8.GetBytes(await File.ReadAllTextAsync(_middle.Issue().KeyFile) + text),
+                _ => Encoding.UTF8.GetBytes(key + text),
             });
         }
 
@@ -165,13 +160,14 @@ public sealed class TlsTrustTests : IDisposable
     }
 
     [Theory]
-    [InlineData("der", "cert", "must contain a certificate in PEM form; it is binary, such as DER or PKCS #12")]
-    [InlineData("cut", "cert", "must contain a certificate in PEM form; the one in it is corrupt or truncated")]
-    [InlineData("swapped", "key", "must contain a private key in PEM form; it has only CERTIFICATE")]
-    [InlineData("reversed", "key", "; it belongs to certificate 2, so put that one first")]
-    [InlineData("openssh", "key", "its OPENSSH PRIVATE KEY is corrupt or of another kind")]
+    [InlineData("der", "cert", "must contain a certificate in PEM form")]
+    [InlineData("cut", "cert", "must contain a certificate in PEM form, from -----BEGIN CERTIFICATE----- to -----END")]
+    [InlineData("junk", "cert", "must not contain a corrupt certificate")]
+    [InlineData("swapped", "key", "must contain a private key in PEM form")]
+    [InlineData("reversed", "key", "must be the key of the first certificate in ")]
+    [InlineData("openssh", "key", ", in PKCS #1, PKCS #8 or SEC 1")]
     [InlineData("encrypted", "key", "must not be encrypted; openssl pkey -in FILE -out NEWFILE writes it without a password")]
-    [InlineData("ed25519", "key", "must be an RSA or ECDSA key, as .NET requires for TLS; ")]
+    [InlineData("ed25519", "key", "must be an RSA or ECDSA key that may sign, as .NET requires for TLS; ")]
     public async Task The_true_reason_is_reported(string fault, string file, string reason)
     {
         TlsOptions options = _root.Issue();
@@ -181,6 +177,7 @@ public sealed class TlsTrustTests : IDisposable
         {
             "der" => File.WriteAllBytesAsync(options.CertFile, certificate.RawData),
             "cut" => File.WriteAllTextAsync(options.CertFile, own[..200]),
+            "junk" => File.AppendAllTextAsync(options.CertFile, PemEncoding.WriteString("CERTIFICATE", [1, 2])),
             "swapped" => File.WriteAllTextAsync(options.KeyFile, own),
             "reversed" => File.WriteAllTextAsync(options.CertFile, await File.ReadAllTextAsync(_root.CaFile) + own),
             "openssh" => File.WriteAllTextAsync(options.KeyFile, PemEncoding.WriteString("OPENSSH PRIVATE KEY", [1, 2])),

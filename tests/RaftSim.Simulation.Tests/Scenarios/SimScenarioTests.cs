@@ -225,7 +225,6 @@ public sealed class SimScenarioTests
     [InlineData("swarm\nversion 1.2.3", 1, "cannot be used with swarm, where the seed defines the servers")]
     [InlineData("expect healthy within", 16, "within must be followed by a time, such as 30s")]
     [InlineData("never healthy for", 15, "for must be followed by a time, such as 5s: never CONDITION for TIME")]
-    [InlineData("seed \uFFFD", 6, "is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8")]
     public void An_error_is_reported_with_its_position(string text, int column, string rule)
     {
         Assert.False(SimScenario.TryParse(text, out _, out string error));

@@ -192,7 +192,7 @@ public static class SimulateCommand
 
     private static int RunScenario(string file, SimulationRequest request, Terminal terminal)
     {
-        string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, File.ReadAllText);
+        string text = OptionFile.WithPath("--scenario", file, terminal.CurrentDirectory, InputText.ReadFile);
         if (!SimScenario.TryRead(text, null, out SimScenario scenario, out ScenarioMistake? parseError))
         {
             throw new UsageException($"--scenario {file}: {ScenarioSource.Describe(parseError!)}");

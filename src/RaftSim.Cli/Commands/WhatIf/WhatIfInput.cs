@@ -63,7 +63,7 @@ internal sealed record WhatIfInput(string Source, string Text)
             : OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.Exists);
         if (isFile)
         {
-            return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, File.ReadAllText));
+            return new(nameOrPath, OptionFile.WithPath("what-if", nameOrPath, terminal.CurrentDirectory, InputText.ReadFile));
         }
 
         if (WhatIfExamples.Names.Contains(nameOrPath, StringComparer.Ordinal))

@@ -11,25 +11,26 @@ internal sealed partial class HclParser
     private const char End = '\0';
 
     private readonly string _text;
+    private readonly bool _isStored;
     private readonly List<string> _keys = [];
     private readonly StringBuilder _string = new();
     private readonly List<byte> _bytes = [];
     private int _pos;
 
-    private HclParser(string text) => _text = text;
+    private HclParser(string text, bool isStored)
+    {
+        _text = text;
+        _isStored = isStored;
+    }
 
     private char Current => _pos < _text.Length ? _text[_pos] : End;
 
     /// <summary>Parses a document. Throws <see cref="FormatException"/> with the line number if it is invalid.</summary>
-    public static IReadOnlyList<HclItem> Read(string text)
-    {
-        if (text.StartsWith('\uFEFF') || text.Contains(End, StringComparison.Ordinal))
-        {
-            throw new FormatException("the text has a byte order mark or a null character: save it as UTF-8 without a mark");
-        }
-
-        return new HclParser(text).ReadItems(End, depth: 0);
-    }
+    /// <param name="text">The document.</param>
+    /// <param name="isStored">Whether it is a stored policy, whose comments may contain carriage returns.</param>
+    public static IReadOnlyList<HclItem> Read(string text, bool isStored = false) => text.Contains(End, StringComparison.Ordinal)
+        ? throw new FormatException("the text has a null character: save it as UTF-8")
+        : new HclParser(text, isStored).ReadItems(End, depth: 0);
 
     [GeneratedRegex(@"\G(-?(0[xX][0-9a-fA-F]+|[0-9]+(\.[0-9]*)?([eE][+-]?[0-9]+)?)|\.[0-9]+|true\b|false\b)",
         RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: -1)]
@@ -263,7 +264,7 @@ internal sealed partial class HclParser
                     _pos++;
                     break;
                 case ['#', ..] or ['/', '/', ..]:
-                    ReadLine();
+                    SkipLineComment();
                     break;
                 case ['/', '*', .. var rest]:
                     int end = rest.IndexOf("*/");
@@ -272,6 +273,17 @@ internal sealed partial class HclParser
                 default:
                     return Current;
             }
+        }
+    }
+
+    // HCL ends a comment only at a line feed, so it would hide the following lines if they end in carriage returns.
+    private void SkipLineComment()
+    {
+        int start = _pos;
+        if (ReadLine().TrimEnd().Contains('\r') && !_isStored)
+        {
+            _pos = start;
+            throw SyntaxError("a comment that ends with a line feed (LF or CRLF), not with a carriage return alone");
         }
     }
 

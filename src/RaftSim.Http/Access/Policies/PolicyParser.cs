@@ -13,9 +13,11 @@ internal static class PolicyParser
     /// <summary>
     /// Returns the rules of a policy. Throws <see cref="FormatException"/> with a one-line message if it is invalid.
     /// </summary>
-    public static PolicyRules Read(string text)
+    /// <param name="text">The policy.</param>
+    /// <param name="isStored">Whether the cluster has stored it, so that it must keep its meaning.</param>
+    public static PolicyRules Read(string text, bool isStored = false)
     {
-        IReadOnlyList<HclItem> blocks = BlocksOf(text);
+        IReadOnlyList<HclItem> blocks = BlocksOf(text, isStored);
         if (blocks.Count == 0 && text.Length > 0)
         {
             throw new FormatException("the text must have a block, such as operator { policy = \"read\" }");
@@ -44,7 +46,7 @@ internal static class PolicyParser
         {
             return
             [
-                .. Named(BlocksOf(text), "namespace").SelectMany(static block =>
+                .. Named(BlocksOf(text, isStored: true), "namespace").SelectMany(static block =>
                     block is { Labels: [var ns], Value.Items: { } body } ? PathsOf(ns, body) : []),
             ];
         }
@@ -54,8 +56,8 @@ internal static class PolicyParser
         }
     }
 
-    private static IReadOnlyList<HclItem> BlocksOf(string text) =>
-        text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclParser.Read(text);
+    private static IReadOnlyList<HclItem> BlocksOf(string text, bool isStored) =>
+        text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclParser.Read(text, isStored);
 
     private static void CheckKeys(HclItem block, BlockKind kind, bool isRepeated)
     {

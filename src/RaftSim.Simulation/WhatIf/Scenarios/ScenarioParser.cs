@@ -50,7 +50,7 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
     public bool TryRead(string text)
     {
         ScenarioLine[] lines = [.. ScenarioLine.ReadAll(text)];
-        bool isValid = Array.TrueForAll(lines, line => Accept(line, ReadEncoding(line) ?? ReadWorld(line)))
+        bool isValid = Array.TrueForAll(lines, line => Accept(line, RequirePrintable(line) ?? ReadWorld(line)))
             && Array.TrueForAll(lines, line => Accept(line, RequireModelled(line) ?? ReadCluster(line)))
             && Array.TrueForAll(lines, line => Accept(line, RequireConsistent(line)))
             && Array.TrueForAll(lines, line => Accept(line, ReadAddition(line)))
@@ -65,15 +65,11 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         return error is null;
     }
 
-    private static LineError? ReadEncoding(ScenarioLine line)
-    {
-        string? invalid = Array.Find(line.Words, static word => word.Any(IsInvalidChar));
-        return invalid is null
-            ? null
-            : new("is not plain text in UTF-8, nor in UTF-16 with a byte-order mark: save the file as UTF-8", invalid);
-    }
-
-    private static bool IsInvalidChar(char c) => c == '\uFFFD' || (char.IsControl(c) && c != '\t');
+    // Names and zones may be any text, and reports show them.
+    private static LineError? RequirePrintable(ScenarioLine line) =>
+        Array.Find(line.Words, static word => word.Any(static c => char.IsControl(c) && c != '\t')) is { } invalid
+            ? new("has a control character: remove it, or save the file as UTF-8", invalid)
+            : null;
 
     // The lines that describe the world.
     private LineError? ReadWorld(ScenarioLine line)

@@ -144,6 +144,7 @@ public sealed class PolicyParserTests
     [InlineData("""{"Description":"","Rules":"node { policy = \"read\" }; node { policy = \"deny\" }"}""", "-")]
     [InlineData("""{"Description":"","Rules":"operator { Policy = \"deny\" capabilities = \"snapshot-save\" }"}""", "s")]
     [InlineData("""{"Description":"","Rules":"agent { policy = \"read\" }","Text":"Agent { Policy = \"read\" }"}""", "a")]
+    [InlineData("""{"Description":"","Rules":"","Text":"Agent { Policy = \"read\" } # \rnode { policy = \"read\" }"}""", "a")]
     public void Stored_policies_keep_their_meaning(string record, string rights) =>
         Assert.Equal(rights, LettersOf(Stored(Encoding.UTF8.GetBytes(record)).ReadRules()));
 
@@ -171,7 +172,8 @@ public sealed class PolicyParserTests
     }
 
     [Theory]
-    [InlineData("\uFEFFoperator {}", "byte order mark")]
+    [InlineData("\uFEFFoperator {}", "line 1: expected a name, found U+FEFF")]
+    [InlineData("operator {}\n# a\rnode { policy = \"deny\" }", "line 2: expected a comment that ends with a line feed")]
     [InlineData("o\0p\0", "save it as UTF-8")]
     [InlineData("operator {\n policy = “read” }", "line 2: expected a value, such as a string in double quotes, found U+201C")]
     [InlineData("operator \"x\" {}", "operator must have no name, but has \"x\"")]

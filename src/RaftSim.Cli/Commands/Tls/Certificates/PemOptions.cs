@@ -9,10 +9,10 @@ internal static class PemOptions
 {
     /// <summary>Returns the certificates of a file, at least one.</summary>
     public static X509Certificate2Collection Certificates(SourcedValue file, string directory) =>
-        OptionFile.WithPath(file.Source, file.Value, directory, static path => new TlsPemFile(path).Certificates());
+        OptionFile.WithPath(file.Source, file.Value, directory, PemFiles.Certificates);
 
     /// <summary>Returns the first certificate, combined with its private key from the key file.</summary>
     public static X509Certificate2 KeyFor(
         X509Certificate2Collection certificates, SourcedValue file, SourcedValue key, string directory) =>
-        OptionFile.WithPath(key.Source, key.Value, directory, path => new TlsPemFile(path).KeyFor(certificates, file.Value));
+        OptionFile.WithPath(key.Source, key.Value, directory, path => PemFiles.WithKey(certificates[0], file.Value, path));
 }

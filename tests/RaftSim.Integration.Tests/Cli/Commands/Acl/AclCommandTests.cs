@@ -151,13 +151,13 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         await RunAsync("bootstrap -", Manager);
         foreach (Encoding encoding in (Encoding[])[Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode])
         {
-            foreach ((string mark, string end) in ((string, string)[])[("\uFEFF", "\r\n"), ("", "\r"), ("", "\n")])
+            foreach ((string mark, string end) in ((string, string)[])[("\uFEFF", "\r\n"), ("\uFEFF", "\r")])
             {
                 byte[] bytes = encoding.GetBytes(mark + Rules.ReplaceLineEndings(end));
                 await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "board.hcl"), bytes);
                 await RunAsync("policy apply board board.hcl");
                 string stored = $"{JsonNode.Parse(await RunAsync("policy info -json board"))!["Rules"]}";
-                Assert.Equal(Rules, stored.Replace("\r\n", "\n", StringComparison.Ordinal));
+                Assert.Equal(Rules, stored);
             }
         }
     }
@@ -168,6 +168,8 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "good.hcl"), Rules);
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "bad.hcl"), "operator { policy = \"reed\" }");
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "large.hcl"), new string('#', (1 << 20) + 1));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "latin.hcl"), "# é\n" + Rules, Encoding.Latin1);
+        await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "wide.hcl"), Encoding.Unicode.GetBytes(Rules));
         Assert.EndsWith("; the secret must be a UUID", await FailAsync("bootstrap bad.hcl"), StringComparison.Ordinal);
         await RunAsync("bootstrap -", Manager);
         (string Command, string Text)[] refusals =
@@ -176,6 +178,8 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             ("policy apply a none.hcl", "Failed to read file: none.hcl: no such file"),
             ("policy apply a .", ".: must be a file, not a directory"),
             ("policy apply a large.hcl", "large.hcl: must be at most 1 MiB"),
+            ("policy apply a latin.hcl", "latin.hcl: must be text in UTF-8"),
+            ("policy apply a wide.hcl", "has a null character: save it as UTF-8"),
             ("policy apply a bad.hcl", "policy \"reed\" must be read, write or deny"),
             ("policy apply a?b good.hcl", "invalid name 'a?b'"),
             ("policy apply self good.hcl", "\"self\" cannot be the name of a policy"),

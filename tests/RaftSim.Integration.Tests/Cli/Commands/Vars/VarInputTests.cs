@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Cli;
 [TestGroup(TestGroup.CpuBound)]
 public sealed class VarInputTests : IDisposable
 {
-    private const string Hcl = "path = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";
+    private const string Hcl = "# note\npath = \"a\"\nmodify_index = 7\nitems {\n  k = \"é\"\n  t = <<-E\n   x\n  E\n}\n";
 
     private readonly TempDirectory _directory = new();
 
@@ -18,6 +18,10 @@ public sealed class VarInputTests : IDisposable
     {
         File.WriteAllText(Path.Combine(_directory.Path, "a.hcl"), Hcl);
         File.WriteAllText(Path.Combine(_directory.Path, "WIDE.HCL"), Hcl.ReplaceLineEndings("\r\n"), Encoding.Unicode);
+        File.WriteAllText(Path.Combine(_directory.Path, "cr.hcl"), Hcl.ReplaceLineEndings("\r"));
+        File.WriteAllText(Path.Combine(_directory.Path, "separator.hcl"), "items { k = \"a\u2028b\" }");
+        File.WriteAllText(Path.Combine(_directory.Path, "latin.hcl"), Hcl, Encoding.Latin1);
+        File.WriteAllBytes(Path.Combine(_directory.Path, "marked.hcl"), [.. "\uFEFF"u8, .. Encoding.Latin1.GetBytes(Hcl)]);
         File.WriteAllText(Path.Combine(_directory.Path, "a.txt"), Hcl, Encoding.UTF8);
         File.WriteAllText(Path.Combine(_directory.Path, "a.json"), """{"path":"a","Items":{"k":"v"}}""", Encoding.UTF8);
         File.WriteAllText(Path.Combine(_directory.Path, "value"), "x\r\n", Encoding.UTF8);
@@ -32,6 +36,8 @@ public sealed class VarInputTests : IDisposable
     [InlineData("-check-index 3 a -", "a?cas=3", "s=t")]
     [InlineData("@a.hcl t= n=1", "a?cas=7", "k=é n=1")]
     [InlineData("b @WIDE.HCL", "b?cas=0", "k=é t= x\n")]
+    [InlineData("b @cr.hcl n=1", "b?cas=0", "k=é t= x\n n=1")]
+    [InlineData("b @separator.hcl", "b?cas=0", "k=a\u2028b")]
     [InlineData("-in=hcl a @a.txt t=", "a?cas=7", "k=é")]
     [InlineData("-force true @a.json", "true", "k=v")]
     public async Task Arguments_become_a_request(string arguments, string target, string items)
@@ -55,6 +61,8 @@ public sealed class VarInputTests : IDisposable
     [InlineData("put a k=- l=-", "can be read only once")]
     [InlineData("put a k=@none", "file none: Could not find")]
     [InlineData("put a k=@WIDE.HCL", "@WIDE.HCL: must be text in UTF-8")]
+    [InlineData("put @latin.hcl", "@latin.hcl: must be text in UTF-8")]
+    [InlineData("put @marked.hcl", "@marked.hcl: must be text in UTF-8")]
     [InlineData("put a k=@large", "@large: is too large")]
     [InlineData("put @a.txt", "@a.txt: must end with .hcl or .json")]
     [InlineData("put -in json @a.txt", "@a.txt: line 1, column 1: expected JSON")]

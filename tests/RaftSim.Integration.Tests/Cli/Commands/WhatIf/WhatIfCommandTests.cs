@@ -123,7 +123,8 @@ public sealed class WhatIfCommandTests : IDisposable
     [InlineData("lose-zone", "\"lose-zone\": no such file or example; did you mean \"lose-a-zone\"?")]
     [InlineData("nothing", "\"nothing\": no such file or example; --list shows the examples")]
     [InlineData("bad.txt", "bad.txt: line 2, column 8: \"sotp\": did you mean \"stop\"?")]
-    [InlineData("old.txt", "old.txt: line 1, column 1: ")]
+    [InlineData("old.txt", "old.txt: line 1, column 1: s?e?e?d? ?1?: has a control character: remove it, or save the file as")]
+    [InlineData("latin.txt", "what-if latin.txt: must be text in UTF-8")]
     [InlineData("empty.txt", "empty.txt: contains no events: add a line such as 'at 10s stop any 1'")]
     [InlineData("--stop s9", "--stop s9: there is no s9: servers are s0 to s2")]
     [InlineData("--stop laeder", "--stop laeder: did you mean \"leader\"?")]
@@ -152,6 +153,7 @@ public sealed class WhatIfCommandTests : IDisposable
         await WriteAsync("empty.txt", "# What if?\n");
         await WriteAsync("bad.txt", "\nat 10s sotp s1\n");
         await File.WriteAllBytesAsync(Path.Combine(_directory.Path, "old.txt"), Encoding.Unicode.GetBytes("seed 1\n"));
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "latin.txt"), "name é s1\n", Encoding.Latin1);
         string told = await InProcess.FailAsync(_directory.Path, null, $"what-if {arguments}".Split(' '));
         Assert.StartsWith("error: " + line, told, StringComparison.Ordinal);
     }
