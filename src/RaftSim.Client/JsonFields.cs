@@ -28,7 +28,7 @@ internal sealed class JsonFields(JsonElement json)
 
     public ulong Number => json.ValueKind is JsonValueKind.Number && json.TryGetUInt64(out ulong number) ? number : 0;
 
-    public TimeSpan? Duration => GoDuration.Parse(Text);
+    public TimeSpan? Duration => TimeSpanText.Parse(Text);
 
     public DateTimeOffset Time =>
         DateTimeOffset.TryParse(Text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 
 namespace RaftSim;
 
@@ -8,7 +9,7 @@ namespace RaftSim;
 /// </summary>
 /// <param name="Nanos">Nanoseconds; may be negative.</param>
 [TypeConverter(typeof(DurationConverter))]
-public readonly partial record struct Duration(long Nanos) : IComparable<Duration>, IComparable
+public readonly record struct Duration(long Nanos) : IComparable<Duration>, IComparable
 {
     /// <summary>A duration of zero.</summary>
     public static Duration Zero => default;
@@ -30,6 +31,30 @@ public readonly partial record struct Duration(long Nanos) : IComparable<Duratio
 
     /// <summary>Returns the same length of time, without the part below 100 ns.</summary>
     public TimeSpan ToTimeSpan() => new(Nanos / TimeSpan.NanosecondsPerTick);
+
+    /// <summary>
+    /// Formats in Go's duration syntax: <c>0s</c>, <c>1.5µs</c>, <c>200ms</c>, <c>10s</c>, <c>1h0m0s</c>. The micro sign is
+    /// U+00B5. Parsing the text returns the same duration.
+    /// </summary>
+    public override string ToString() => DurationText.Format(Nanos);
+
+    /// <summary>
+    /// Parses Go's duration syntax: an optional sign, then either <c>0</c> or decimal numbers with units (ns, us, µs, ms, s, m,
+    /// h) in any order, which are added up. Throws <see cref="FormatException"/> with Go's error message if the text is invalid.
+    /// </summary>
+    public static Duration Parse(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return TryParse(text, out Duration duration, out string error) ? duration : throw new FormatException(error);
+    }
+
+    /// <summary>Parses Go's duration syntax. <paramref name="error"/> is Go's error message, or empty on success.</summary>
+    public static bool TryParse([NotNullWhen(true)] string? text, out Duration duration, out string error)
+    {
+        bool isValid = DurationText.TryParse(text ?? "", out long nanos, out error);
+        duration = new(nanos);
+        return isValid;
+    }
 
     /// <inheritdoc/>
     public int CompareTo(Duration other) => Nanos.CompareTo(other.Nanos);

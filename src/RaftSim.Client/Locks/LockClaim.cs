@@ -238,7 +238,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
     {
         bool mayHaveHeld = _mayHold;
         _mayHold = true;
-        VarLockData lockData = new(_idBody.Lock!.ID, GoDuration.Format(options.Ttl), GoDuration.Format(options.Delay));
+        VarLockData lockData = new(_idBody.Lock!.ID, TimeSpanText.Format(options.Ttl), TimeSpanText.Format(options.Delay));
         VarData body = _idBody with { Path = path, Items = items, Lock = lockData };
 
         // After cancellation, an in-flight request gets a grace period. Otherwise the release could overtake it and leave the

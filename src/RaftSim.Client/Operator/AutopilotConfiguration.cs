@@ -54,10 +54,10 @@ public sealed record AutopilotConfiguration
     internal string ToJson() => new JsonObject
     {
         [nameof(CleanupDeadServers)] = CleanupDeadServers,
-        [nameof(LastContactThreshold)] = GoDuration.Format(LastContactThreshold),
+        [nameof(LastContactThreshold)] = TimeSpanText.Format(LastContactThreshold),
         [nameof(MaxTrailingLogs)] = MaxTrailingLogs,
         [nameof(MinQuorum)] = MinQuorum,
-        [nameof(ServerStabilizationTime)] = GoDuration.Format(ServerStabilizationTime),
+        [nameof(ServerStabilizationTime)] = TimeSpanText.Format(ServerStabilizationTime),
         [nameof(EnableRedundancyZones)] = EnableRedundancyZones,
         [nameof(DisableUpgradeMigration)] = DisableUpgradeMigration,
         [nameof(EnableCustomUpgrades)] = EnableCustomUpgrades,

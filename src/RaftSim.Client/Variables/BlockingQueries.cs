@@ -29,7 +29,7 @@ internal sealed class BlockingQueries(ServerPool servers)
             {
                 RetryPolicy once =
                     new(wait + RetryPolicy.GraceAfter(wait), TimeSpan.Zero, 0) { Class = RequestClass.BlockingQuery };
-                string query = $"/v1/var/{path}?index={index}&wait={GoDuration.Format(wait)}";
+                string query = $"/v1/var/{path}?index={index}&wait={TimeSpanText.Format(wait)}";
                 response = await servers.SendAsync(HttpMethod.Get, query, null, once, cancellation).ConfigureAwait(false);
             }
         }

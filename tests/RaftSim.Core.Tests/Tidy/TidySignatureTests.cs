@@ -18,7 +18,8 @@ public sealed class TidySignatureTests
             // Go parses the fraction of a duration as a double, and the result must match to the nanosecond. The wrapper
             // Lookup holds a dictionary that cannot be enumerated. A configuration, which is also static, has one that
             // never changes.
-            "RaftSim.Duration.ReadComponent: Double", "RaftSim.Duration.ReadFraction: Double", "RaftSim.Duration.TryAdd: Double",
+            "RaftSim.DurationText.ReadComponent: Double", "RaftSim.DurationText.ReadFraction: Double",
+            "RaftSim.DurationText.TryAdd: Double",
             "RaftSim.Lookup`2._values: Dictionary`2", "RaftSim.Raft.Configuration._positions: FrozenDictionary`2",
 
             // It refuses a time of the user that depends on the time zone.

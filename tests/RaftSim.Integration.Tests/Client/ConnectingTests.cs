@@ -92,8 +92,16 @@ public sealed class ConnectingTests
         TimeSpan span = new(digits * (long)Math.Pow(7, power % 17));
         string written = Duration.FromTimeSpan(span).ToString();
 
-        Assert.Equal(span, GoDuration.Parse(written));
-        Assert.True(Duration.TryParse(GoDuration.Format(span), out Duration read, out _) && read == span);
-        Assert.Null(GoDuration.Parse($"{written}{noise}?"));
+        Assert.Equal(span, TimeSpanText.Parse(written));
+        Assert.True(Duration.TryParse(TimeSpanText.Format(span), out Duration read, out _) && read == span);
+        Assert.Null(TimeSpanText.Parse($"{written}{noise}?"));
     }
+
+    [Theory]
+    [InlineData("-1ns", -1)]
+    [InlineData("101ns", 2)]
+    [InlineData("2562047h47m16.854775807s", long.MaxValue / 100)]
+    [InlineData("-2562047h47m16.854775808s", long.MinValue / 100)]
+    public void A_duration_is_rounded_away_from_zero_within_the_range_of_the_servers(string text, long ticks) =>
+        Assert.Equal(new TimeSpan(ticks), TimeSpanText.Parse(text));
 }

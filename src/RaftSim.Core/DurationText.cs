@@ -1,12 +1,17 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
 
+#if !CLIENT
 namespace RaftSim;
+#else
+namespace RaftSim.Client;
+#endif
 
-// Formats and parses the text form of Go's time.Duration. Source: documentation of Go's package time (Duration.String,
-// ParseDuration).
-public readonly partial record struct Duration
+/// <summary>
+/// Formats and parses nanoseconds in the text form of Go's <c>time.Duration</c>. Source: documentation of Go's package time
+/// (Duration.String, ParseDuration).
+/// </summary>
+internal static class DurationText
 {
     private const string HexDigits = "0123456789abcdef";
     private const ulong MagnitudeMax = 1UL << 63;
@@ -16,15 +21,12 @@ public readonly partial record struct Duration
     private const ulong NanosPerMinute = 60 * NanosPerSecond;
     private const ulong NanosPerHour = 60 * NanosPerMinute;
 
-    /// <summary>
-    /// Formats in Go's duration syntax: <c>0s</c>, <c>1.5µs</c>, <c>200ms</c>, <c>10s</c>, <c>1h0m0s</c>. The micro sign is
-    /// U+00B5. Parsing the text returns the same duration.
-    /// </summary>
-    public override string ToString()
+    /// <summary>Formats a duration with the largest units that fit.</summary>
+    public static string Format(long nanos)
     {
         var text = new StringBuilder(24);
-        ulong magnitude = Nanos < 0 ? unchecked(0UL - (ulong)Nanos) : (ulong)Nanos;
-        if (Nanos < 0)
+        ulong magnitude = nanos < 0 ? unchecked(0UL - (ulong)nanos) : (ulong)nanos;
+        if (nanos < 0)
         {
             text.Append('-');
         }
@@ -53,21 +55,10 @@ public readonly partial record struct Duration
         return text.ToString();
     }
 
-    /// <summary>
-    /// Parses Go's duration syntax: an optional sign, then either <c>0</c> or decimal numbers with units (ns, us, µs, ms, s, m,
-    /// h) in any order, which are added up. Throws <see cref="FormatException"/> with Go's error message if the text is invalid.
-    /// </summary>
-    public static Duration Parse(string text)
+    /// <summary>Parses a duration. <paramref name="error"/> is Go's error message, or empty on success.</summary>
+    public static bool TryParse(string text, out long nanos, out string error)
     {
-        ArgumentNullException.ThrowIfNull(text);
-        return TryParse(text, out Duration duration, out string error) ? duration : throw new FormatException(error);
-    }
-
-    /// <summary>Parses Go's duration syntax. <paramref name="error"/> is Go's error message, or empty on success.</summary>
-    public static bool TryParse([NotNullWhen(true)] string? text, out Duration duration, out string error)
-    {
-        text ??= "";
-        duration = Zero;
+        nanos = 0;
         ReadOnlySpan<char> rest = text;
         bool negative = rest is ['-', ..];
         if (rest is ['-' or '+', ..])
@@ -94,8 +85,7 @@ public readonly partial record struct Duration
             error = Invalid(text);
         }
 
-        long nanos = unchecked((long)(negative ? 0UL - total : total));
-        duration = error.Length == 0 ? new(nanos) : Zero;
+        nanos = error.Length == 0 ? unchecked((long)(negative ? 0UL - total : total)) : 0;
         return error.Length == 0;
     }
 
