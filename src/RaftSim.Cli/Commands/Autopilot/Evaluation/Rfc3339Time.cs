@@ -1,81 +1,40 @@
 using System.Globalization;
-using RaftSim.Http.Go;
+using System.Text.RegularExpressions;
 
 namespace RaftSim.Cli.Commands.Evaluation;
 
 /// <summary>
-/// Parses timestamps like Go: RFC 3339 with any number of fractional digits. .NET's types have only 100 ns resolution.
+/// Parses RFC 3339 times, which must have a zone. The fraction is read separately, because Go writes nanoseconds and
+/// <see cref="DateTimeOffset"/> would round them to 100 ns.
 /// </summary>
-internal static class Rfc3339Time
+internal static partial class Rfc3339Time
 {
-    private const string SecondsFormat = "yyyy-MM-dd'T'HH:mm:ss";
     private const long NanosPerSecond = 1_000_000_000;
 
-    /// <summary>Parses a timestamp with any UTC offset. Digits beyond nanosecond precision are ignored.</summary>
+    /// <summary>Parses a time. Digits beyond nanosecond precision are ignored.</summary>
     public static bool TryParse(string text, out WallTime time)
     {
         time = WallTime.None;
-        int end = Math.Min(text.Length, GoTime.Zero.Length - 1);
-        const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
+        GroupCollection parts = Parts().Match(text).Groups;
+        string seconds = parts["seconds"].Value + parts["zone"].Value;
         if (!DateTimeOffset.TryParseExact(
-            text[..end], SecondsFormat, CultureInfo.InvariantCulture, Utc, out DateTimeOffset local))
+            seconds, "yyyy-MM-dd'T'HH:mm:ssK", CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTimeOffset whole))
         {
             return false;
         }
 
-        string fraction = Fraction(text[end..]);
-        string zone = text[(end + fraction.Length)..];
-        if (fraction is "." || !TryReadZone(zone, out long offsetSeconds))
-        {
-            return false;
-        }
+        long fraction = long.Parse(parts["nanos"].Value.PadRight(9, '0'), CultureInfo.InvariantCulture);
+        Int128 nanos = ((Int128)whole.ToUnixTimeSeconds() * NanosPerSecond) + fraction;
 
-        string digits = fraction.TrimStart('.').PadRight(9, '0')[..9];
-        Int128 nanos = ((Int128)(local.ToUnixTimeSeconds() - offsetSeconds) * NanosPerSecond)
-            + long.Parse(digits, CultureInfo.InvariantCulture);
-        if (nanos == (Int128)DateTimeOffset.MinValue.ToUnixTimeSeconds() * NanosPerSecond)
-        {
-            return true;
-        }
-
-        // long.MinValue is reserved for Go's zero time.
+        // Go's zero time is the year 1, and long.MinValue is reserved for it.
+        bool isZero = whole == DateTimeOffset.MinValue && fraction == 0;
         bool isInRange = nanos > long.MinValue && nanos <= long.MaxValue;
         time = isInRange ? new((long)nanos) : WallTime.None;
-        return isInRange;
+        return isInRange || isZero;
     }
 
-    // Returns the decimal point and the digits after it, or an empty string if there is no fraction.
-    private static string Fraction(string rest)
-    {
-        if (!rest.StartsWith('.'))
-        {
-            return "";
-        }
-
-        int digits = rest.AsSpan(1).IndexOfAnyExceptInRange('0', '9');
-        return digits < 0 ? rest : rest[..(digits + 1)];
-    }
-
-    private static bool TryReadZone(string zone, out long offsetSeconds)
-    {
-        offsetSeconds = 0;
-        if (zone is "Z")
-        {
-            return true;
-        }
-
-        if (zone is not ['+' or '-', .. var clock]
-            || !TimeOnly.TryParseExact(clock, "HH:mm", CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly offset))
-        {
-            return false;
-        }
-
-        offsetSeconds = offset.Ticks / TimeSpan.TicksPerSecond;
-        if (zone[0] == '-')
-        {
-            offsetSeconds = -offsetSeconds;
-        }
-
-        return true;
-    }
+    [GeneratedRegex(
+        @"^(?<seconds>[0-9T:-]{19})(?:\.(?<nanos>[0-9]{1,9})(?>[0-9]*))?(?<zone>Z|[+-][0-9]{2}:[0-9]{2})\z",
+        RegexOptions.None, matchTimeoutMilliseconds: -1)]
+    private static partial Regex Parts();
 }
