@@ -9,7 +9,7 @@ internal sealed record PolicyRequest(string Name, string Description, string Rul
     private const int DescriptionBytesMax = 256;
 
     /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
-    public static PolicyRequest Read(ReadOnlyMemory<byte> json)
+    public static PolicyRequest Read(RawJson json)
     {
         RequestFields fields = new(json, "ACLPolicy");
         return new(

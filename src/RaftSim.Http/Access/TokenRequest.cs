@@ -19,12 +19,10 @@ internal sealed record TokenRequest(
     private const int NameBytesMax = 256;
 
     /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
-    public static TokenRequest Read(ReadOnlyMemory<byte> json)
+    public static TokenRequest Read(RawJson json)
     {
         RequestFields fields = new(json, "ACLToken");
-        RequestFields? role = fields.Elements("Roles", "[]*structs.ACLTokenRoleLink") is [var first, ..]
-            ? new(first, "ACLTokenRoleLink")
-            : null;
+        RequestFields? role = fields.First("Roles");
         return new(
             fields.Text("AccessorID"),
             fields.Text("Name"),
@@ -32,7 +30,7 @@ internal sealed record TokenRequest(
             fields.Texts("Policies"),
             role?.Text("ID") is { Length: > 0 } id ? id : role?.Text("Name"),
             fields.Flag("Global"),
-            fields.KindOf("ExpirationTime") is "null" ? null : ParseTime(fields.Text("ExpirationTime")),
+            fields.ValueOf("ExpirationTime").IsNull ? null : ParseTime(fields.Text("ExpirationTime")),
             fields.Span("ExpirationTTL"));
     }
 

@@ -106,7 +106,7 @@ public sealed class ApiCall
     public Task<RequestFields> ReadBodyAsync(string type)
     {
         RequireAuthorized();
-        return _bodies.ReadAsync(Context, body => body.FindJson(out ReadOnlyMemory<byte> json) is { } failure
+        return _bodies.ReadAsync(Context, body => body.FindJson(out RawJson json) is { } failure
             ? throw failure.ToException()
             : new RequestFields(json, type));
     }

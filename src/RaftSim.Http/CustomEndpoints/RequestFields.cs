@@ -1,52 +1,47 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using RaftSim.Http.Access;
-using RaftSim.Http.Go;
 
 namespace RaftSim.Http;
 
 /// <summary>
-/// The members of a JSON object in a request, decoded as in Go: names are case-insensitive, unknown members are ignored, and
-/// <c>null</c> is the zero value. On a type mismatch, every method throws <see cref="FormatException"/> with Go's message.
+/// The members of a JSON object in a request, decoded as in Nomad: names are case-insensitive, unknown members are ignored, and
+/// <c>null</c> is the zero value. For a member of the wrong type, every method throws <see cref="FormatException"/>.
 /// </summary>
 public sealed class RequestFields
 {
-    // Members are looked up lazily, so that unknown ones cost no memory.
-    private readonly ReadOnlyMemory<byte> _json;
-    private readonly string _type;
+    // The members of a larger object are parsed again for each lookup, so that unknown ones cost no memory.
+    private const int KeptMembersMax = 32;
 
-    /// <summary>Reads a valid JSON value, which must not change afterwards.</summary>
+    private readonly IEnumerable<RawJsonMember> _members;
+    private readonly string _path;
+
+    /// <summary>Reads an object or <c>null</c>, whose bytes must not change afterwards.</summary>
     /// <param name="json">The value.</param>
-    /// <param name="type">The name of Nomad's type, for errors.</param>
-    internal RequestFields(ReadOnlyMemory<byte> json, string type)
+    /// <param name="path">The name of the value, for errors.</param>
+    internal RequestFields(RawJson json, string path)
     {
-        _type = type;
-        _json = GoJsonReader.KindOf(json.Span) switch
-        {
-            "object" => json,
-            "null" => "{}"u8.ToArray(),
-            var kind => throw new FormatException($"json: cannot unmarshal {kind} into Go value of type structs.{type}"),
-        };
+        RawJsonMember[] first = json.Is(JsonTokenType.StartObject, path) ? [.. json.Members().Take(KeptMembersMax + 1)] : [];
+        _members = first.Length <= KeptMembersMax ? first : json.Members();
+        _path = path;
     }
 
-    /// <summary>Returns the kind of a member's value: null, string, number, bool, array or object.</summary>
-    internal string KindOf(string name) => GoJsonReader.KindOf(ValueOf(name).Span);
-
     /// <summary>Returns a string.</summary>
-    public string Text(string name) => StringOf(ValueOf(name).Span, name);
+    public string Text(string name) => ValueOf(name).Text(PathOf(name));
 
     /// <summary>Returns a number as it was written.</summary>
-    public string Number(string name) => Find(name, "number", "float64") is { } json ? Encoding.UTF8.GetString(json.Span) : "0";
+    public string Number(string name) =>
+        Find(name, JsonTokenType.Number) is { } json ? Encoding.UTF8.GetString(json.Bytes.Span) : "0";
 
     /// <summary>Returns a boolean.</summary>
-    public bool Flag(string name) => Find(name, "bool", "bool") is { Span: [(byte)'t', ..] };
+    public bool Flag(string name) => ValueOf(name).Flag(PathOf(name)) ?? false;
 
     /// <summary>Returns a duration, given as a string such as <c>1m30s</c> or as a number of nanoseconds.</summary>
     public Duration Span(string name)
     {
-        string text = KindOf(name) is "number" ? Nanoseconds(Number(name)) : Text(name);
+        RawJson json = ValueOf(name);
+        string text = json.Kind is JsonTokenType.Number ? Nanoseconds(json) : json.Text(PathOf(name));
         return Duration.TryParse(text.Length == 0 ? "0" : text, out Duration span, out string reason)
             ? span
             : throw new FormatException(text.Length < 64 ? reason : $"time: invalid duration {UserText.Quote(text)}");
@@ -62,92 +57,68 @@ public sealed class RequestFields
     /// </param>
     public IReadOnlyDictionary<string, string>? Map(string name, int keyBytesMax)
     {
-        if (Find(name, "object", "map[string]string") is not { } json)
+        if (Find(name, JsonTokenType.StartObject) is not { } json)
         {
             return null;
         }
 
         Dictionary<string, string> map = new(StringComparer.Ordinal);
         long keyBytes = 0;
-        GoJsonReader members = new(json.Span);
-        while (keyBytes <= keyBytesMax && members.MoveNext())
+        string valuePath = $"each value of {PathOf(name)}";
+        foreach (RawJsonMember member in json.Members())
         {
-            string key = WellFormed(members.Name);
+            if (keyBytes > keyBytesMax)
+            {
+                break;
+            }
+
+            string key = WellFormed(member.Name);
             if (!map.ContainsKey(key))
             {
                 keyBytes += Encoding.UTF8.GetByteCount(key);
             }
 
-            map[key] = WellFormed(StringOf(members.Value, name));
+            map[key] = WellFormed(member.Value.Text(valuePath));
         }
 
         return map;
     }
 
     /// <summary>Returns an object, or <see langword="null"/> if it is missing.</summary>
-    public RequestFields? Fields(string name) => Find(name, "object", $"structs.{name}") is { } json ? new(json, name) : null;
+    public RequestFields? Fields(string name) => ValueOf(name) is { IsNull: false } json ? new(json, PathOf(name)) : null;
 
     /// <summary>Returns a list of strings.</summary>
-    public string[] Texts(string name) => [.. Elements(name, "[]string").Select(json => StringOf(json, name))];
-
-    /// <summary>Returns the elements of a list as JSON.</summary>
-    internal List<byte[]> Elements(string name, string goType)
+    public string[] Texts(string name)
     {
-        try
-        {
-            using JsonDocument list = JsonDocument.Parse(Find(name, "array", goType) ?? "[]"u8.ToArray());
-            return [.. list.RootElement.EnumerateArray().Select(static one => JsonMarshal.GetRawUtf8Value(one).ToArray())];
-        }
-        catch (JsonException)
-        {
-            // The lists are nested too deeply.
-            throw TypeMismatch("array", name, goType);
-        }
+        string elementPath = $"each element of {PathOf(name)}";
+        return [.. ElementsOf(name).Select(element => element.Value.Text(elementPath))];
     }
 
+    /// <summary>Returns the first object of a list, or <see langword="null"/> if the list is empty or missing.</summary>
+    internal RequestFields? First(string name) =>
+        ElementsOf(name).Select(element => new RequestFields(element.Value, $"{PathOf(name)}[0]")).FirstOrDefault();
+
+    /// <summary>Returns the value of a member. If a name is duplicated, the last member wins.</summary>
+    internal RawJson ValueOf(string name) => _members.LastOrDefault(member => member.NameEquals(name)).Value;
+
     // A number such as 2e10 is valid in JSON, but not in a duration.
-    private static string Nanoseconds(string number) =>
-        decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value)
+    private static string Nanoseconds(RawJson number) =>
+        decimal.TryParse(number.Bytes.Span, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value)
             ? string.Create(CultureInfo.InvariantCulture, $"{value}ns")
-            : number + "ns";
+            : Encoding.UTF8.GetString(number.Bytes.Span) + "ns";
 
     // An unpaired surrogate becomes U+FFFD, so keys that differ here also differ in UTF-8.
     private static string WellFormed(string text) => text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
         ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text))
         : text;
 
-    // If a name is duplicated, the last member wins.
-    private ReadOnlyMemory<byte> ValueOf(string name)
-    {
-        ReadOnlyMemory<byte> value = default;
-        GoJsonReader members = new(_json.Span);
-        while (members.MoveNext())
-        {
-            if (members.NameEquals(name))
-            {
-                value = Body.SliceOf(_json, members.Value);
-            }
-        }
+    private IEnumerable<RawJsonMember> ElementsOf(string name) => Find(name, JsonTokenType.StartArray)?.Members() ?? [];
 
-        return value;
+    private RawJson? Find(string name, JsonTokenType kind)
+    {
+        RawJson json = ValueOf(name);
+        return json.Is(kind, PathOf(name)) ? json : null;
     }
 
-    private string StringOf(ReadOnlySpan<byte> json, string name) =>
-        IsPresent(json, name, "string", "string") ? GoJsonReader.Unquote(json) : "";
-
-    private ReadOnlyMemory<byte>? Find(string name, string kind, string goType)
-    {
-        ReadOnlyMemory<byte> json = ValueOf(name);
-        return IsPresent(json.Span, name, kind, goType) ? json : default(ReadOnlyMemory<byte>?);
-    }
-
-    private bool IsPresent(ReadOnlySpan<byte> json, string name, string kind, string goType) => GoJsonReader.KindOf(json) switch
-    {
-        "null" => false,
-        var found when string.Equals(found, kind, StringComparison.Ordinal) => true,
-        var found => throw TypeMismatch(found, name, goType),
-    };
-
-    private FormatException TypeMismatch(string found, string name, string goType) =>
-        new($"json: cannot unmarshal {found} into Go struct field {_type}.{name} of type {goType}");
+    private string PathOf(string name) => $"{_path}.{name}";
 }

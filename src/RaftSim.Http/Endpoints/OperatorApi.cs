@@ -191,7 +191,7 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
         }
 
         bool isDecoded = AutopilotConfigurationPayload.TryDecode(
-            body.Bytes.Span, out AutopilotConfig config, out string error,
+            body.Bytes, out AutopilotConfig config, out string error,
             name => LogUnknownField(logger, GoText.Quote(name[..Math.Min(name.Length, LoggedNameLengthMax)])));
         return (config, isDecoded ? null : body.DecodingFailed(error));
     }

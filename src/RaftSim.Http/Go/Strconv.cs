@@ -2,7 +2,7 @@ using RaftSim.Server;
 
 namespace RaftSim.Http.Go;
 
-/// <summary>Reads and quotes text and numbers like Go's strconv, with the same error messages.</summary>
+/// <summary>Reads booleans and numbers like Go's strconv, with the same error messages.</summary>
 internal static class Strconv
 {
     /// <summary>Reads a Go bool: 1, t, T, true, True, TRUE and their opposites. Accepts nothing else.</summary>
@@ -46,14 +46,4 @@ internal static class Strconv
         error = reason.Length == 0 ? "" : $"strconv.ParseUint: parsing {GoText.Quote(text)}: {reason}";
         return reason.Length == 0;
     }
-
-    /// <summary>
-    /// Quotes a byte of invalid JSON text in single quotes. Bytes from 0x80 are shown as Latin-1, as in Go.
-    /// </summary>
-    public static string QuoteByte(byte value) => value switch
-    {
-        (byte)'\'' => "'\\''",
-        (byte)'"' => "'\"'",
-        _ => $"'{GoText.Quote(((char)value).ToString())[1..^1]}'",
-    };
 }

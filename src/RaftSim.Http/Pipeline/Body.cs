@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http;
-using RaftSim.Http.Go;
 
 namespace RaftSim.Http;
 
@@ -17,14 +16,10 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     /// <summary>Creates the result for a body that could not be read.</summary>
     public static Body Failed(int status, string reason) => new(default, 0, (status, reason));
 
-    /// <summary>Converts a span into the corresponding slice of the memory that contains it.</summary>
-    public static ReadOnlyMemory<byte> SliceOf(ReadOnlyMemory<byte> whole, ReadOnlySpan<byte> part) =>
-        whole.Span.Overlaps(part, out int start) ? whole.Slice(start, part.Length) : default;
-
     /// <summary>Finds the first JSON value. Returns the error response, or <see langword="null"/> on success.</summary>
     /// <param name="json">The value.</param>
     /// <param name="errorPrefix">The prefix for syntax error messages.</param>
-    public ApiResult? FindJson(out ReadOnlyMemory<byte> json, string errorPrefix = "")
+    public ApiResult? FindJson(out RawJson json, string errorPrefix = "")
     {
         json = default;
         if (ReadError is { } readError)
@@ -37,8 +32,7 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
             return ApiResult.Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes");
         }
 
-        bool isFound = GoJsonSyntax.TryFindValue(Bytes.Span, out ReadOnlySpan<byte> value, out string error);
-        json = SliceOf(Bytes, value);
+        bool isFound = RawJson.TryFind(Bytes, out json, out string error);
         return isFound ? null : ApiResult.Error(StatusCodes.Status400BadRequest, errorPrefix + error);
     }
 
@@ -46,7 +40,7 @@ internal readonly record struct Body(ReadOnlyMemory<byte> Bytes, int BytesMax, (
     public ApiResult DecodingFailed(string reason) =>
 
         // If the JSON value was still incomplete at the limit, its size is the actual error.
-        Bytes.Length > BytesMax && reason is GoJsonSyntax.UnexpectedEof or GoJsonSyntax.Eof
+        Bytes.Length > BytesMax && reason is RawJson.Incomplete
             ? Error(StatusCodes.Status413PayloadTooLarge, $"Request body is larger than {BytesMax} bytes")
             : Error(StatusCodes.Status400BadRequest, reason);
 

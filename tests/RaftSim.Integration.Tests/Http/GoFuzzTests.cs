@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Http;
 using RaftSim.Http.Go;
@@ -30,17 +29,6 @@ public sealed class GoFuzzTests
             AutopilotConfigurationPayload.TryDecode(body, out _, out string error) ? null : ErrorText.OneLine(error);
     }
 
-    [Fact]
-    public void The_syntax_check_agrees_with_another_parser()
-    {
-        foreach (string text in NonEmpty(new Mutator(seed: 1).Texts(_bodies).Take(5_000).Where(text => text.StartsWith('{'))))
-        {
-            byte[] body = Encoding.UTF8.GetBytes(text);
-            long? ours = GoJsonSyntax.TryFindValue(body, out ReadOnlySpan<byte> value, out _) ? value.Length : null;
-            Assert.True(EndOfValue(body) == ours, text);
-        }
-    }
-
     // Any query gives parameters or one line, with at most 200 bytes of memory for each character.
     [Fact]
     public void Any_query_gives_parameters_or_a_one_line_error() => new Fuzz(BytesPerByte: 200, FixedBytes: 16 << 10).Texts(
@@ -57,19 +45,4 @@ public sealed class GoFuzzTests
                 ? null
                 : ErrorText.OneLine(error);
         });
-
-    private static long? EndOfValue(byte[] body)
-    {
-        Utf8JsonReader reader = new(body, new JsonReaderOptions { MaxDepth = 10_000 });
-        try
-        {
-            reader.Read();
-            reader.Skip();
-            return reader.BytesConsumed;
-        }
-        catch (JsonException)
-        {
-            return null;
-        }
-    }
 }

@@ -10,7 +10,7 @@ namespace RaftSim.Integration.Tests.Http;
 public sealed class KestrelTests : IAsyncLifetime
 {
     private const string ConfigPath = "/v1/operator/autopilot/configuration";
-    private const string NoValueText = "invalid character '}' looking for beginning of value";
+    private const string Incomplete = "the body is not a complete JSON object";
     private const string TextType = "Content-Type: text/plain; charset=utf-8";
     private const string ConfigBody =
         "{\"LastContactThreshold\":\"200ms\",\"ServerStabilizationTime\":\"10s\",\"CleanupDeadServers\":true,"
@@ -77,10 +77,10 @@ public sealed class KestrelTests : IAsyncLifetime
     [Theory]
     [InlineData("", "", "Request body is empty")]
     [InlineData("Content-Length: 0\r\n", "", "Request body is empty")]
-    [InlineData("Transfer-Encoding: chunked\r\n", "0\r\n\r\n", "EOF")]
-    [InlineData("Transfer-Encoding: chunked\r\n", "1\r\n{\r\n0\r\n\r\n", "unexpected EOF")]
-    [InlineData("Transfer-Encoding: chunked\r\n", "2\r\n[}\r\n0\r\n\r\n", NoValueText)]
-    [InlineData("Content-Type: a/b\r\nContent-Length: 1\r\n", "}", NoValueText)]
+    [InlineData("Transfer-Encoding: chunked\r\n", "0\r\n\r\n", Incomplete)]
+    [InlineData("Transfer-Encoding: chunked\r\n", "1\r\n{\r\n0\r\n\r\n", Incomplete)]
+    [InlineData("Transfer-Encoding: chunked\r\n", "2\r\n[}\r\n0\r\n\r\n", "invalid JSON at line 1, column 2: unexpected '}'")]
+    [InlineData("Content-Type: a/b\r\nContent-Length: 1\r\n", "}", "invalid JSON at line 1, column 1: unexpected '}'")]
     [InlineData("Transfer-Encoding: chunked\r\n", "zz\r\n{}\r\n0\r\n\r\n", "Bad chunk size data.")]
     public async Task A_body_is_checked_as_it_arrives(string headers, string body, string reason)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using RaftSim.Http;
 using RaftSim.Http.Access.Policies;
@@ -90,6 +91,27 @@ public sealed class VariableListTests
         Assert.Null(items);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    [InlineData(31)]
+    [InlineData(100)]
+    public void The_last_of_two_members_wins_however_many_are_between_them(int count)
+    {
+        string between = string.Concat(Enumerable.Repeat("\"other\":[{}],", count));
+        byte[] body = Encoding.UTF8.GetBytes($$$"""{"Items":{"k":"first"},{{{between}}}"ITEMS":{"k":"last"}}""");
+
+        Assert.Equal("last", ReadItems(body)!["k"]);
+    }
+
+    [Fact]
+    public void Invalid_UTF8_in_items_is_replaced_as_in_Nomad()
+    {
+        byte[] body = Encoding.Latin1.GetBytes("""{"Items":{"é":"café\n"}}""");
+
+        Assert.Equal("caf\uFFFD\n", ReadItems(body)!["\uFFFD"]);
+    }
+
     [Fact]
     public void Items_are_read_only_up_to_the_first_key_that_exceeds_the_limit()
     {
@@ -105,5 +127,5 @@ public sealed class VariableListTests
         $"{{{string.Join(',', Enumerable.Range(100_000, 80_000).Select(static key => $"\"{key}\":\"\""))}}}";
 
     private static IReadOnlyDictionary<string, string>? ReadItems(byte[] body) =>
-        new RequestFields(body, "Variable").Map("items", VariableRules.ItemBytesMax);
+        new RequestFields(new(JsonTokenType.StartObject, body), "Variable").Map("items", VariableRules.ItemBytesMax);
 }

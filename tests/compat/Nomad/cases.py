@@ -100,6 +100,7 @@ def settings():
             '{"LastContactThreshold":null}', '{"ServerStabilizationTime":[]}', '{"MaxTrailingLogs":-1}',
             '{"MaxTrailingLogs":1.5}', '{"MaxTrailingLogs":"1"}', SETTINGS, '{"MaxTrailingLogs":null}',
             '{"MaxTrailingLogs":7,"MaxTrailingLogs":null}', '{"MinQuorum":-1}', '{"minquorum":3}', '{"MinQuorum":4294967296}',
+            '{"MinQuorum":1.0}', '{"MinQuorum":1e2}', '{"MinQuorum":1,}', '{/**/}', "null,", '{"\\ud800":"\\udc00"}',
             '{"CleanupDeadServers":"true"}', '{"ModifyIndex":"x"}', '{"cleanup_dead_servers":true}',
             '{"EnableRedundancyZones":true,"EnableCustomUpgrades":true,"DisableUpgradeMigration":true}'):
         yield put(CONFIG, body)

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using RaftSim.Http.Go;
 
 namespace RaftSim.Http.Access.Policies;
 
@@ -66,7 +65,7 @@ internal static class HclJson
     {
         JsonValueKind.Object => new(Items: ItemsOf(value)),
         JsonValueKind.Array => new(List: [.. value.EnumerateArray().Select(ElementOf)]),
-        JsonValueKind.String => new(GoJsonReader.Unquote(JsonMarshal.GetRawUtf8Value(value))),
+        JsonValueKind.String => new(RawJson.Unescape(JsonMarshal.GetRawUtf8Value(value)[1..^1])),
         JsonValueKind.Null => new(""),
         _ => new(Encoding.UTF8.GetString(JsonMarshal.GetRawUtf8Value(value))),
     };
@@ -75,6 +74,5 @@ internal static class HclJson
         value.ValueKind == JsonValueKind.Null ? throw new FormatException("a list must not contain null") : ValueOf(value);
 
     // JsonProperty.Name throws on an unpaired surrogate.
-    private static string NameOf(JsonProperty member) =>
-        GoJsonReader.Unquote([(byte)'"', .. JsonMarshal.GetRawUtf8PropertyName(member), (byte)'"']);
+    private static string NameOf(JsonProperty member) => RawJson.Unescape(JsonMarshal.GetRawUtf8PropertyName(member));
 }

@@ -2,7 +2,6 @@ using System.Text;
 using RaftSim.Http;
 using RaftSim.Http.Access;
 using RaftSim.Http.Access.Policies;
-using RaftSim.Http.Go;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http.Access;
@@ -220,11 +219,9 @@ public sealed class PolicyParserTests
             json => AclRecordCodec.Serialize(PolicyRequest.Read(json).ToPolicy()),
             """{"Name":"a","Description":"b","Rules":"node { policy = \"read\" }","JobACL":{"Namespace":"c","JobID":"d"}}""");
 
-        static void Check(Action<byte[]> read, params string[] samples) => new Fuzz(BytesPerByte, FixedBytes: 32 << 10).Bytes(
+        static void Check(Action<RawJson> read, params string[] samples) => new Fuzz(BytesPerByte, FixedBytes: 32 << 10).Bytes(
             [.. samples.Select(Encoding.UTF8.GetBytes)],
-            body => GoJsonSyntax.TryFindValue(body, out ReadOnlySpan<byte> value, out string error) && value.ToArray() is var json
-                ? Refusal(() => read(json))
-                : error);
+            body => RawJson.TryFind(body, out RawJson json, out string error) ? Refusal(() => read(json)) : error);
     }
 
     private static StoredPolicy Stored(byte[] value) =>

@@ -37,7 +37,9 @@ public sealed class TokenApiTests
     [InlineData("\"Global\":true", "token 0 invalid: cannot toggle global mode")]
     [InlineData("\"Roles\":[{\"Name\":\"ops\"}]", "cannot find role ops")]
     [InlineData("\"AccessorID\":\"a\\nb\"", "cannot find token a\\nb")]
-    [InlineData("\"Name\":1", "json: cannot unmarshal number into Go struct field ACLToken.Name of type string")]
+    [InlineData("\"Name\":1", "ACLToken.Name must be a string, not a number")]
+    [InlineData("\"Policies\":[\"a\",[]]", "each element of ACLToken.Policies must be a string, not an array")]
+    [InlineData("\"Roles\":[{\"ID\":true}]", "ACLToken.Roles[0].ID must be a string, not a boolean")]
     public async Task A_wrong_change_is_refused(string member, string text)
     {
         await using GuardedApi api = await SingleAsync();
