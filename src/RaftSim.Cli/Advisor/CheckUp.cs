@@ -64,7 +64,8 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
     public static CheckUp Run(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
         ulong[] seed = SeedList.Of(cluster.Arguments)[..1];
-        RunReport[] idleRuns = runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
+        RunReport[] idleRuns =
+            runner.Run(_ => cluster.Scenario with { Duration = WhatIfInput.FirstEventTime }, seed, "tolerance");
         if (idleRuns is not [RunReport idle])
         {
             throw new UsageException("interrupted before the first scenario");

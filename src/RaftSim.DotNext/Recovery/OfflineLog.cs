@@ -165,7 +165,8 @@ internal sealed class OfflineLog
         }
     }
 
-    private static LogReading Combine(LogReading server, RecoveredState state, Action<Action<LogEntry>>? rescan) => new(new(), state)
+    private static LogReading Combine(
+        LogReading server, RecoveredState state, Action<Action<LogEntry>>? rescan) => new(new(), state)
     {
         Id = server.Id,
         Disk = server.Disk,

@@ -47,7 +47,8 @@ internal sealed class MemberChangeTracker
         _members = members;
     }
 
-    private static IEnumerable<ServerOverview> Except(IReadOnlyList<ServerOverview> servers, IReadOnlyList<ServerOverview> others) =>
+    private static IEnumerable<ServerOverview> Except(
+        IReadOnlyList<ServerOverview> servers, IReadOnlyList<ServerOverview> others) =>
         servers.Where(server => !others.Any(other => IsSame(server.Id, other.Id)));
 
     private static bool IsSame(string id, string other) => string.Equals(id, other, StringComparison.Ordinal);

@@ -14,7 +14,8 @@ internal static class OverviewBuilder
     /// <param name="agent">The polled server's latest reply about itself.</param>
     /// <param name="report">The latest leader report.</param>
     /// <param name="settings">The polled server's copy of the autopilot settings.</param>
-    public static ClusterOverview Fill(ClusterOverview view, AgentReply? agent, LeaderReport? report, AutopilotConfigReply? settings)
+    public static ClusterOverview Fill(
+        ClusterOverview view, AgentReply? agent, LeaderReport? report, AutopilotConfigReply? settings)
     {
         if (agent is null)
         {

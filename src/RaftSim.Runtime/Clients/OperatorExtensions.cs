@@ -85,10 +85,10 @@ public static class OperatorExtensions
     /// <param name="server">Any server of the cluster.</param>
     /// <param name="to">The id of the new leader. Default: the voter whose log is most up to date.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="RaftRequestException">No voter has that id, the transfer has failed, or its outcome is unknown.</exception>
+    /// <exception cref="RaftRequestException">It is no voter, the transfer has failed, or its outcome is unknown.</exception>
     public static Task<TransferLeadershipReply> TransferLeadershipAsync(
         this IOperator server, ServerId? to = null, CancellationToken cancellationToken = default) =>
-        SendAsync<TransferLeadershipReply>(server, new TransferLeadershipRequest(to?.ToString(), Address: null), cancellationToken);
+        SendAsync<TransferLeadershipReply>(server, new TransferLeadershipRequest(to?.ToString(), null), cancellationToken);
 
     /// <summary>
     /// Invites other servers into this server's cluster. If this server belongs to no cluster yet, it asks them for admission

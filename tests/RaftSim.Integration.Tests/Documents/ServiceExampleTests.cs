@@ -12,7 +12,7 @@ public sealed class ServiceExampleTests
         static string Apply(IStateMachine machine, string command)
         {
             ArrayBufferWriter<byte> result = new();
-            machine.Apply(new AppliedEntry(default, default, default, default, Encoding.UTF8.GetBytes(command)), result);
+            machine.Apply(new AppliedEntry(default, default, default, Encoding.UTF8.GetBytes(command)), result);
             return Encoding.UTF8.GetString(result.WrittenSpan);
         }
         """;
@@ -34,7 +34,7 @@ public sealed class ServiceExampleTests
         Assert.Equal("false", Apply(seats, "{\"Seat\":2,\"Seconds\":30}"));
         Assert.Equal(TimeSpan.FromSeconds(10), seats.WakeAt);
 
-        seats.Wake(new AppliedEntry(default, default, default, default, default) { ClusterTime = TimeSpan.FromSeconds(10) });
+        seats.Wake(new AppliedEntry { ClusterTime = TimeSpan.FromSeconds(10) });
 
         Assert.Equal(TimeSpan.FromSeconds(20), seats.WakeAt);
         Assert.Equal("true", Apply(seats, "{\"Seat\":2,\"Seconds\":30}"));

@@ -18,7 +18,7 @@ public sealed class SnippetTests
     [InlineData("tests/RaftSim.Simulation.Tests/Worlds/Seed708Tests.cs")]
     [InlineData("tests/RaftSim.Simulation.Tests/SampleTests.cs")]
     public void A_test_that_users_copy_compiles_in_their_project(string file) => Assert.Empty(
-        UserProject.Compile("Tests", isWeb: false, [UserProject.Parse("global using Xunit;"), UserProject.Parse(Golden.Read(file))])
+        UserProject.Compile("Tests", false, [UserProject.Parse("global using Xunit;"), UserProject.Parse(Golden.Read(file))])
             .GetDiagnostics().Where(static found => found.Severity == DiagnosticSeverity.Error));
 
     [Theory]

@@ -84,7 +84,8 @@ public sealed class ReportConsistencyTests
         }
 
         Assert.Equal(health == ReportedHealth.NoLeader, summary.StartsWith("There is no leader", StringComparison.Ordinal));
-        Assert.Equal(health == ReportedHealth.Unhealthy, summary.StartsWith("The cluster is unhealthy", StringComparison.Ordinal));
+        Assert.Equal(
+            health == ReportedHealth.Unhealthy, summary.StartsWith("The cluster is unhealthy", StringComparison.Ordinal));
         if (Find(summary, "(All servers|The remaining servers|throughout)") is not { } claim)
         {
             return;

@@ -83,7 +83,8 @@ internal sealed class ClusterStatus
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
         StatusVerdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
             "Degraded: the cluster has split, and the writes of its sides may differ",
-        StatusVerdict.Degraded => Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
+        StatusVerdict.Degraded =>
+            Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",
         StatusVerdict.NoLeader => $"No leader: {NoLeaderReason}",
         _ => $"Unknown: {UnknownReason}",

@@ -24,7 +24,8 @@ public sealed class OperatorExtensionsTests
         Assert.False(await server.TrySetAutopilotAsync(new(), read.ModifyIndex).DefaultTimeout());
         Assert.Equal(3, (await server.GetHealthAsync().DefaultTimeout()).Voters.Count);
 
-        RaftRequestException unknown = await Assert.ThrowsAsync<RaftRequestException>(() => server.RemovePeerAsync(new("nobody")));
+        RaftRequestException unknown =
+            await Assert.ThrowsAsync<RaftRequestException>(() => server.RemovePeerAsync(new("nobody")));
         Assert.Contains("\"nobody\"", unknown.Message, StringComparison.Ordinal);
 
         await followers[1].KillAsync().DefaultTimeout();
