@@ -16,9 +16,6 @@ internal sealed partial class AccessLog(TimeProvider time)
     private long _periodStart;
     private long _count;
 
-    /// <summary>Warns that a policy in the local settings is interpreted with the semantics of version 0.1.</summary>
-    public static void WarnLegacyPolicy(HttpContext context, string problem) => LogOutdated(LoggerOf(context), problem);
-
     /// <summary>Logs a denied request, or counts it.</summary>
     /// <param name="context">The request. Its route is logged, because a path or a query may contain a secret.</param>
     /// <param name="reason">Why it was denied.</param>
@@ -65,7 +62,4 @@ internal sealed partial class AccessLog(TimeProvider time)
 
     [LoggerMessage(222, LogLevel.Warning, "{Count} denied requests were counted and not logged")]
     private static partial void LogOmitted(ILogger logger, long count);
-
-    [LoggerMessage(223, LogLevel.Warning, "{Problem}; it keeps the meaning that version 0.1 gave it")]
-    private static partial void LogOutdated(ILogger logger, string problem);
 }

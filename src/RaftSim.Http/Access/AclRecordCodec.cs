@@ -8,20 +8,18 @@ namespace RaftSim.Http.Access;
 
 /// <summary>A policy as the cluster stores it.</summary>
 /// <param name="Description">Its description.</param>
-/// <param name="Rules">Its rules in the legacy format, which every version can parse: <see cref="LegacyPolicyParser"/>.</param>
-/// <param name="Text">The original source of the rules, if the legacy format cannot express them.</param>
+/// <param name="Rules">
+/// In a policy of release 0.12.0 or earlier that has no <paramref name="Text"/>, its source for <see cref="LegacyPolicyParser"/>.
+/// </param>
+/// <param name="Text">The source of its rules, for <see cref="PolicyParser"/>.</param>
 /// <param name="Job">The job that it is for, which has no effect here.</param>
 internal sealed record StoredPolicy(string Description, string Rules, string? Text = null, PolicyJob? Job = null)
 {
-    /// <summary>
-    /// Creates a policy that servers of older versions enforce, too. Throws <see cref="FormatException"/> if it is invalid.
-    /// </summary>
+    /// <summary>Creates a policy. Throws <see cref="FormatException"/> if it is invalid.</summary>
     public static StoredPolicy Of(string description, string text, PolicyJob? job)
     {
-        PolicyRules rules = PolicyParser.Read(text);
-        return LegacyPolicyParser.Read(text) == rules
-            ? new(description, text, null, job)
-            : new(description, LegacyPolicyParser.Write(rules), text, job);
+        _ = PolicyParser.Read(text);
+        return new(description, Rules: "", text, job);
     }
 
     /// <summary>Returns what the policy allows and denies.</summary>

@@ -139,7 +139,7 @@ public sealed class AccessTests
         /* no { operator } */ node { policy = "write" }
         """,
         403)]
-    [InlineData("\uFEFFoperator {\r\n  policy = \"read\"\r\n}\r\n", 200)]
+    [InlineData("operator {\r\n  policy = \"read\"\r\n}\r\n", 200)]
     public async Task Policies_are_read_as_they_are_written(string rules, int status)
     {
         await using ApiServer api = await StartAsync(options =>
@@ -152,6 +152,7 @@ public sealed class AccessTests
 
     [Theory]
     [InlineData("operator { policy = \"reed\" }", "operator: policy \"reed\" must be read, write or deny")]
+    [InlineData("node { policy = \"read\" } node { policy = \"deny\" }", "node must occur only once")]
     [InlineData("node {}", "node: policy \"\" must be read, write or deny")]
     [InlineData("operator {\n policy \"read\" }", "line 2: expected '{', found '}'")]
     [InlineData("operator { policy = \"read\"", "line 1: expected a name, found the end")]

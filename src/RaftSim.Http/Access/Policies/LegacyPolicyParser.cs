@@ -29,26 +29,6 @@ internal sealed class LegacyPolicyParser
         }
     }
 
-    /// <summary>
-    /// Writes rules so that <see cref="Read"/> returns their permissions. Only the denial of a single capability is lost.
-    /// </summary>
-    public static string Write(PolicyRules rules)
-    {
-        string snapshots = rules.Effective.HasFlag(AclPermissions.SnapshotSave) ? "\"snapshot-save\"" : "";
-        return Block("operator", AclPermissions.OperatorRead, AclPermissions.OperatorWrite)
-            + $"operator {{ capabilities = [{snapshots}] }}\n"
-            + Block("node", AclPermissions.NodeRead, AclPermissions.NodeWrite)
-            + Block("agent", AclPermissions.AgentRead, AclPermissions.AgentWrite);
-
-        string Block(string type, AclPermissions read, AclPermissions write) => rules switch
-        {
-            _ when rules.Denies.HasFlag(read) => $"{type} {{ policy = \"deny\" }}\n",
-            _ when rules.Allows.HasFlag(write) => $"{type} {{ policy = \"write\" }}\n",
-            _ when rules.Allows.HasFlag(read) => $"{type} {{ policy = \"read\" }}\n",
-            _ => "",
-        };
-    }
-
     private static PolicyRules RulesOf(string type, SortedDictionary<string, IReadOnlyList<string>> values)
     {
         if (type is "namespace" or "node_pool" or "quota" or "plugin" or "host_volume" or "dynamic_host_volume" or "sentinel")

@@ -127,14 +127,13 @@ public sealed class PolicyParserTests
         Assert.Equal(one.Verdict, Refusal(() => PolicyParser.Read(text)) is null ? LettersOf(PolicyParser.Read(text)) : "400");
     });
 
-    // Servers of version 0.1 in the same cluster can read each policy that is stored, and grant the same rights.
+    // Release 0.12.0 reads Text with the same parser.
     [Fact]
-    public void Older_servers_enforce_new_policies() => AssertEach(Valid, text =>
+    public void A_policy_is_stored_as_its_text() => AssertEach(Valid, text =>
     {
         StoredPolicy policy = Stored(AclRecordCodec.Serialize(StoredPolicy.Of("", text, null)));
-        Assert.Equal(text, policy.Text ?? policy.Rules);
+        Assert.Equal(text, policy.Text);
         Assert.Equal(PolicyParser.Read(text), policy.ReadRules());
-        Assert.Equal(PolicyParser.Read(text).Effective, LegacyPolicyParser.Read(policy.Rules)?.Effective);
     });
 
     // ACL records keep their meaning, including those of version 0.1 that would be refused today.
@@ -148,26 +147,30 @@ public sealed class PolicyParserTests
         Assert.Equal(rights, LettersOf(Stored(Encoding.UTF8.GetBytes(record)).ReadRules()));
 
     [Fact]
-    public void An_old_policy_of_the_settings_gets_a_warning()
+    public void The_settings_accept_the_policies_that_Nomad_accepts() => AssertEach(Cases, one =>
     {
-        AccessOptions options = new();
-        options.Policies["twice"] = "node { policy = \"read\" } node { policy = \"read\" }";
-        AccessSettings settings = new(options);
-        Assert.Empty(settings.Problems);
-        Assert.Equal("n", LettersOf(settings.Policies["twice"]));
-        Assert.Equal("Nomad would refuse policy \"twice\": node must occur only once", Assert.Single(settings.TakeWarnings()));
-        Assert.Empty(settings.TakeWarnings());
-    }
+        AccessSettings settings = SettingsWith(one.Text);
+        Assert.Equal(one.Verdict, settings.Problems is [] ? LettersOf(settings.Policies["p"]) : "400");
+    });
 
-    // An attribute that version 0.1 skipped grants nothing after the upgrade, and the log says so.
-    [Fact]
-    public void An_old_policy_in_the_settings_gains_no_permission()
+    // Release 0.12.0 ignored these grants. Each row also has the two ways out: without the grant, and with it.
+    [Theory]
+    [InlineData("policy = 'read' Capabilities = ['snapshot-save']", "SnapshotSave",
+        "policy = 'read'", "policy = 'read' capabilities = ['snapshot-save']")]
+    [InlineData("capabilities = ['snapshot-save'] capabilities = []", "SnapshotSave",
+        "capabilities = []", "capabilities = ['snapshot-save']")]
+    [InlineData("policy = 'read' Policy = 'write'", "OperatorWrite", "policy = 'read'", "policy = 'write'")]
+    public void A_policy_in_the_settings_that_would_gain_a_permission_is_refused(
+        string body, string gained, string deleted, string confirmed)
     {
-        AccessOptions options = new();
-        options.Policies["board"] = "operator { policy = \"read\" Capabilities = [\"snapshot-save\"] }";
-        AccessSettings settings = new(options);
-        Assert.Equal(AclPermissions.OperatorRead, settings.Policies["board"].Effective);
-        Assert.Contains("would grant more", Assert.Single(settings.TakeWarnings()), StringComparison.Ordinal);
+        string problem = Assert.Single(WithOperator(body).Problems);
+
+        Assert.StartsWith("policy \"p\": an attribute that is repeated or has a capital", problem, StringComparison.Ordinal);
+        Assert.Contains(gained, problem, StringComparison.Ordinal);
+        Assert.False(WithOperator(deleted).Policies["p"].Effective.HasFlag(Enum.Parse<AclPermissions>(gained)));
+        Assert.True(WithOperator(confirmed).Policies["p"].Effective.HasFlag(Enum.Parse<AclPermissions>(gained)));
+
+        static AccessSettings WithOperator(string body) => SettingsWith($"operator {{ {body.Replace('\'', '"')} }}");
     }
 
     [Theory]
@@ -184,7 +187,7 @@ public sealed class PolicyParserTests
     // Whatever a policy is, it is stored or refused in one line, within a bound of memory.
     [Fact]
     public void No_policy_breaks_the_parser() => new Fuzz(BytesPerByte, FixedBytes: 32 << 10) { Count = 10_000 }.Texts(
-        Valid, text => Refusal(() => Assert.NotNull(LegacyPolicyParser.Read(StoredPolicy.Of("", text, null).Rules))));
+        Valid, text => Refusal(() => StoredPolicy.Of("", text, null).ReadRules()));
 
     // The same holds for the densest and the deepest texts, which mutations rarely reach.
     [Theory]
@@ -223,6 +226,8 @@ public sealed class PolicyParserTests
             [.. samples.Select(Encoding.UTF8.GetBytes)],
             body => RawJson.TryFind(body, out RawJson json, out string error) ? Refusal(() => read(json)) : error);
     }
+
+    private static AccessSettings SettingsWith(string policy) => new(new() { Policies = { ["p"] = policy } });
 
     private static StoredPolicy Stored(byte[] value) =>
         AclRecordCodec.Read<StoredPolicy>(new ClusterRecord("p", value, default, default), "").Value;
