@@ -12,15 +12,9 @@ internal static class SafeToStopEndpoint
 
     /// <summary>Returns the verdict of a response; <see langword="null"/> if it has none.</summary>
     public static StopVerdict? Read(ApiResponse response) => response.TryRead(
-        static body => new StopVerdict(KindOf(body["SafeToStop"].Bool, body["Verdict"].Text), body["Reason"].Text));
+        static body => new StopVerdict(KindOf(body["Verdict"].Text), body["Reason"].Text));
 
-    // Release 0.5.0 does not name the kind.
-    private static StopVerdictKind KindOf(bool isSafe, string name) => name switch
-    {
-        _ when isSafe => StopVerdictKind.Safe,
-        nameof(StopVerdictKind.NoWorse) => StopVerdictKind.NoWorse,
-        nameof(StopVerdictKind.Warning) => StopVerdictKind.Warning,
-        nameof(StopVerdictKind.TooFewServers) => StopVerdictKind.TooFewServers,
-        _ => StopVerdictKind.NotYet,
-    };
+    // A newer release may have more kinds.
+    private static StopVerdictKind KindOf(string name) =>
+        Enum.TryParse(name, out StopVerdictKind kind) ? kind : StopVerdictKind.NotYet;
 }

@@ -76,14 +76,12 @@ internal static class SafeToStopCommand
     {
         string path = SafeToStopEndpoint.PathFor(servers) + (isHook ? "&reserve" : "");
         bool isLeaderless = false;
-
-        // During an upgrade, only some of the addresses have the endpoint.
         RetryPolicy policy = RetryPolicy.Once(TimeSpan.FromSeconds(15)) with
         {
             ShouldRetry = response =>
             {
                 isLeaderless |= response.BodyContains(ErrorPrefix.NoLeader);
-                return response.IsTransient || response.Status is 404;
+                return response.IsTransient;
             },
         };
         long startedAt = time.GetTimestamp();
@@ -118,7 +116,7 @@ internal static class SafeToStopCommand
         { Status: 500 } => response.Body,
         { IsTransient: true } => response.ErrorMessage,
         { Status: 404 } =>
-            throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server newer than 0.4.0"),
+            throw new UsageException($"{client.Address} does not have this check: ask a RaftSim server of 0.12.0 or later"),
         _ => throw new UsageException(response.Status is 400 ? response.Body : response.ErrorMessage),
     };
 

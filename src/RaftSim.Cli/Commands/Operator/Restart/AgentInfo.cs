@@ -10,10 +10,10 @@ namespace RaftSim.Cli.Commands.Restart;
 /// <param name="Id">Its id.</param>
 /// <param name="Version">Its version.</param>
 /// <param name="AppliedIndex">The index of the last entry that it has applied.</param>
-/// <param name="StartTime">Its start time; <see langword="null"/> if its release does not report one.</param>
+/// <param name="StartTime">Its start time.</param>
 /// <param name="HealthInterval">The interval of its health checks while it is the leader.</param>
 internal sealed record AgentInfo(
-    string Name, string Region, string Id, string Version, ulong AppliedIndex, string? StartTime, TimeSpan HealthInterval)
+    string Name, string Region, string Id, string Version, ulong AppliedIndex, string StartTime, TimeSpan HealthInterval)
 {
     /// <summary>Its priority for leadership.</summary>
     public int Priority { get; init; }
@@ -31,7 +31,9 @@ internal sealed record AgentInfo(
             ulong.TryParse(self["stats"]["raft"]["applied_index"].Text, CultureInfo.InvariantCulture, out ulong applied)
                 ? applied
                 : throw new FormatException("it has no applied_index"),
-            config["RaftSim"][nameof(StartTime)] is { Exists: true } start ? start.Text : null,
+            config["RaftSim"][nameof(StartTime)] is { Exists: true } start
+                ? start.Text
+                : throw new FormatException($"it has no StartTime. {ServerApi.OldReleaseAdvice}"),
             config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2))
         {
             Priority = ServerTraits.ParsePriority(member.Tag(ServerTraits.PriorityTag)) ?? 0,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftSim.Cli.Output;
 using RaftSim.Client;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Restart;
 
@@ -126,21 +127,11 @@ internal sealed class RollingRestart(
 
     private async Task RestartAsync(RestartServer server, ClusterObservation before)
     {
-        string? startMarker = await server.Api.GetStartMarkerAsync(cancellation);
+        string startTime = (await server.SelfAsync(cancellation)).StartTime;
         long startedAt = terminal.Time.GetTimestamp();
         Current = server.Name;
         Log(server.Name, $"running {program.CommandFor(server.Name)}");
-        Task running = program.RunAsync(server.Name, Timeout, cancellation);
-
-        // If a server reports no start time, the only evidence of a restart is that its port was seen closed.
-        bool hasRestarted = false;
-        while (startMarker is null && !hasRestarted && !running.IsCompleted)
-        {
-            hasRestarted = await server.Api.IsDownAsync(cancellation);
-            await Task.Delay(_pollInterval / 5, terminal.Time, cancellation);
-        }
-
-        await running;
+        await program.RunAsync(server.Name, Timeout, cancellation);
         AgentInfo? self = null;
         ClusterObservation after = await PollAsync(server.Name, CheckRejoinedAsync, wasHealthy: false);
         double seconds = terminal.Time.GetElapsedTime(startedAt).TotalSeconds;
@@ -148,16 +139,14 @@ internal sealed class RollingRestart(
         Log(server.Name, string.Create(
             CultureInfo.InvariantCulture, $"back after {seconds:0}s with version {self!.Version}: healthy, caught up, {role}"));
 
-        async Task<bool> DetectRestartAsync() => startMarker is null
-            ? await server.Api.IsDownAsync(cancellation) || await server.Api.GetStartMarkerAsync(cancellation) is not null
-            : !string.Equals(await server.Api.GetStartMarkerAsync(cancellation), startMarker, StringComparison.Ordinal);
-
         async Task<ClusterObservation> CheckRejoinedAsync()
         {
-            hasRestarted = hasRestarted || await DetectRestartAsync();
-            self = hasRestarted
-                ? await server.SelfAsync(cancellation)
-                : throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");
+            self = await server.SelfAsync(cancellation);
+            if (string.Equals(self.StartTime, startTime, StringComparison.Ordinal))
+            {
+                throw new UsageException($"{server.Name} has not restarted, although the command has succeeded");
+            }
+
             ClusterObservation cluster = await CheckHealthyAsync();
             RaftPeer[] demoted = [.. before.Peers.Where(peer => !cluster.ByName(peer.Name).IsVoter && peer.IsVoter)];
 
@@ -178,17 +167,10 @@ internal sealed class RollingRestart(
             return cluster;
         }
 
-        // Release 0.4.0 has no safe-to-stop endpoint, so only the checks above apply until one server is upgraded. Restarted
-        // servers are asked first, because a newer release checks more.
-        foreach (RestartServer server in servers.OrderBy(Pending.Contains))
-        {
-            if (await server.Api.CheckStopAsync(cluster.ByName(next.Label.Node).Id, cancellation) is { } verdict)
-            {
-                return verdict.IsSafe ? cluster : throw new UsageException($"{next.Name} is not safe to stop: {verdict.Reason}");
-            }
-        }
-
-        return cluster;
+        // A restarted server is preferred, because a newer release may check more.
+        RestartServer asked = servers.Except(Pending).FirstOrDefault() ?? servers[0];
+        StopVerdict verdict = await asked.Api.CheckStopAsync(cluster.ByName(next.Label.Node).Id, cancellation);
+        return verdict.IsSafe ? cluster : throw new UsageException($"{next.Name} is not safe to stop: {verdict.Reason}");
     }
 
     private void RequireMajority(ClusterObservation cluster)

@@ -5,14 +5,16 @@ using RaftSim.Server;
 namespace RaftSim.Cli.Commands.Restart;
 
 /// <summary>
-/// The requests that a rolling restart sends to one HTTP address. They work with every release, and report each failure as a
+/// The requests that a rolling restart sends to one HTTP address. They report each failure as a
 /// <see cref="UsageException"/>.
 /// </summary>
 /// <param name="client">The client for the address.</param>
 /// <param name="plaintext">A fallback client without TLS, if the server may not have TLS yet.</param>
 internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext)
 {
-    private const string StartMetric = "process_start_time_seconds ";
+    /// <summary>The way out for a server that lacks something which a rolling restart needs.</summary>
+    public const string OldReleaseAdvice = "If it runs an old release, first upgrade the cluster to 0.12.0 with the raftsim of "
+        + "0.12.0, or stop all servers and upgrade them together";
 
     // Longer than the server's own timeouts: it reports "no leader" after 4.5 s, and times out a change after 10 s.
     private static readonly TimeSpan _readTimeout = TimeSpan.FromSeconds(6);
@@ -37,34 +39,13 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     public Task<string[]> PeersAsync(CancellationToken cancellation) =>
         ReadAsync(ClusterReader.PeersPath, static peers => peers.Strings, cancellation);
 
-    /// <summary>Whether the server's port refuses connections.</summary>
-    public async Task<bool> IsDownAsync(CancellationToken cancellation) =>
-        (await SendAsync(HttpMethod.Get, ClusterReader.SelfPath, cancellation)).Status is ApiResponse.NotSent;
-
-    /// <summary>
-    /// Returns an opaque value that changes with each start of the server; <see langword="null"/> if it reports none.
-    /// </summary>
-    public async Task<string?> GetStartMarkerAsync(CancellationToken cancellation)
-    {
-        if ((await SelfAsync(cancellation)).StartTime is { } time)
-        {
-            return time;
-        }
-
-        // Earlier releases report only the process start time, and only as a Prometheus metric.
-        ApiResponse response = await SendAsync(HttpMethod.Get, "/v1/metrics?format=prometheus", cancellation);
-        return response.Status is 200 or 415
-            ? response.Body.Split('\n').FirstOrDefault(static line => line.StartsWith(StartMetric, StringComparison.Ordinal))
-            : throw ToException(response);
-    }
-
-    /// <summary>Returns whether a server may stop; <see langword="null"/> if this release does not have the check.</summary>
-    public async Task<StopVerdict?> CheckStopAsync(string id, CancellationToken cancellation)
+    /// <summary>Returns whether a server may stop.</summary>
+    public async Task<StopVerdict> CheckStopAsync(string id, CancellationToken cancellation)
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
-        StopVerdict? verdict = SafeToStopEndpoint.Read(response);
-        bool hasFailed = verdict is null && response.Status is not 404;
-        return hasFailed ? throw ToException(response) : verdict;
+        return SafeToStopEndpoint.Read(response) ?? throw (response.Status is 404
+            ? new UsageException($"{Address} has no safe-to-stop check. {OldReleaseAdvice}")
+            : ToException(response));
     }
 
     /// <summary>Transfers leadership to a server. Returns the failure reason, or <see langword="null"/> on success.</summary>

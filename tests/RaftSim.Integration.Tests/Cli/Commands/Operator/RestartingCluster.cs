@@ -29,8 +29,9 @@ internal sealed class RestartingServer(string name, int port)
 
     public int Applied { get; set; } = 9;
 
-    /// <summary>Whether it reports its start only to Prometheus, as version 0.1.0 does.</summary>
-    public bool IsOld { get; set; }
+    public bool HasStartTime { get; set; } = true;
+
+    public bool HasStopCheck { get; set; } = true;
 }
 
 /// <summary>
@@ -64,8 +65,6 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
     /// <summary>The server that is not safe to stop, if any.</summary>
     public string? Needed { get; set; }
 
-    public bool HasMetrics { get; set; } = true;
-
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public async Task StartAsync(int count, bool usesTls = false)
@@ -96,7 +95,7 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
             return Task.CompletedTask;
         }
 
-        if (asked.IsOld && context.Request.Path == "/v1/operator/safe-to-stop")
+        if (!asked.HasStopCheck && context.Request.Path == "/v1/operator/safe-to-stop")
         {
             context.Response.StatusCode = 404;
             return Task.CompletedTask;
@@ -132,13 +131,14 @@ internal sealed class RestartingCluster(string directory) : TimeProvider, IAsync
             {
                 NodeName = asked.Name,
                 Region = "eu.west",
-                RaftSim = asked.IsOld ? new object() : new { StartTime = asked.Starts },
+                RaftSim = asked.HasStartTime ? new { StartTime = $"{asked.Starts}" } : new object(),
             },
-            member = new { Tags = new { id = $"id-{asked.Name}", build = asked.IsOld ? "0.1.0" : "0.2.0" } },
+            member = new { Tags = new { id = $"id-{asked.Name}", build = "0.2.0" } },
             stats = new { raft = new { applied_index = $"{asked.Applied}" } },
         },
-        "metrics" => HasMetrics ? $"# HELP process_start_time_seconds\nprocess_start_time_seconds {asked.Starts}\n" : "",
-        "safe-to-stop" => new { Reason = "a reason", SafeToStop = request.Query["server"] != $"id-{Needed}" },
+        "safe-to-stop" => request.Query["server"] == $"id-{Needed}"
+            ? new { Reason = "a reason", SafeToStop = false, Verdict = "NotYet" }
+            : new { Reason = "a reason", SafeToStop = true, Verdict = "Safe" },
         "peers" => Servers.Select(static server => server.Address),
         "transfer-leadership" => Transfer($"{request.Query["id"]}"["id-".Length..]),
         _ => new

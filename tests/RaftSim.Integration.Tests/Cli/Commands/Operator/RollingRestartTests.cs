@@ -31,19 +31,14 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         _directory.Dispose();
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_leader_is_restarted_last(bool isOld)
+    [Fact]
+    public async Task The_leader_is_restarted_last()
     {
-        Array.ForEach(_cluster.Servers, server => server.IsOld = isOld);
-        _cluster.Restarted = static server => server.IsOld = server.Name is "s3" && server.IsOld;
-
-        Assert.Equal($"""
+        Assert.Equal("""
             s2: running echo s2 >> restarts
             s2: back after 3s with version 0.2.0: healthy, caught up, voting
             s3: running echo s3 >> restarts
-            s3: back after 3s with version {(isOld ? "0.1.0" : "0.2.0")}: healthy, caught up, voting
+            s3: back after 3s with version 0.2.0: healthy, caught up, voting
             s1: transferring leadership to s2
             s1: running echo s1 >> restarts
             s1: back after 3s with version 0.2.0: healthy, caught up, voting
@@ -53,16 +48,18 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
         Assert.Equal("s2 s3 to:s2 s1", Steps);
     }
 
-    // A server that reports no start counts as restarted once it reports one, but not while its port stays open.
     [Theory]
-    [InlineData(true, 0, "1 server was restarted")]
-    [InlineData(false, 1, "s2 has not restarted")]
-    public async Task A_restart_needs_proof_also_without_metrics(bool isUpgraded, int exit, string text)
+    [InlineData(false, true, "it has no StartTime")]
+    [InlineData(true, false, "has no safe-to-stop check")]
+    public async Task A_release_that_lacks_a_check_is_not_restarted(bool hasStartTime, bool hasStopCheck, string reason)
     {
-        _cluster.HasMetrics = false;
-        _cluster.Servers[1].IsOld = true;
-        _cluster.Restarted = server => server.IsOld = !isUpgraded;
-        Assert.Contains(text, await RunAsync(exit, "s2"), StringComparison.Ordinal);
+        _cluster.Servers[0].HasStartTime = hasStartTime;
+        _cluster.Servers[0].HasStopCheck = hasStopCheck;
+
+        string line = await RunAsync(1, "");
+
+        Assert.Contains($"{reason}. If it runs an old release, first upgrade the cluster to", line, StringComparison.Ordinal);
+        Assert.Empty(Steps);
     }
 
     [Theory]
@@ -70,7 +67,6 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     [InlineData("-allow-outage")]
     public async Task A_server_that_is_not_safe_to_stop_is_not_restarted(string arguments)
     {
-        _cluster.Servers[0].IsOld = true;
         _cluster.Needed = "s3";
         Assert.Contains("s3 is not safe to stop: a reason", await RunAsync(1, arguments), StringComparison.Ordinal);
         Assert.Equal("s2", Steps);
