@@ -17,13 +17,16 @@ internal sealed class HandshakeMessage
     private const int Fields = 4;
     private const int NonceDigits = 32;
 
+    // The fourth field. It tells a server of 0.12.0 to refuse the credential of 0.4.0, too. Here, any value is accepted.
+    private const string Flag = "1";
+
     private readonly string[] _fields;
 
     /// <summary>Creates a message with a new nonce.</summary>
-    public HandshakeMessage(ServerAddress from, ServerAddress to, bool refusesLegacySecret) => _fields =
+    public HandshakeMessage(ServerAddress from, ServerAddress to) => _fields =
     [
         RandomNumberGenerator.GetHexString(NonceDigits), Uri.EscapeDataString(from.ToString()),
-        Uri.EscapeDataString(to.ToString()), refusesLegacySecret ? "1" : "0",
+        Uri.EscapeDataString(to.ToString()), Flag,
     ];
 
     private HandshakeMessage(string[] fields) => _fields = fields;
@@ -33,9 +36,6 @@ internal sealed class HandshakeMessage
 
     /// <summary>The address of the intended receiver.</summary>
     public ServerAddress To => new(Uri.UnescapeDataString(_fields[2]));
-
-    /// <summary>Whether the sender knows that all members are upgraded from version 0.4.0.</summary>
-    public bool RefusesLegacySecret => _fields[3] is "1";
 
     private string Text => string.Join(' ', _fields);
 
@@ -70,10 +70,6 @@ internal sealed class HandshakeMessage
         return null;
     }
 
-    /// <summary>Compares credentials in constant time.</summary>
-    public static bool AreEqual(string one, string other) =>
-        CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(one.AsSpan()), MemoryMarshal.AsBytes(other.AsSpan()));
-
     /// <summary>Returns the header for this message, with one MAC for each key.</summary>
     /// <inheritdoc cref="Verify"/>
     public string ToHeader(IEnumerable<byte[]> keys, HandshakeMessage? hello) =>
@@ -81,6 +77,9 @@ internal sealed class HandshakeMessage
 
     /// <summary>Returns the connecting side's response to this challenge.</summary>
     public byte[] ProofOf(byte[] key, HandshakeMessage hello) => Mac(key, $"proof\n{hello.Text}\n{Text}");
+
+    private static bool AreEqual(string one, string other) =>
+        CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(one.AsSpan()), MemoryMarshal.AsBytes(other.AsSpan()));
 
     private static byte[] Mac(byte[] key, string text) => HMACSHA256.HashData(key, Encoding.UTF8.GetBytes(text));
 

@@ -26,10 +26,7 @@ public sealed class RaftWebSocketOptions
     /// </summary>
     public IList<string> Secrets { get; } = [];
 
-    /// <summary>
-    /// A shared secret like those in <see cref="Secrets"/>, which also connects to servers of version 0.4.0 until all members are
-    /// upgraded.
-    /// </summary>
+    /// <summary>One more shared secret, which counts like those in <see cref="Secrets"/>.</summary>
     public string? Secret { get; set; }
 
     /// <summary>
@@ -66,8 +63,8 @@ public sealed class RaftWebSocketOptions
         _ when ShortestSecretLength() < SecretLengthMin =>
             $"Secrets: each must have at least {SecretLengthMin} characters, not {ShortestSecretLength()}",
         { Secret: null, Secrets.Count: 0, ClientCertificate: null, AllowAnonymous: false } =>
-            "Secret: must be set, unless ClientCertificate or AllowAnonymous is, or Secrets has one, because any client could "
-            + "control the cluster",
+            "Secrets: must have one, unless ClientCertificate or AllowAnonymous is set, because any client could control "
+            + "the cluster",
         { ClientCertificate.HasPrivateKey: false } => $"ClientCertificate \"{ClientCertificate.Subject}\": must have its key",
         { ClientCertificate: not null, CertificateAuthority: null, AdditionalCertificateAuthorities.Count: 0 } =>
             "CertificateAuthority: must be set with ClientCertificate",

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
+using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
@@ -15,6 +16,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
     private string? _certificateError;
     private Exception? _failure;
     private string? _location;
+    private bool _hasVersion;
     private string _body = "";
 
     public UpgradeRequest(Stream connection, Uri url, WebSocketCredentials credentials)
@@ -38,9 +40,6 @@ internal sealed class UpgradeRequest : DelegatingHandler
 
     /// <summary>The status of the response; <see langword="null"/> without one.</summary>
     public HttpStatusCode? Status { get; private set; }
-
-    /// <summary>Whether the response has <see cref="WebSocketHeaders.Version"/>.</summary>
-    public bool HasVersion { get; private set; }
 
     /// <summary>The response's <see cref="WebSocketHeaders.Challenge"/>; <see langword="null"/> without one.</summary>
     public string? Challenge { get; private set; }
@@ -69,7 +68,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         HttpResponseMessage response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
         Status = response.StatusCode;
         _location = response.Headers.Location?.OriginalString;
-        HasVersion = response.Headers.Contains(WebSocketHeaders.Version);
+        _hasVersion = response.Headers.Contains(WebSocketHeaders.Version);
         Challenge = response.Headers.TryGetValues(WebSocketHeaders.Challenge, out IEnumerable<string>? values)
             ? values.First()
             : null;
@@ -85,7 +84,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         return response;
     }
 
-    private string DescribeResponse() => (Status, HasVersion) switch
+    private string DescribeResponse() => (Status, _hasVersion) switch
     {
         (null, _) => DescribeMissingResponse(),
         (HttpStatusCode.Forbidden, true) => "does not accept this server's credentials; its log says why",
@@ -114,8 +113,7 @@ internal sealed class UpgradeRequest : DelegatingHandler
         400 when BodyHas("certificate") => "a proxy does not accept this server's ClientCertificate",
         400 or 426 => $"{NeedsUpgrade}, and its AllowedHosts must include {Url.Host}",
         401 or 407 => "a proxy or middleware requires its own authentication; exempt this path",
-        403 => "a proxy or middleware refuses it, or a server of version 0.4.0, which must have the same Secret and be a member, "
-            + "or in Peers or Join",
+        403 => $"a proxy or middleware refuses it, or it {TcpHandshake.IsTooOld}",
         200 or 404 or 405 => "the program must call MapRaftWebSockets; if the path has another prefix, set PeerPath",
         502 or 503 or 504 => "a proxy cannot reach the server, or the server is starting or stopping",
         _ => "see the logs of that server and of any proxy before it",

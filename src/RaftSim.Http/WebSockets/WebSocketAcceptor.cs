@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Runtime;
 
@@ -12,9 +11,7 @@ namespace RaftSim.Http;
 /// <param name="transport">The transport.</param>
 /// <param name="self">The address that this server advertises.</param>
 /// <param name="serverName">The name that client certificates must have; <see langword="null"/> for any.</param>
-/// <param name="legacy">The policy for servers of version 0.4.0; <see langword="null"/> if they are refused.</param>
-internal sealed class WebSocketAcceptor(
-    TcpTransport transport, ServerAddress self, string? serverName, LegacySecretPolicy? legacy)
+internal sealed class WebSocketAcceptor(TcpTransport transport, ServerAddress self, string? serverName)
 {
     /// <summary>Serves a request until its connection ends.</summary>
     public Task AcceptAsync(HttpContext context, WebSocketCredentials credentials)
@@ -40,31 +37,25 @@ internal sealed class WebSocketAcceptor(
             return ChallengeAsync(context, hello, key, revoked);
         }
 
-        if (credentials.LegacySecret is not { } expected
-            || !HandshakeMessage.AreEqual(headers[WebSocketHeaders.LegacySecret].ToString(), expected))
-        {
-            return Refuse(context, "it does not have the shared secret");
-        }
-
-        return legacy is { Retired.IsCancellationRequested: false }
-            ? ServeLegacyAsync(context, legacy, revoked)
-            : Refuse(context, "it has the credential of version 0.4.0, which no member needs any more; upgrade it");
+        return headers.ContainsKey(WebSocketHeaders.SecretHash) && !headers.ContainsKey(WebSocketHeaders.Hello)
+            ? Refuse(context, $"it {TcpHandshake.IsTooOld}", TcpRejection.Version)
+            : Refuse(context, "it does not have the shared secret");
     }
 
     private static string RemoteOf(HttpContext context) => context.Connection.RemoteIpAddress is { } ip
         ? new IPEndPoint(ip, context.Connection.RemotePort).ToString()
         : context.Connection.Id;
 
-    private Task Refuse(HttpContext context, string reason)
+    private Task Refuse(HttpContext context, string reason, TcpRejection cause = TcpRejection.Certificate)
     {
-        transport.Rejections.Add(TcpRejection.Certificate, RemoteOf(context), reason);
+        transport.Rejections.Add(cause, RemoteOf(context), reason);
         context.Response.StatusCode = StatusCodes.Status403Forbidden;
         return Task.CompletedTask;
     }
 
     private Task ChallengeAsync(HttpContext context, HandshakeMessage hello, byte[] key, CancellationToken revoked)
     {
-        HandshakeMessage challenge = new(self, hello.From, legacy is { Retired.IsCancellationRequested: true });
+        HandshakeMessage challenge = new(self, hello.From);
         context.Response.Headers[WebSocketHeaders.Challenge] = challenge.ToHeader([key], hello);
 
         // The hello has come through an alias, or through a relay. The sender will connect to this server's own address.
@@ -84,24 +75,7 @@ internal sealed class WebSocketAcceptor(
             {
                 throw new TcpHandshakeException("it has not proved the shared secret") { Cause = TcpRejection.Certificate };
             }
-
-            legacy?.RecordUpgradedPeer(hello);
         }
-    }
-
-    private async Task ServeLegacyAsync(HttpContext context, LegacySecretPolicy policy, CancellationToken revoked)
-    {
-        using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(revoked, policy.Retired);
-        ServerAddress sender = default;
-        await ServeAsync(context, socket => new(socket, linked.Token)
-        {
-            SenderIdentified = address =>
-            {
-                sender = address;
-                policy.RecordLegacyConnection(address, isOpen: true);
-            },
-        }).ConfigureAwait(false);
-        policy.RecordLegacyConnection(sender, isOpen: false);
     }
 
     private async Task ServeAsync(HttpContext context, Func<WebSocket, WebSocketConnection> describe)
@@ -115,16 +89,7 @@ internal sealed class WebSocketAcceptor(
         WebSocket socket;
         try
         {
-            // Version 0.4.0 sends neither this header nor keepalives.
-            if (!context.Request.Headers.ContainsKey(WebSocketHeaders.Version)
-                && context.Features.Get<IConnectionSocketFeature>()?.Socket is { ProtocolType: ProtocolType.Tcp } tcp)
-            {
-                TcpSockets.Configure(tcp, transport.Options.WriteTimeout);
-            }
-
-            socket = await context.WebSockets
-                .AcceptWebSocketAsync(new WebSocketAcceptContext { KeepAliveInterval = WebSocketDialer.PongInterval })
-                .ConfigureAwait(false);
+            socket = await context.WebSockets.AcceptWebSocketAsync().ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {

@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using RaftSim.Runtime;
 
@@ -23,7 +22,6 @@ internal sealed class WebSocketCredentials
     {
         Options = options;
         Keys = [.. options.Secrets.Prepend(options.Secret).OfType<string>().Select(HandshakeMessage.KeyOf)];
-        LegacySecret = options.Secret is { } secret ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(secret))) : null;
         _authorities =
             [.. options.AdditionalCertificateAuthorities.Prepend(options.CertificateAuthority).OfType<X509Certificate2>()];
         _trust = new(_authorities, nameof(options.CertificateAuthority));
@@ -47,9 +45,6 @@ internal sealed class WebSocketCredentials
 
     /// <summary>The key of each secret.</summary>
     public IReadOnlyList<byte[]> Keys { get; }
-
-    /// <summary>The value of <see cref="WebSocketHeaders.LegacySecret"/>; <see langword="null"/> if there is none.</summary>
-    public string? LegacySecret { get; }
 
     /// <summary>Whether any client is accepted.</summary>
     public bool IsAnonymous => Keys.Count == 0 && _client is null;

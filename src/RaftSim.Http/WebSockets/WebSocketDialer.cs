@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Net;
 using System.Net.WebSockets;
 using RaftSim.Runtime;
@@ -8,32 +7,24 @@ namespace RaftSim.Http;
 /// <summary>Upgrades outgoing connections to WebSockets, and authenticates both sides.</summary>
 /// <param name="self">The address that this server advertises.</param>
 /// <param name="urls">Tells the scheme and path of the other servers.</param>
-/// <param name="legacy">The policy for servers of version 0.4.0; <see langword="null"/> if they are refused.</param>
-internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacySecretPolicy? legacy)
+internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls)
 {
-    /// <summary>
-    /// Keeps a connection to version 0.4.0 open through a proxy's idle timeout. Pings cannot detect a dead peer, because they
-    /// wait behind the data on a slow link.
-    /// </summary>
-    public static readonly TimeSpan PongInterval = TimeSpan.FromSeconds(10);
-
-    // The addresses whose latest attempt was refused as by version 0.4.0, and that may have its credential.
-    private readonly ConcurrentDictionary<ServerAddress, bool> _refusedHello = new();
-
     /// <summary>Performs the handshakes on a new connection. Throws <see cref="IOException"/> if they fail.</summary>
     public async Task<WebSocketConnection> ConnectAsync(
         Stream connection, ServerAddress peer, WebSocketCredentials credentials, CancellationToken cancellation)
     {
         Uri url = await urls.OfAsync(peer, credentials.Options, cancellation).ConfigureAwait(false);
-        HandshakeMessage hello = new(self, peer, legacy is { Retired.IsCancellationRequested: true });
-        bool sendsLegacySecret = legacy is not null && credentials.LegacySecret is not null
-            && (legacy.IsNeededBy(peer) || (_refusedHello.ContainsKey(peer) && legacy.TryFallBackAfterRefusal(peer)));
-        ClientWebSocket socket = NewSocket(hello, credentials, sendsLegacySecret);
+        HandshakeMessage hello = new(self, peer);
+        ClientWebSocket socket = NewSocket(hello, credentials);
         try
         {
             using UpgradeRequest request = new(connection, url, credentials);
             bool isOpen = await request.TrySendAsync(socket, cancellation).ConfigureAwait(false);
-            RecordResponse(request, peer, mayRetry: !sendsLegacySecret && credentials.LegacySecret is not null);
+            if (request is { Status: HttpStatusCode.OK or HttpStatusCode.Unauthorized or HttpStatusCode.NotFound })
+            {
+                urls.RecordMiss(peer, request.Url);
+            }
+
             byte[]? proof = request.Challenge is { } challenge ? RespondTo(challenge, hello, credentials) : null;
             if (!isOpen)
             {
@@ -45,16 +36,12 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
                 await socket.SendAsync(proof, WebSocketMessageType.Binary, endOfMessage: true, cancellation)
                     .ConfigureAwait(false);
             }
-            else if (sendsLegacySecret)
-            {
-                legacy!.RecordLegacyPeer(peer);
-            }
             else if (credentials.Keys.Count > 0)
             {
                 throw new IOException($"{url} has not proved the shared secret; all servers need one in Secrets");
             }
 
-            return new(socket, credentials.Revocation.Token) { IsVersion1 = !request.HasVersion };
+            return new(socket, credentials.Revocation.Token);
         }
         catch
         {
@@ -63,16 +50,15 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
         }
     }
 
-    private static ClientWebSocket NewSocket(HandshakeMessage hello, WebSocketCredentials credentials, bool sendsLegacySecret)
+    private static ClientWebSocket NewSocket(HandshakeMessage hello, WebSocketCredentials credentials)
     {
         (string Name, string? Value)[] headers =
         [
-            (WebSocketHeaders.Version, WebSocketEndpoint.Version),
+            (WebSocketHeaders.Version, TcpHandshake.FramingVersion),
             (WebSocketHeaders.Intermediates, credentials.Intermediates),
             (WebSocketHeaders.Hello, credentials.Keys.Count > 0 ? hello.ToHeader(credentials.Keys, null) : null),
-            (WebSocketHeaders.LegacySecret, sendsLegacySecret ? credentials.LegacySecret : null),
         ];
-        ClientWebSocket socket = new() { Options = { KeepAliveInterval = PongInterval } };
+        ClientWebSocket socket = new();
         foreach ((string name, string? value) in headers.Where(static header => header.Value is not null))
         {
             socket.Options.SetRequestHeader(name, value);
@@ -81,27 +67,7 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
         return socket;
     }
 
-    private void RecordResponse(UpgradeRequest request, ServerAddress peer, bool mayRetry)
-    {
-        if (request is { Status: HttpStatusCode.OK or HttpStatusCode.Unauthorized or HttpStatusCode.NotFound })
-        {
-            urls.RecordMiss(peer, request.Url);
-        }
-
-        bool isLegacyRefusal = request is { Status: HttpStatusCode.Forbidden, HasVersion: false };
-        bool fallsBack = isLegacyRefusal && legacy?.TryFallBackAfterRefusal(peer) == true;
-        if (!fallsBack)
-        {
-            _refusedHello.TryRemove(peer, out _);
-        }
-        else if (mayRetry)
-        {
-            _refusedHello[peer] = true;
-            throw new RedialException(request.DescribeFailure());
-        }
-    }
-
-    private byte[] RespondTo(string header, HandshakeMessage hello, WebSocketCredentials credentials)
+    private static byte[] RespondTo(string header, HandshakeMessage hello, WebSocketCredentials credentials)
     {
         if (HandshakeMessage.Verify(header, credentials.Keys, hello) is not var (challenge, key))
         {
@@ -118,7 +84,6 @@ internal sealed class WebSocketDialer(ServerAddress self, PeerUrls urls, LegacyS
             };
         }
 
-        legacy?.RecordUpgradedPeer(challenge);
         return challenge.ProofOf(key, hello);
     }
 }

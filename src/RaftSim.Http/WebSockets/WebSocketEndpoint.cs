@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -14,9 +13,6 @@ namespace RaftSim.Http;
 internal sealed class WebSocketEndpoint(
     WebSocketSettings settings, WebServerState webServer, IServiceProvider services, ILoggerFactory loggers)
 {
-    /// <summary>The value of <see cref="WebSocketHeaders.Version"/>.</summary>
-    public const string Version = "2";
-
     private volatile WebSocketAcceptor? _acceptor;
 
     /// <summary>Serves the request of another server until its connection ends.</summary>
@@ -38,7 +34,7 @@ internal sealed class WebSocketEndpoint(
 
     private Task AcceptAsync(HttpContext context)
     {
-        context.Response.Headers[WebSocketHeaders.Version] = Version;
+        context.Response.Headers[WebSocketHeaders.Version] = TcpHandshake.FramingVersion;
         if (_acceptor is { } acceptor)
         {
             return acceptor.AcceptAsync(context, settings.Current);
@@ -52,37 +48,18 @@ internal sealed class WebSocketEndpoint(
     {
         string? serverName = options.Tls.VerifyServerHostname ? TlsFiles.ServerName(options.Region) : null;
         settings.RequireServerName(serverName);
-        ILogger logger = WebSocketLog.LoggerOf(loggers);
-        ServerHost? server = services.GetService<ServerHost>();
-        LegacySecretPolicy? legacy =
-            settings.Current.LegacySecret is null ? null : new(options, () => server?.Status ?? ServerStatus.Unknown, logger);
-        WebSocketDialer dialer = new(options.Address, new(options.Address, settings.Path, webServer), legacy);
+        WebSocketDialer dialer = new(options.Address, new(options.Address, settings.Path, webServer));
         TcpTransport transport = new(
             options.ToTcpOptions() with
             {
                 Certificates = null,
                 UpgradeToWebSocket = (connection, peer, token) => dialer.ConnectAsync(connection, peer, settings.Current, token),
             },
-            legacy is null ? received : RecordLeaderAndReceive,
-            logger: logger);
+            received,
+            logger: WebSocketLog.LoggerOf(loggers));
         transport.StartWithoutListener();
-        _acceptor = new(transport, options.Address, serverName, legacy);
+        _acceptor = new(transport, options.Address, serverName);
         transport.Closing.Register(() => _acceptor = null);
-        if (legacy is not null && server is not null)
-        {
-            _ = legacy.RetireWhenUpgradedAsync(server, transport);
-        }
-
         return transport;
-
-        void RecordLeaderAndReceive(Envelope envelope)
-        {
-            if (envelope.Message.Body is Announcement { LeaderAt: { IsNone: false } leader })
-            {
-                legacy.RecordLeader(leader);
-            }
-
-            received(envelope);
-        }
     }
 }

@@ -3,7 +3,7 @@ namespace RaftSim.Http;
 /// <summary>The headers of the upgrade. None is <c>Authorization</c>, which the application's own authentication reads.</summary>
 internal static class WebSocketHeaders
 {
-    /// <summary>In every response of the endpoint: the latest framing version. Version 0.4.0 and proxies omit it.</summary>
+    /// <summary>In every request and response: the framing version. A proxy's own responses lack it.</summary>
     public const string Version = "X-RaftSim-Transport";
 
     /// <summary>The request's <see cref="HandshakeMessage"/>.</summary>
@@ -15,6 +15,6 @@ internal static class WebSocketHeaders
     /// <summary>The client's intermediate CAs, in Base64. ASP.NET Core does not expose those of the TLS handshake.</summary>
     public const string Intermediates = "X-RaftSim-Intermediates";
 
-    /// <summary>The replayable credential of version 0.4.0: see <see cref="LegacySecretPolicy"/>.</summary>
-    public const string LegacySecret = "X-RaftSim-Secret";
+    /// <summary>The credential of release 0.4.0. It is never accepted, and only shows that the sender is too old.</summary>
+    public const string SecretHash = "X-RaftSim-Secret";
 }

@@ -15,16 +15,6 @@ internal static partial class WebSocketLog
     [LoggerMessage(241, LogLevel.Error, "The previous RaftWebSocketOptions stay in use: {Problem}")]
     public static partial void ReloadRefused(ILogger logger, string problem);
 
-    [LoggerMessage(242, LogLevel.Warning,
-        "{Address} runs version 0.4.0, whose credential can be replayed. Upgrade all servers, then rotate the secret")]
-    public static partial void LegacyPeer(ILogger logger, ServerAddress address);
-
-    [LoggerMessage(243, LogLevel.Information, "No member runs version 0.4.0, whose credential is refused from now on")]
-    public static partial void LegacySecretRetired(ILogger logger);
-
-    [LoggerMessage(244, LogLevel.Warning, "Cannot create {File}, so a restart accepts the credential of 0.4.0 again: {Reason}")]
-    public static partial void MarkerFailed(ILogger logger, string file, string reason);
-
     [LoggerMessage(245, LogLevel.Information,
         "A hosted service is still starting. The web server starts early for Raft; other requests wait for the application")]
     public static partial void StartingEarly(ILogger logger);

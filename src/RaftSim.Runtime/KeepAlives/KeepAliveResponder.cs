@@ -38,8 +38,7 @@ internal sealed class KeepAliveResponder(TransportChannel channel, TcpTransportO
     {
         try
         {
-            await channel.WriteFramesAsync(_ack, System.Threading.Timeout.InfiniteTimeSpan, options.SystemTime)
-                .ConfigureAwait(false);
+            await channel.WriteFramesAsync(_ack).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
         {

@@ -1,6 +1,6 @@
 namespace RaftSim.Runtime;
 
-/// <summary>Detects that nothing arrives on a connection with keepalives.</summary>
+/// <summary>Detects that nothing arrives on a connection.</summary>
 /// <param name="writeTimeout"><see cref="TcpTransportOptions.WriteTimeout"/>.</param>
 /// <param name="time">Stands still while the connection cannot be read.</param>
 internal sealed class KeepAliveTimeout(TimeSpan writeTimeout, ListeningTime time)

@@ -16,9 +16,6 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private bool _isPlaintext;
 
-    // Set when a redial was cancelled: on a distant link, the caller may not have the time for two handshakes.
-    private bool _startsAtVersion1;
-
     /// <summary>
     /// Tries each resolved address until one completes the handshake. The remaining timeout is divided among them, so that
     /// an unresponsive address leaves time for the next. Throws <see cref="IOException"/> with the reasons if all fail. Its
@@ -29,25 +26,20 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
     /// <param name="closing">Cancels the attempt.</param>
     public async Task<TransportChannel> ConnectAsync(string purpose, IoContext context, CancellationToken closing)
     {
+        Request request = new(purpose, context);
         try
         {
-            Request request = new(purpose, context, IsVersion1: Interlocked.Exchange(ref _startsAtVersion1, false));
             return await AttemptAsync(request, closing).ConfigureAwait(false);
         }
         catch (RedialException redial)
         {
-            TcpDialer dialer = redial.Address.IsNone ? this : owner.GetOrAddDialer(redial.Address);
             try
             {
-                return await dialer.AttemptAsync(new(purpose, context, redial.IsVersion1), closing).ConfigureAwait(false);
+                return await owner.GetOrAddDialer(redial.Address).AttemptAsync(request, closing).ConfigureAwait(false);
             }
             catch (RedialException again)
             {
                 throw new IOException(again.Message, again);
-            }
-            finally
-            {
-                Volatile.Write(ref _startsAtVersion1, redial.IsVersion1 && closing.IsCancellationRequested);
             }
         }
     }
@@ -168,19 +160,13 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
                 NetworkStream stream = new(socket, ownsSocket: true);
                 WebSocketConnection webSocket = await upgrade(stream, name, cancellation).ConfigureAwait(false);
                 channel = new WebSocketChannel(webSocket) { DialedAddress = candidate.Address };
-                request = request with { IsVersion1 = request.IsVersion1 || webSocket.IsVersion1 };
             }
             else if (certificates is not null)
             {
                 await tcp.ConnectTlsAsync(certificates, cancellation).ConfigureAwait(false);
             }
 
-            await TcpHandshake.InitiateAsync(channel, request.Purpose, request.IsVersion1, cancellation).ConfigureAwait(false);
-            if (channel.HasKeepAlives)
-            {
-                TcpSockets.DisableUserTimeout(socket);
-            }
-
+            await TcpHandshake.InitiateAsync(channel, request.Purpose, cancellation).ConfigureAwait(false);
             return channel;
         }
         catch (Exception e)
@@ -215,5 +201,5 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private static Duration Rounded(TimeSpan time) => Duration.Microseconds((long)time.TotalMicroseconds).Rounded();
 
-    private readonly record struct Request(string Purpose, IoContext Context, bool IsVersion1);
+    private readonly record struct Request(string Purpose, IoContext Context);
 }

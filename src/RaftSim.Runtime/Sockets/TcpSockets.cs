@@ -6,9 +6,6 @@ namespace RaftSim.Runtime;
 /// <summary>Sockets for the connections between servers.</summary>
 internal static class TcpSockets
 {
-    // Linux, include/uapi/linux/tcp.h: how long sent data may stay unacknowledged. .NET has no name for it.
-    private const int TcpUserTimeout = 18;
-
     // Windows, mstcpip.h: SIO_TCP_INITIAL_RTO.
     private const int TcpInitialRto = unchecked((int)0x9800_0011);
 
@@ -17,13 +14,12 @@ internal static class TcpSockets
     private const int KeepAliveIdleSecondsMax = 5;
 
     /// <summary>
-    /// Configures a connection: disables Nagle's algorithm (TCP_NODELAY), and detects a dead peer by keepalives while idle and
-    /// by <paramref name="writeTimeout"/> while sending. Without that timeout TCP retransmits for 15 minutes, and after a
-    /// one-minute partition its next retransmission may be a minute away.
+    /// Configures a connection: disables Nagle's algorithm (TCP_NODELAY), and lets TCP's keepalives detect a dead peer within
+    /// about <paramref name="writeTimeout"/> while idle.
     /// </summary>
     /// <remarks>
-    /// Linux ends an idle connection when it has been silent for TCP_USER_TIMEOUT and one keepalive is unanswered,
-    /// however many were requested. So the keepalives begin early enough for three of them to fit into that time.
+    /// While data is sent, the transport's own keepalives detect it. TCP_USER_TIMEOUT would also end a connection to a proxy
+    /// whose buffers drain slowly.
     /// </remarks>
     public static void Configure(Socket socket, TimeSpan writeTimeout)
     {
@@ -33,24 +29,6 @@ internal static class TcpSockets
         TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, idleSeconds));
         TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1));
         TrySet(() => socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, KeepAlives));
-        if (OperatingSystem.IsLinux())
-        {
-            int milliseconds = Math.Max((int)writeTimeout.TotalMilliseconds, (idleSeconds + KeepAlives) * 1_000);
-            TrySet(() => socket.SetRawSocketOption(
-                (int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(milliseconds)));
-        }
-    }
-
-    /// <summary>
-    /// Leaves the detection of a dead peer to the transport's keepalives. TCP_USER_TIMEOUT would also end a connection to a proxy
-    /// whose buffers drain slowly.
-    /// </summary>
-    public static void DisableUserTimeout(Socket socket)
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            TrySet(() => socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, TcpUserTimeout, BitConverter.GetBytes(0)));
-        }
     }
 
     /// <summary>

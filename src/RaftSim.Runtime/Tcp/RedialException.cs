@@ -1,7 +1,7 @@
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Asks the dialer to retry with what the handshake has learned. If the retry throws this, too, the dial fails.
+/// Asks the dialer to retry at the address that the handshake has learned. If the retry throws this, too, the dial fails.
 /// </summary>
 internal sealed class RedialException : IOException
 {
@@ -13,9 +13,6 @@ internal sealed class RedialException : IOException
 
     public RedialException() { }
 
-    /// <summary>The address to connect to; none for the same one.</summary>
+    /// <summary>The address to connect to.</summary>
     public ServerAddress Address { get; init; }
-
-    /// <summary>Whether the peer does not support keepalives.</summary>
-    public bool IsVersion1 { get; init; }
 }

@@ -106,7 +106,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
     }
 
-    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
+    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames)
     {
         ReadOnlyMemory<byte> rest = Encode(frames);
         int accepted = _polled.Send(rest.Span);
@@ -117,12 +117,7 @@ internal sealed class TcpChannel(Socket socket) : TransportChannel
         }
 
         await Loop!.SwitchTo();
-        for (int sent = 0; sent < rest.Length; sent += ChunkBytes)
-        {
-            using CancellationTokenSource timer = new(timeout, time);
-            ReadOnlyMemory<byte> chunk = rest.Slice(sent, Math.Min(ChunkBytes, rest.Length - sent));
-            await _polled.SendAsync(chunk, timer.Token).ConfigureAwait(false);
-        }
+        await _polled.SendAsync(rest, CancellationToken.None).ConfigureAwait(false);
     }
 
     public override Stream ToStream(Action? disposed = null)

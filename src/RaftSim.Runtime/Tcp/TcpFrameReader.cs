@@ -36,9 +36,6 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     /// <summary>The error in the stream. After an error nothing can be read from it.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether a frame may be a keepalive, which has an empty body.</summary>
-    public bool AcceptsKeepAlives { get; set; }
-
     /// <summary>Whether a frame is partially received.</summary>
     public bool IsInFrame => _length > 0 || _end > _start;
 
@@ -61,7 +58,8 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
     }
 
     /// <summary>
-    /// Returns the next complete body; false when more bytes are needed, or there is a <see cref="Error"/>.
+    /// Returns the next complete body, which is empty for a keepalive; false when more bytes are needed, or there is an
+    /// <see cref="Error"/>.
     /// </summary>
     public bool TryTake([NotNullWhen(true)] out byte[]? body)
     {
@@ -106,7 +104,7 @@ internal sealed class TcpFrameReader(TcpFrameMemory.Account memory)
         }
 
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_start));
-        if (length > Limits.MessageBytesMax || (length == 0 && !AcceptsKeepAlives))
+        if (length > Limits.MessageBytesMax)
         {
             Error = $"a frame of {length} bytes";
             return false;

@@ -11,11 +11,14 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal static class TcpHandshake
 {
-    private const string Magic = "RaftSim";
-    private const string Version1 = "1";
+    /// <summary>The framing version of this server.</summary>
+    public const string FramingVersion = "2";
 
-    // Adds keepalives.
-    private const string Version2 = "2";
+    /// <summary>The end of the refusal of a server that has only framing version 1.</summary>
+    public const string IsTooOld = "runs RaftSim 0.4.0 or earlier, which is too old for this server: upgrade the cluster to "
+        + "0.12.0 first, or stop all servers and upgrade them together";
+
+    private const string Magic = "RaftSim";
 
     // Sent instead of a version to a peer that connects without TLS.
     private const string NeedsTls = "TLS";
@@ -30,17 +33,14 @@ internal static class TcpHandshake
     public static string NameOf(Lane lane) => LaneNames[(int)lane];
 
     /// <summary>
-    /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it, and
-    /// <see cref="RedialException"/> if the peer needs version 1.
+    /// Performs the handshake on an outbound connection. Throws <see cref="TcpHandshakeException"/> if the peer rejects it.
     /// </summary>
-    public static async Task InitiateAsync(
-        TransportChannel channel, string purpose, bool isVersion1, CancellationToken cancellation)
+    public static async Task InitiateAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
     {
-        string requested = isVersion1 ? Version1 : Version2;
         string[]? tokens;
         try
         {
-            await SendLineAsync(channel, requested, purpose, cancellation).ConfigureAwait(false);
+            await SendLineAsync(channel, FramingVersion, purpose, cancellation).ConfigureAwait(false);
             tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
         }
         catch (SocketException) when (channel.IsSecure)
@@ -69,18 +69,15 @@ internal static class TcpHandshake
             throw new TcpHandshakeException("it accepts only connections with TLS");
         }
 
-        if (status is not "ok")
+        if (version is not FramingVersion)
         {
-            if (version is Version1 && !isVersion1)
-            {
-                throw new RedialException("it uses transport version 1") { IsVersion1 = true };
-            }
-            throw new TcpHandshakeException(IsSupported(version)
-                ? $"it does not accept connections for {purpose}"
-                : $"it uses transport version {version}, but this server uses {Version2}");
+            throw new TcpHandshakeException($"it {DescribeOtherVersion(version)}");
         }
 
-        channel.HasKeepAlives = !isVersion1 && version is Version2;
+        if (status is not "ok")
+        {
+            throw new TcpHandshakeException($"it does not accept connections for {purpose}");
+        }
     }
 
     /// <summary>
@@ -108,7 +105,6 @@ internal static class TcpHandshake
 
         if (needsTls && !channel.IsSecure)
         {
-            // A server of an older release logs this as a version that it does not support.
             await SendLineAsync(channel, NeedsTls, "refused", cancellation).ConfigureAwait(false);
             throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
             {
@@ -118,25 +114,29 @@ internal static class TcpHandshake
 
         int lane = Array.IndexOf(LaneNames, laneName);
         bool isStream = acceptsStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
-        if (!IsSupported(version) || (lane < 0 && !isStream))
+        if (version is not FramingVersion || (lane < 0 && !isStream))
         {
-            await SendLineAsync(channel, IsSupported(version) ? version : Version2, "refused", cancellation)
-                .ConfigureAwait(false);
-            throw new TcpHandshakeException(IsSupported(version)
+            await SendLineAsync(channel, FramingVersion, "refused", cancellation).ConfigureAwait(false);
+            throw new TcpHandshakeException(version is FramingVersion
                 ? $"the other side asks for {laneName}, which this server does not accept"
-                : $"the other side uses transport version {version}, but this server uses {Version2}")
+                : $"the other side {DescribeOtherVersion(version)}{DescribeProxy(channel, version)}")
             {
                 Cause = TcpRejection.Version,
-                MayBeHarmless = IsSupported(version) && string.Equals(laneName, Stream, StringComparison.Ordinal),
+                MayBeHarmless = version is FramingVersion && string.Equals(laneName, Stream, StringComparison.Ordinal),
             };
         }
 
-        channel.HasKeepAlives = version is Version2;
-        await SendLineAsync(channel, version, "ok", cancellation).ConfigureAwait(false);
+        await SendLineAsync(channel, FramingVersion, "ok", cancellation).ConfigureAwait(false);
         return isStream ? null : (Lane)lane;
     }
 
-    private static bool IsSupported(string version) => version is Version1 or Version2;
+    private static string DescribeOtherVersion(string version) =>
+        version is "1" ? IsTooOld : $"uses transport version {version}, but this server uses {FramingVersion}";
+
+    // Release 0.12.0 falls back to version 1 if the response to its upgrade lacks the header.
+    private static string DescribeProxy(TransportChannel channel, string version) => channel is WebSocketChannel && version is "1"
+        ? ". If it runs a later release, make the proxy pass the response header X-RaftSim-Transport"
+        : "";
 
     private static ValueTask SendLineAsync(
         TransportChannel channel, string version, string token, CancellationToken cancellation) =>

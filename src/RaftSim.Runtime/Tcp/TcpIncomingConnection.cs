@@ -19,7 +19,7 @@ internal sealed class TcpIncomingConnection
     private readonly WireDecoder _decoder = new();
     private volatile KeepAliveResponder? _keepAlives;
     private Lane _lane;
-    private volatile string? _senderAddress;
+    private bool _hasDelivered;
     private bool _hasLoggedUnknown;
     private int _isRejected;
     private volatile bool _isStream;
@@ -31,7 +31,6 @@ internal sealed class TcpIncomingConnection
         _memory = owner.FrameMemory.NewAccount(
             () => Reject(TcpRejection.Memory, "the buffer of its incomplete frame was needed for other connections"));
         _reader = new(_memory);
-        AcceptedAt = owner.Time.GetTimestamp();
         _progress = new(owner.LaneContext.Time.GetTimestamp());
         Number = number;
         Remote = remote;
@@ -42,12 +41,6 @@ internal sealed class TcpIncomingConnection
 
     /// <summary>The number of the connection, in the order in which the transport accepted them.</summary>
     public long Number { get; }
-
-    /// <summary>The time when the connection was accepted, as a timestamp of the transport's clock.</summary>
-    public long AcceptedAt { get; }
-
-    /// <summary>The sender and the lane of this connection; <see langword="null"/> before the first message.</summary>
-    public (ServerAddress Address, Lane Lane)? Sender => _senderAddress is { } address ? (new(address), _lane) : null;
 
     /// <summary>
     /// Whether the connection has delivered a complete frame, which proves that it belongs to a server.
@@ -176,22 +169,8 @@ internal sealed class TcpIncomingConnection
 
         Lane? lane = await HandshakeAsync().ConfigureAwait(false);
         _lane = lane ?? default;
-        if (_channel.HasKeepAlives)
-        {
-            EnableKeepAlives(isStream: lane is null);
-        }
-
+        _keepAlives = lane is null ? null : new(_channel, _owner.Options, _owner.LaneContext.Listening);
         return lane;
-    }
-
-    private void EnableKeepAlives(bool isStream)
-    {
-        _reader.AcceptsKeepAlives = true;
-        _keepAlives = isStream ? null : new(_channel, _owner.Options, _owner.LaneContext.Listening);
-        if (_channel is TcpChannel tcp)
-        {
-            TcpSockets.DisableUserTimeout(tcp.Socket);
-        }
     }
 
     private async Task<Lane?> HandshakeAsync()
@@ -304,10 +283,9 @@ internal sealed class TcpIncomingConnection
             _progress.OnFrameReceived();
             if (_decoder.TryDecode(body, out Envelope envelope, out string error))
             {
-                if (_senderAddress is null)
+                if (!_hasDelivered)
                 {
-                    _senderAddress = envelope.FromAddress.ToString();
-                    (_channel as WebSocketChannel)?.OnSenderIdentified(envelope.FromAddress);
+                    _hasDelivered = true;
                     _owner.EndBackoff(envelope.FromAddress);
                 }
 

@@ -20,9 +20,6 @@ internal sealed class TcpPeer
 
     // The distinct reasons for connect failures since the last successful connection.
     private readonly SortedSet<string> _failureReasons = new(StringComparer.Ordinal);
-
-    // When the latest connection from this peer was accepted, for each lane. Only the keepalive timer uses it.
-    private readonly long?[] _incomingAcceptedAt = new long?[Enum.GetValues<Lane>().Length];
     private ServerAddress _lastMisrouted;
     private int _isResolving;
 
@@ -91,21 +88,6 @@ internal sealed class TcpPeer
 
     /// <summary>Sends a keepalive on every connection, and closes the dead ones.</summary>
     public void SendKeepAlives() => Array.ForEach(_lanes, static lane => lane.SendKeepAlive());
-
-    /// <summary>
-    /// Records a connection from this peer. If it replaces an earlier one, the peer may have restarted elsewhere behind a proxy.
-    /// Without keepalives, nothing else would reveal that the connections to it are dead.
-    /// </summary>
-    public void RecordIncoming(Lane lane, long acceptedAt)
-    {
-        long known = _incomingAcceptedAt[(int)lane] ?? acceptedAt;
-        long latest = Math.Max(known, acceptedAt);
-        _incomingAcceptedAt[(int)lane] = latest;
-        if (acceptedAt != known)
-        {
-            Array.ForEach(_lanes, outgoing => outgoing.DisconnectUnmonitored(openedBefore: latest));
-        }
-    }
 
     /// <summary>Ends the backoff of every lane.</summary>
     public void EndBackoff() => Array.ForEach(_lanes, static lane => lane.EndBackoff());

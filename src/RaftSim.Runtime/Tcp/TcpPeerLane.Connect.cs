@@ -79,7 +79,7 @@ internal sealed partial class TcpPeerLane
             int count = await channel.ReceiveAsync(received).ConfigureAwait(false);
             while (count > 0)
             {
-                if (!channel.HasKeepAlives || received.AsSpan(0, count).ContainsAnyExcept(KeepAliveResponder.Ack))
+                if (received.AsSpan(0, count).ContainsAnyExcept(KeepAliveResponder.Ack))
                 {
                     reason = "the other side sent something unexpected";
                     break;

@@ -11,7 +11,7 @@ internal sealed partial class TcpPeerLane
         TransportChannel dead;
         lock (_gate)
         {
-            if (_channel is not { HasKeepAlives: true })
+            if (_channel is null)
             {
                 return;
             }
@@ -33,20 +33,5 @@ internal sealed partial class TcpPeerLane
         }
 
         Drop(dead, _keepAliveTimeout.Reason);
-    }
-
-    /// <summary>Closes a connection without keepalives that was opened before a time.</summary>
-    public void DisconnectUnmonitored(long openedBefore)
-    {
-        TransportChannel? suspect;
-        lock (_gate)
-        {
-            suspect = _channel is { HasKeepAlives: false } && _connectedAt < openedBefore ? _channel : null;
-        }
-
-        if (suspect is not null)
-        {
-            Drop(suspect, "the other side has reconnected, and may have moved");
-        }
     }
 }

@@ -139,10 +139,7 @@ internal sealed partial class TcpPeerLane
         }
 
         _sending.WriteChecksums();
-
-        // Behind a proxy, a slow link can block a write for longer than the timeout, although it makes progress.
-        TimeSpan timeout = channel.HasKeepAlives ? Timeout.InfiniteTimeSpan : _owner.Options.WriteTimeout;
-        ValueTask write = channel.WriteFramesAsync(_sending.Written, timeout, _owner.LaneContext.Time);
+        ValueTask write = channel.WriteFramesAsync(_sending.Written);
         if (write.IsCompletedSuccessfully)
         {
             OnSent();
@@ -238,11 +235,7 @@ internal sealed partial class TcpPeerLane
         {
             await write.ConfigureAwait(false);
         }
-        catch (OperationCanceledException)
-        {
-            Drop(channel, "it has stopped reading");
-        }
-        catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
+        catch (Exception fault) when (fault is SocketException or ObjectDisposedException or OperationCanceledException)
         {
             Drop(channel, fault.Message);
         }

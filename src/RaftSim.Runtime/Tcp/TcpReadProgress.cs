@@ -7,7 +7,7 @@ namespace RaftSim.Runtime;
 /// <param name="startedAt">The start time, as a timestamp of the transport's clock.</param>
 internal sealed class TcpReadProgress(long startedAt)
 {
-    // The minimum progress that a large frame must make per timeout period. Senders drop a connection that is slower.
+    // The minimum progress that a large frame must make per timeout period.
     private const long MinProgressBytes = 64 << 10;
 
     private bool _isExpecting;

@@ -9,14 +9,8 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal abstract class TransportChannel
 {
-    /// <summary>The write timeout applies to chunks of this size, so that a link of 7 kB/s is still usable.</summary>
-    protected const int ChunkBytes = 32 << 10;
-
     /// <summary>The address to which this side has connected; <see langword="null"/> for an incoming connection.</summary>
     public IPAddress? DialedAddress { get; init; }
-
-    /// <summary>Whether both sides use version 2 of the framing. The handshake sets it.</summary>
-    public bool HasKeepAlives { get; set; }
 
     /// <summary>Whether the transport's own TLS protects the connection.</summary>
     public virtual bool IsSecure => false;
@@ -28,10 +22,10 @@ internal abstract class TransportChannel
     public abstract ValueTask SendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellation);
 
     /// <summary>
-    /// Sends frames without blocking, and completes synchronously if the OS accepts them immediately. Throws
-    /// <see cref="OperationCanceledException"/> if a chunk takes longer than the timeout.
+    /// Sends frames without blocking, and completes synchronously if the OS accepts them immediately. It has no timeout, because
+    /// a slow link behind a proxy can block a write for long. The keepalives close a dead connection.
     /// </summary>
-    public abstract ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time);
+    public abstract ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames);
 
     /// <summary>Returns the connection as a stream.</summary>
     /// <param name="disposed">

@@ -5,6 +5,9 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed class WebSocketChannel(WebSocketConnection connection, WebSocketByteStream stream) : TransportChannel
 {
+    // A WebSocket copies each message into a buffer of its size.
+    private const int ChunkBytes = 32 << 10;
+
     public WebSocketChannel(WebSocketConnection connection) : this(connection, new(connection.Socket, connection.Revoked)) { }
 
     /// <inheritdoc cref="WebSocketConnection.Authenticate"/>
@@ -19,9 +22,6 @@ internal sealed class WebSocketChannel(WebSocketConnection connection, WebSocket
             throw ToSocketException(fault);
         }
     }
-
-    /// <inheritdoc cref="WebSocketConnection.SenderIdentified"/>
-    public void OnSenderIdentified(ServerAddress sender) => connection.SenderIdentified?.Invoke(sender);
 
     public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellation = default)
     {
@@ -47,19 +47,12 @@ internal sealed class WebSocketChannel(WebSocketConnection connection, WebSocket
         }
     }
 
-    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames, TimeSpan timeout, TimeProvider time)
+    public override async ValueTask WriteFramesAsync(ReadOnlyMemory<byte> frames)
     {
         for (int sent = 0; sent < frames.Length; sent += ChunkBytes)
         {
-            ValueTask write = SendAsync(frames.Slice(sent, Math.Min(ChunkBytes, frames.Length - sent)), CancellationToken.None);
-            if (write.IsCompleted)
-            {
-                await write.ConfigureAwait(false);
-                continue;
-            }
-
-            using CancellationTokenSource timer = new(timeout, time);
-            await write.AsTask().WaitAsync(timer.Token).ConfigureAwait(false);
+            await SendAsync(frames.Slice(sent, Math.Min(ChunkBytes, frames.Length - sent)), CancellationToken.None)
+                .ConfigureAwait(false);
         }
     }
 

@@ -51,7 +51,7 @@ public sealed class LoadTests(ITestOutputHelper output) : IDisposable
         byte[] read = Encoding.ASCII.GetBytes($"GET {Configuration} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n\r\n");
         byte[] slowHeader = Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: te");
         byte[] slowBody = Encoding.ASCII.GetBytes($"PUT {Configuration} HTTP/1.1\r\nHost: test\r\nContent-Length: 300\r\n\r\n{{");
-        byte[] hugeFrame = [.. "RaftSim 1 control\n"u8, 0xff, 0xff, 0xff, 0x00, 1, 2, 3, 4, 5];
+        byte[] hugeFrame = [.. "RaftSim 2 control\n"u8, 0xff, 0xff, 0xff, 0x00, 1, 2, 3, 4, 5];
         Random random = new(1);
         byte[][] garbage = [.. Enumerable.Range(0, 100).Select(i =>
         {

@@ -1,4 +1,3 @@
-using System.Net;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -70,34 +69,6 @@ public sealed class DeadPeerTests
 
         await reading.DefaultTimeout();
         Assert.Equal(written, read.ToArray());
-    }
-
-    [Fact]
-    public async Task A_server_without_keepalives_is_reached_and_reconnected_when_it_connects_anew()
-    {
-        await using TcpHarness world = new();
-        TransportEndpoint a = await world.StartAsync();
-        using RawListener old = new();
-        Assert.True(a.Send(old.Address, default, Lane.Control, Pings.Small()));
-        using RawPeer refused = await old.AcceptAsync();
-        Assert.Equal("RaftSim 2 control\n", await refused.ReadAsync());
-        await refused.SendAsync("RaftSim 1 refused\n");
-        using RawPeer lane = await old.AcceptAsync();
-        Assert.Equal("RaftSim 1 control\n", await lane.ReadAsync());
-        await lane.SendAsync("RaftSim 1 ok\n");
-        Assert.Equal(a.Id, (await lane.ReadFrameAsync()).From);
-
-        using RawPeer before = await ConnectAsync();
-        using RawPeer after = await ConnectAsync();
-
-        Assert.Equal("", await lane.ReadAsync());
-
-        async Task<RawPeer> ConnectAsync()
-        {
-            RawPeer peer = await RawPeer.IntroducedAsync(IPEndPoint.Parse(a.Address.Value));
-            await peer.SendAsync(RawPeer.Frame(RawPeer.Body(a.Address, 1, from: old.Address)));
-            return peer;
-        }
     }
 
     [Fact]

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Wire;
 
@@ -11,6 +12,9 @@ namespace RaftSim.Integration.Tests.Transport;
 /// <summary>One end of a connection, which can send valid or invalid data.</summary>
 internal sealed class RawPeer(Socket socket) : IDisposable
 {
+    /// <summary>The timeout for the other end, because this one sends no keepalives.</summary>
+    public static readonly TimeSpan WriteTimeout = TimeSpan.FromDays(1);
+
     public static async Task<RawPeer> ConnectAsync(EndPoint endpoint)
     {
         Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -22,8 +26,8 @@ internal sealed class RawPeer(Socket socket) : IDisposable
     public static async Task<RawPeer> IntroducedAsync(EndPoint endpoint, string lane = "control")
     {
         RawPeer peer = await ConnectAsync(endpoint);
-        await peer.SendAsync($"RaftSim 1 {lane}\n");
-        Assert.Equal("RaftSim 1 ok\n", await peer.ReadAsync());
+        await peer.SendAsync($"RaftSim 2 {lane}\n");
+        Assert.Equal("RaftSim 2 ok\n", await peer.ReadAsync());
         return peer;
     }
 
@@ -46,11 +50,11 @@ internal sealed class RawPeer(Socket socket) : IDisposable
         return output.WrittenSpan.ToArray();
     }
 
-    /// <summary>Reads the introduction of a server that has dialed, and accepts it without keepalives.</summary>
+    /// <summary>Reads the introduction of a server that has dialed, and accepts it.</summary>
     public async Task WelcomeAsync()
     {
         await ReadAsync();
-        await SendAsync("RaftSim 1 ok\n");
+        await SendAsync("RaftSim 2 ok\n");
     }
 
     public Task SendAsync(string text) => SendAsync(Encoding.ASCII.GetBytes(text));
@@ -63,13 +67,20 @@ internal sealed class RawPeer(Socket socket) : IDisposable
         }
     }
 
-    /// <summary>Returns the next data from the other end, or an empty text if it has closed the connection.</summary>
+    /// <summary>Returns the next data other than acknowledgements, or an empty text if the connection is closed.</summary>
     public async Task<string> ReadAsync()
     {
         byte[] heard = new byte[256];
         try
         {
-            return Encoding.ASCII.GetString(heard, 0, await socket.ReceiveAsync(heard).DefaultTimeout());
+            int count;
+            do
+            {
+                count = await socket.ReceiveAsync(heard).DefaultTimeout();
+            }
+            while (count > 0 && !heard.AsSpan(0, count).ContainsAnyExcept(KeepAliveResponder.Ack));
+
+            return Encoding.ASCII.GetString(heard, 0, count);
         }
         catch (SocketException)
         {

@@ -25,7 +25,7 @@ public sealed class TcpFuzzTests
                 at += count;
                 while (reader.TryTake(out byte[]? body))
                 {
-                    Assert.NotEmpty(body);
+                    Assert.True(body.Length < at);
                 }
             }
 
@@ -48,7 +48,7 @@ public sealed class TcpFuzzTests
     public void No_changed_hello_is_verified()
     {
         byte[][] keys = [HandshakeMessage.KeyOf(WebHosts.Secret)];
-        string hello = new HandshakeMessage(new("a:1"), new("[::1]:2"), refusesLegacySecret: false).ToHeader(keys, null);
+        string hello = new HandshakeMessage(new("a:1"), new("[::1]:2")).ToHeader(keys, null);
         new Fuzz(BytesPerByte: 64, FixedBytes: 64 << 10) { Count = 2_000 }.Texts([hello], text =>
         {
             HandshakeMessage? verified = HandshakeMessage.Verify(text, keys, null)?.Message;
@@ -58,9 +58,7 @@ public sealed class TcpFuzzTests
     }
 
     [Theory]
-    [InlineData(true, "RaftSim 1 control\n")]
     [InlineData(true, "RaftSim 2 control\n")]
-    [InlineData(false, "RaftSim 1 ok\n")]
     [InlineData(false, "RaftSim 2 ok\n")]
     public void Any_introduction_is_accepted_or_refused(bool isIncoming, string sample)
     {
@@ -78,11 +76,11 @@ public sealed class TcpFuzzTests
                 TcpChannel channel = new(own);
                 Task handshake = isIncoming
                     ? TcpHandshake.AcceptAsync(channel, acceptsStreams: true, needsTls: false, CancellationToken.None)
-                    : TcpHandshake.InitiateAsync(channel, "control", isVersion1: false, CancellationToken.None);
+                    : TcpHandshake.InitiateAsync(channel, "control", CancellationToken.None);
                 handshake.GetAwaiter().GetResult();
                 return null;
             }
-            catch (Exception e) when (e is TcpHandshakeException or RedialException)
+            catch (TcpHandshakeException e)
             {
                 return e.Message;
             }

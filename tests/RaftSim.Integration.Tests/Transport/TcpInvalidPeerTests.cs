@@ -18,7 +18,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
 
     private async Task StartAsync(TcpTransportOptions options)
     {
-        _world = new(options, _logger);
+        _world = new(options with { WriteTimeout = RawPeer.WriteTimeout }, _logger);
         _server = await _world.StartAsync();
     }
 
@@ -31,7 +31,7 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
     [InlineData("\n")]
     [InlineData("\u0016\u0003\u0001\u0002\u0001 nothing that ends, nothing that ends, nothing that ends, nothing that ends")]
     [InlineData("RaftSim\n")]
-    [InlineData("RaftSim 1 control\nand more")]
+    [InlineData("RaftSim 2 control\nand more")]
     public async Task Invalid_input_is_refused(string nonsense)
     {
         using RawPeer peer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
@@ -53,15 +53,20 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("RaftSim 1 control\n", "too old for this server: upgrade the cluster to 0.12.0 first, or stop all servers")]
     [InlineData("RaftSim 3 control\n", "uses transport version 3")]
     [InlineData("RaftSim 2 express\n", "asks for express, which this server does not accept")]
     public async Task Other_version_is_refused_with_an_answer(string hello, string reason)
     {
-        using RawPeer newer = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
-        await newer.SendAsync(hello);
-        Assert.Equal("RaftSim 2 refused\n", await newer.ReadAsync());
-        Assert.Equal("", await newer.ReadAsync());
-        Assert.Contains(reason, await _logger.LineWithAsync("Closed a connection"));
+        for (int attempt = 0; attempt < 3; attempt++)
+        {
+            using RawPeer other = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
+            await other.SendAsync(hello);
+            Assert.Equal("RaftSim 2 refused\n", await other.ReadAsync());
+            Assert.Equal("", await other.ReadAsync());
+        }
+
+        Assert.Contains(reason, Assert.Single(_logger.Lines));
         await StillServesAsync();
     }
 
@@ -71,14 +76,13 @@ public sealed class TcpInvalidPeerTests : IAsyncLifetime, IAsyncDisposable
     public async Task A_stream_that_arrives_too_early_causes_no_warning()
     {
         using RawPeer early = await RawPeer.ConnectAsync(Transport.BoundEndPoint);
-        await early.SendAsync("RaftSim 1 stream\n");
-        Assert.Equal("RaftSim 1 refused\n", await early.ReadAsync());
+        await early.SendAsync("RaftSim 2 stream\n");
+        Assert.Equal("RaftSim 2 refused\n", await early.ReadAsync());
         Assert.StartsWith("Debug: ", await _logger.LineWithAsync("asks for stream"), StringComparison.Ordinal);
         await StillServesAsync();
     }
 
     [Theory]
-    [InlineData(0)]
     [InlineData(Limits.MessageBytesMax + 1)]
     [InlineData(int.MaxValue)]
     [InlineData(-1)]

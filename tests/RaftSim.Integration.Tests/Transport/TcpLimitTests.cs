@@ -185,7 +185,8 @@ public sealed class TcpLimitTests : IAsyncLifetime, IAsyncDisposable
 
     private TcpTransport Start(TcpTransportOptions options, Action<Envelope>? received = null)
     {
-        TcpTransport transport = new(options, received ?? _arrived.Enqueue, logger: _logger, time: _time);
+        TcpTransport transport = new(
+            options with { WriteTimeout = RawPeer.WriteTimeout }, received ?? _arrived.Enqueue, logger: _logger, time: _time);
         transport.Start();
         return transport;
     }

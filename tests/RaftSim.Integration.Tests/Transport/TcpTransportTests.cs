@@ -165,6 +165,7 @@ public sealed class TcpTransportTests
     [Theory]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "the program at that address is not a RaftSim server")]
     [InlineData("RaftSim 3 refused\n", "it uses transport version 3, but this server uses 2")]
+    [InlineData("RaftSim 3 ok\n", "it uses transport version 3, but this server uses 2")]
     public async Task A_program_that_is_not_a_server_is_reported(string response, string reason)
     {
         ListeningLogger logger = new();
@@ -179,11 +180,31 @@ public sealed class TcpTransportTests
     }
 
     [Fact]
+    public async Task A_server_that_is_too_old_is_reported_once_and_not_offered_its_version()
+    {
+        ListeningLogger logger = new();
+        await using TcpHarness world = new(logger: logger);
+        using RawListener old = new();
+        TransportEndpoint a = await world.StartAsync();
+        for (int attempt = 0; attempt < 4; attempt++)
+        {
+            using RawPeer peer = await old.AcceptAsync(() => a.Send(old.Address, default, Lane.Bulk, Pings.Small()));
+            Assert.Equal("RaftSim 2 bulk\n", await peer.ReadAsync());
+            await peer.SendAsync("RaftSim 1 refused\n");
+            Assert.Equal("", await peer.ReadAsync());
+        }
+
+        Assert.Equal(
+            $"Warning: Cannot reach {old.Address}: it runs RaftSim 0.4.0 or earlier, which is too old for this server: upgrade "
+            + "the cluster to 0.12.0 first, or stop all servers and upgrade them together",
+            Assert.Single(logger.Lines));
+    }
+
+    [Fact]
     public async Task A_stuck_connection_is_closed_and_reopened()
     {
         ListeningLogger logger = new();
-        await using TcpHarness world = new(
-            TcpHarness.Defaults with { WriteTimeout = TimeSpan.FromMilliseconds(200) }, logger);
+        await using TcpHarness world = new(logger: logger);
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
         ServerMessage large = Pings.Large();
@@ -232,7 +253,8 @@ public sealed class TcpTransportTests
     [Fact]
     public async Task An_idle_connection_is_closed_and_reopened()
     {
-        await using TcpHarness world = new(TcpHarness.Defaults with { IdleTimeout = TimeSpan.FromMilliseconds(40) });
+        await using TcpHarness world = new(
+            TcpHarness.Defaults with { IdleTimeout = TimeSpan.FromMilliseconds(40), WriteTimeout = RawPeer.WriteTimeout });
         using RawListener listener = new();
         TransportEndpoint a = await world.StartAsync();
         for (int round = 0; round < 2; round++)

@@ -22,12 +22,12 @@ internal sealed record WebHostSetup
     {
         WebSockets = static options =>
         {
-            options.Secret = WebHosts.Secret;
+            options.Secrets.Add(WebHosts.Secret);
             options.UseTls = false;
         },
     };
 
-    public Action<RaftWebSocketOptions> WebSockets { get; init; } = static options => options.Secret = WebHosts.Secret;
+    public Action<RaftWebSocketOptions> WebSockets { get; init; } = static options => options.Secrets.Add(WebHosts.Secret);
 
     public Action<RaftServerOptions>? Server { get; init; }
 
@@ -56,6 +56,11 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin,
     public ListeningLogger WebServerLog { get; } = new();
 
     public WebApplication this[int server] => _apps[server]!;
+
+    /// <summary>Waits until a server closes a connection, on which it may still acknowledge what it has received.</summary>
+    public static Task AssertClosedAsync(WebSocket client) => Assert.ThrowsAsync<WebSocketException>(() => Wait.UntilAsync(
+        () => client.ReceiveAsync(new byte[64], CancellationToken.None),
+        static received => received.MessageType == WebSocketMessageType.Close));
 
     public int PortOf(int server) => _ports[server];
 

@@ -24,7 +24,7 @@ internal sealed class WebListener : IAsyncDisposable
         });
     }
 
-    /// <summary>Starts a listener. By default it responds with 403, as version 0.4.0 does to a hello.</summary>
+    /// <summary>Starts a listener. By default it responds with 403.</summary>
     public static async Task<WebListener> StartAsync(int port, RequestDelegate? respond = null)
     {
         WebListener listener = new(port, respond ?? RefuseAsync);

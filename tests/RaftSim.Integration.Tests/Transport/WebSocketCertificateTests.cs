@@ -79,7 +79,7 @@ public sealed class WebSocketCertificateTests : IDisposable
         {
             WebSockets = options =>
             {
-                options.Secret = WebHosts.Secret;
+                options.Secrets.Add(WebHosts.Secret);
                 options.UseTls = usesTls;
             },
         };

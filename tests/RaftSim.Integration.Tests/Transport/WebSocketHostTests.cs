@@ -149,7 +149,7 @@ public sealed class WebSocketHostTests
         {
             WebSockets = options =>
             {
-                options.Secret = WebHosts.Secret;
+                options.Secrets.Add(WebHosts.Secret);
                 options.PeerPath = isStripped ? "/app/raft" : null;
             },
             Map = app =>
@@ -235,19 +235,33 @@ public sealed class WebSocketHostTests
     }
 
     [Fact]
+    public async Task The_refusal_of_framing_version_1_also_names_the_header_that_a_proxy_must_pass()
+    {
+        await using WebHosts hosts = new();
+        await hosts.StartAsync(0, _anonymous);
+        using ClientWebSocket client = new() { Options = { Proxy = null } };
+        await client.ConnectAsync(new($"ws://{hosts.AddressOf(0)}/raft"), CancellationToken.None);
+
+        await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
+
+        Assert.EndsWith(WebSocketHeaders.Version, await hosts.Log.LineWithAsync("too old"), StringComparison.Ordinal);
+        await WebHosts.AssertClosedAsync(client);
+    }
+
+    [Fact]
     public async Task A_frame_that_is_too_large_ends_its_connection()
     {
         await using WebHosts hosts = new();
         await hosts.StartAsync(0, _anonymous);
         using ClientWebSocket client = new() { Options = { Proxy = null } };
         await client.ConnectAsync(new($"ws://{hosts.AddressOf(0)}/raft"), CancellationToken.None);
-        await client.SendAsync("RaftSim 1 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
+        await client.SendAsync("RaftSim 2 bulk\n"u8.ToArray(), WebSocketMessageType.Binary, true, CancellationToken.None);
         await client.ReceiveAsync(new byte[64], CancellationToken.None).DefaultTimeout();
 
         await client.SendAsync(new byte[] { 0, 0, 0, 2, 0, 0, 0, 0 }, WebSocketMessageType.Binary, true, CancellationToken.None);
 
         await hosts.Log.LineWithAsync("a frame of 33554432 bytes");
-        await Assert.ThrowsAsync<WebSocketException>(() => client.ReceiveAsync(new byte[64], default).DefaultTimeout());
+        await WebHosts.AssertClosedAsync(client);
     }
 
     private sealed class WritingService(ServerHost server) : IHostedService

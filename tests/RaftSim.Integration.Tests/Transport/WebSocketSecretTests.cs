@@ -8,7 +8,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 using RaftSim.Server;
+using RaftSim.Testing;
 
 namespace RaftSim.Integration.Tests.Transport;
 
@@ -21,7 +23,6 @@ public sealed class WebSocketSecretTests
     [Theory]
     [InlineData("X-Other", null)]
     [InlineData(WebSocketHeaders.Hello, "1 2 3 4 5")]
-    [InlineData(WebSocketHeaders.LegacySecret, WebHosts.Secret)]
     public async Task A_client_without_the_credentials_is_refused(string header, string? value)
     {
         await using WebHosts hosts = new();
@@ -29,6 +30,48 @@ public sealed class WebSocketSecretTests
 
         Assert.Equal((HttpStatusCode.Forbidden, null), await hosts.UpgradeAsync(0, header, value));
         await hosts.Log.LineWithAsync($"it does not have {RefusedSecret}");
+    }
+
+    [Fact]
+    public async Task Release_0_4_0_is_refused_although_it_has_the_secret()
+    {
+        await using WebHosts hosts = new(servers: 2);
+        await using WebListener old = await WebListener.StartAsync(hosts.PortOf(1));
+        await hosts.StartAsync(0, new() { WebSockets = static options => options.Secret = WebHosts.Secret });
+        string hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(WebHosts.Secret)));
+
+        Assert.Equal((HttpStatusCode.Forbidden, null), await hosts.UpgradeAsync(0, WebSocketHeaders.SecretHash, hash));
+
+        Assert.EndsWith(TcpHandshake.IsTooOld, await hosts.Log.LineWithAsync("Closed a connection"), StringComparison.Ordinal);
+        Assert.EndsWith(TcpHandshake.IsTooOld, await hosts.Log.LineWithAsync("status 403"), StringComparison.Ordinal);
+        Assert.DoesNotContain(WebSocketHeaders.SecretHash, (await old.NextRequestAsync()).Keys);
+    }
+
+    // The MACs are from an independent implementation of TRANSPORT.md. Release 0.12.0 sends either flag.
+    [Theory]
+    [InlineData("0", "92E624B9DF3F6A00A4FBDF45C5D38D238735F3E474CA0FA067A66FF6F21AD171")]
+    [InlineData("1", "E7AC99B1567226C1BB725C7373A669798EFEB3CAF6D3514C2E04200AC3407DDC")]
+    public void A_hello_has_the_format_of_the_last_release(string flag, string mac)
+    {
+        byte[][] keys = [HandshakeMessage.KeyOf(WebHosts.Secret)];
+
+        Assert.NotNull(HandshakeMessage.Verify($"{new string('A', 32)} a%3A1 b%3A2 {flag} {mac}", keys, null));
+        Assert.Equal(["a%3A1", "b%3A2", "1"], new HandshakeMessage(new("a:1"), new("b:2")).ToHeader(keys, null).Split(' ')[1..4]);
+    }
+
+    [Theory]
+    [InlineData(Engines.Builtin)]
+    [InlineData(Engines.DotNext)]
+    public async Task A_server_starts_with_the_marker_file_of_earlier_releases(string engine)
+    {
+        await using WebHosts hosts = new(engine: engine, usesDisk: true);
+        await hosts.StartAllAsync();
+        ClusterId cluster = hosts.ServerOf(0).Status.Cluster;
+        await File.WriteAllBytesAsync(Path.Combine(hosts.DirectoryOf(0), "websocket-upgraded"), []);
+
+        await hosts.RestartEachAsync(new());
+
+        Assert.Equal(cluster, hosts.ServerOf(0).Status.Cluster);
     }
 
     [Fact]
@@ -52,7 +95,7 @@ public sealed class WebSocketSecretTests
     }
 
     [Theory]
-    [InlineData(null, null, "Secret: must be set, unless ClientCertificate or AllowAnonymous is")]
+    [InlineData(null, null, "Secrets: must have one, unless ClientCertificate or AllowAnonymous is")]
     [InlineData("short", null, "Secret: must have at least 16 characters, not 5")]
     [InlineData(WebHosts.Secret, "", "Secrets: each must have at least 16 characters, not 0")]
     public async Task A_program_without_authentication_does_not_start(string? secret, string? other, string problem)
@@ -133,11 +176,11 @@ public sealed class WebSocketSecretTests
     }
 
     [Fact]
-    public void No_key_can_be_derived_from_the_legacy_credential()
+    public void No_key_can_be_derived_from_the_hash_that_release_0_4_0_disclosed()
     {
         string secret = new('x', 100);
         byte[] disclosed = SHA256.HashData(Encoding.UTF8.GetBytes(secret));
-        string hello = new HandshakeMessage(new("a:1"), new("b:1"), false).ToHeader([disclosed], null);
+        string hello = new HandshakeMessage(new("a:1"), new("b:1")).ToHeader([disclosed], null);
 
         Assert.NotNull(HandshakeMessage.Verify(hello, [Encoding.UTF8.GetBytes(secret)], null));
         Assert.Null(HandshakeMessage.Verify(hello, [HandshakeMessage.KeyOf(secret)], null));
@@ -186,6 +229,8 @@ public sealed class WebSocketSecretTests
         await hosts.StartAllAsync(new()
         {
             WebSockets = static _ => { },
+            Server = static options => options.Tcp =
+                static tcp => TestTransports.WithShortBackoff(tcp) with { WriteTimeout = RawPeer.WriteTimeout },
             Builder = builder => builder.Services.Configure<RaftWebSocketOptions>(settings),
         });
         using ClientWebSocket former = await ConnectAsync(hosts, WebHosts.Secret);
@@ -196,7 +241,7 @@ public sealed class WebSocketSecretTests
         await hosts.Log.LineWithAsync("open connections continue");
         Reload("Secret", NewSecret);
 
-        await Assert.ThrowsAsync<WebSocketException>(() => former.ReceiveAsync(new byte[1], default).DefaultTimeout());
+        await WebHosts.AssertClosedAsync(former);
         await hosts.WriteThroughAllAsync();
         await Assert.ThrowsAsync<WebSocketException>(() => ConnectAsync(hosts, WebHosts.Secret));
 
@@ -210,17 +255,17 @@ public sealed class WebSocketSecretTests
     private static WebHostSetup With(params string[] secrets) =>
         new() { WebSockets = options => Array.ForEach(secrets, options.Secrets.Add) };
 
-    // Opens a connection that no timeout closes: it has no keepalives, and has delivered a frame.
+    // Opens a connection that has delivered a frame. It sends no keepalives.
     private static async Task<ClientWebSocket> ConnectAsync(WebHosts hosts, string secret)
     {
         byte[] key = HandshakeMessage.KeyOf(secret);
-        HandshakeMessage hello = new(new("127.0.0.1:1"), hosts.AddressOf(0), refusesLegacySecret: false);
+        HandshakeMessage hello = new(new("127.0.0.1:1"), hosts.AddressOf(0));
         ClientWebSocket client = new() { Options = { CollectHttpResponseDetails = true, Proxy = null } };
         client.Options.SetRequestHeader(WebSocketHeaders.Hello, hello.ToHeader([key], null));
         await client.ConnectAsync(new($"ws://{hosts.AddressOf(0)}/raft"), CancellationToken.None);
         string challenge = client.HttpResponseHeaders![WebSocketHeaders.Challenge].Single();
         await SendAsync([.. HandshakeMessage.Verify(challenge, [key], hello)!.Value.Message.ProofOf(key, hello)]);
-        await SendAsync([.. "RaftSim 1 bulk\n"u8]);
+        await SendAsync([.. "RaftSim 2 bulk\n"u8]);
         await client.ReceiveAsync(new byte[64], CancellationToken.None).DefaultTimeout();
         await SendAsync(RawPeer.Frame([0]));
         return client;

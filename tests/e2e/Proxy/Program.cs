@@ -20,9 +20,7 @@ builder.Services.AddRaftWebSockets(options =>
     X509Certificate2Collection authorities = [];
     authorities.ImportFromPem(settings["Authorities"]);
     options.CertificateAuthority = authorities[0];
-#if !OLD_RELEASE
     options.AdditionalCertificateAuthorities.AddRange(authorities.Skip(1).ToArray());
-#endif
 });
 
 WebApplication app = builder.Build();

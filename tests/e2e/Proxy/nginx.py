@@ -11,8 +11,8 @@ worker_shutdown_timeout %(shutdown_timeout)s;
 events {}
 http {
     client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
-    log_format requests '$server_port $status $http_x_raftsim_secret';
-    access_log requests.txt requests;
+    log_format statuses '$status';
+    access_log statuses.txt statuses;
     proxy_http_version 1.1;
     proxy_set_header Upgrade $http_upgrade;
     proxy_set_header Connection upgrade;
@@ -47,10 +47,9 @@ class Nginx:
     def errors(self):
         return (self.folder / "nginx-error.log").read_text(errors="replace")
 
-    def requests(self):
-        """Returns the port, status and old secret header of each request that has ended. A WebSocket has status 101."""
-        lines = re.findall(r"(\d+) (\d+) (.*)\n", (self.folder / "requests.txt").read_text())
-        return [(int(port), int(status), header) for port, status, header in lines]
+    def statuses(self):
+        """Returns the status of each request that has ended. A WebSocket has status 101."""
+        return [int(status) for status in re.findall(r"(\d+)\n", (self.folder / "statuses.txt").read_text())]
 
     def reload(self, waits_for_close=True):
         """Starts or reloads nginx, and waits until the old worker has closed its connections, or only accepts no more."""

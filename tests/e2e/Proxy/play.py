@@ -1,20 +1,15 @@
 """The steps, on one engine. See run."""
-import contextlib
-import hashlib
-import http.client
 import json
 import signal
 import socket
-import ssl
 import sys
 import time
 from pathlib import Path
 
-from clusters import PATIENCE_SECONDS, Server, reserve_port
+from clusters import PATIENCE_SECONDS, Server
 from hosts import SECRET, Hosts, address_of
 
 NEW_SECRET = "the second secret of the cluster"
-OLD_HEADER = hashlib.sha256(SECRET.encode()).hexdigest().upper()
 RETURN_SECONDS = 15
 
 
@@ -24,9 +19,9 @@ def terms_of(hosts):
 
 def reconnect(hosts):
     """Closes all connections by a reload, so that the current credentials are used."""
-    before = len(hosts.nginx.requests())
+    before = len(hosts.nginx.statuses())
     hosts.nginx.reload()
-    assert any(status == 101 for _, status, _ in hosts.nginx.requests()[before:]), "the reload has closed no WebSocket"
+    assert 101 in hosts.nginx.statuses()[before:], "the reload has closed no WebSocket"
     hosts.settle()
 
 
@@ -74,9 +69,9 @@ def secret_rotation(hosts):
                 reconnect(hosts)
 
     with hosts.step("the old secret is refused", may_fail_writes=True):
-        before = len(hosts.nginx.requests())
+        before = len(hosts.nginx.statuses())
         hosts.configure(hosts.follower, secrets=[SECRET])
-        hosts.wait_until("status 403", lambda: any(status == 403 for _, status, _ in hosts.nginx.requests()[before:]))
+        hosts.wait_until("status 403", lambda: 403 in hosts.nginx.statuses()[before:])
         hosts.wait_until("an unhealthy follower", lambda: hosts.is_unhealthy(hosts.follower, hosts.leader))
         hosts.configure(hosts.follower, secrets=[NEW_SECRET])
 
@@ -120,29 +115,6 @@ def rolling_restart(hosts):
             hosts.settle()
 
 
-def status_of_old_header(hosts, server):
-    context = ssl.create_default_context(cafile=hosts.folder / "old-ca.pem")
-    with contextlib.closing(http.client.HTTPSConnection(address_of(server), timeout=PATIENCE_SECONDS, context=context)) as link:
-        link.request("GET", "/raft", headers={
-            "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "A" * 22 + "==",
-            "X-RaftSim-Secret": OLD_HEADER})
-        return link.getresponse().status
-
-
-def invite(hosts, server):
-    """Names a listener in an anonymous join, and returns its port. It responds as the old release does to a wrong secret."""
-    port = reserve_port()
-    hosts.nginx.actions[port] = "return 403"
-    reconnect(hosts)
-    hosts.send(server, "PUT", f"/v1/agent/join?address=127.0.0.1:{port}")
-    hosts.wait_until("a request to the listener", lambda: headers_at(hosts, port))
-    return port
-
-
-def headers_at(hosts, listener):
-    return {header for port, _, header in hosts.nginx.requests() if port == listener}
-
-
 def set_upgrade_migration(hosts, is_enabled):
     path = "/v1/operator/autopilot/configuration"
     settings = hosts.read(hosts.leader, path) | {"DisableUpgradeMigration": not is_enabled}
@@ -183,60 +155,15 @@ def upgrade(hosts, new):
             hosts.restart(server)
 
 
-def upgrade_legacy(hosts, new):
-    first, second, last = hosts.servers
-    assert headers_at(hosts, invite(hosts, last)) == {OLD_HEADER}, "the listener must see the header that the old release sends"
-    with hosts.step("two servers are upgraded, and one goes back once", may_fail_writes=True):
-        hosts.restart(first, new)
-        listeners = [invite(hosts, first)]
-        for program in (new, hosts.program, new):
-            hosts.restart(second, program)
-        listeners.append(invite(hosts, second))
-
-    with hosts.step("an old follower vanishes, and returns under a new leader", may_fail_writes=True):
-        hosts.lead(first)
-        hosts.vanish(last)
-        hosts.lead(second)
-        return_in_time(hosts, last)
-
-    with hosts.step("the last server is upgraded", may_fail_writes=True):
-        assert [status_of_old_header(hosts, server) for server in hosts.servers] == [101] * 3, "the old header must still work"
-        hosts.restart(last, new)
-        hosts.wait_until(
-            "the refusal of the old header", lambda: all(status_of_old_header(hosts, server) == 403 for server in hosts.servers))
-        for server in hosts.servers:
-            hosts.restart(server)
-            assert status_of_old_header(hosts, server) == 403, f"{server.name} accepts the old header after a restart"
-
-    assert all(headers_at(hosts, port) == {"-"} for port in listeners), "an upgraded server has sent the old header to a listener"
-
-
-def start_alone(hosts):
-    """No other server can tell it that the upgrade has ended."""
-    hosts.kill(hosts.servers)
-    for server in hosts.servers:
-        hosts.launch(server)
-        hosts.wait_for_port(server)
-        assert status_of_old_header(hosts, server) == 403, f"{server.name} accepts the old header when it starts alone"
-        hosts.kill([server])
-
-
 def main(mode, engine, folder, new, old):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-
-    # Release 0.4.0 stops Raft first, so its writes in flight last until the shutdown timeout.
-    new, old = ["dotnet", new], ["dotnet", old, "--shutdownTimeoutSeconds", "2"]
-    if mode in ("upgrade", "legacy"):
+    new, old = ["dotnet", new], ["dotnet", old]
+    if mode == "upgrade":
         for storage in ("durable", "ephemeral"):
             with Hosts(f"{engine}, {storage}", Path(folder, storage), engine, old, storage == "ephemeral") as hosts:
                 hosts.form()
                 join_old_cluster(hosts, new)
-                if mode == "upgrade":
-                    upgrade(hosts, new)
-                else:
-                    upgrade_legacy(hosts, new)
-                    if not hosts.is_ephemeral:
-                        start_alone(hosts)
+                upgrade(hosts, new)
         return
 
     with Hosts(engine, folder, engine, new) as hosts:
