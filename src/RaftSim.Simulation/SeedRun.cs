@@ -188,7 +188,6 @@ internal sealed class SeedRun(SimWorld world)
         world.Network.Rule = null;
         world.Heal();
         world.Versions.FinishUpgrade();
-        world.Versions.FinishRelease();
         if (Injector is not null)
         {
             world.Membership.FinishPendingJoins();
@@ -321,11 +320,6 @@ internal sealed class SeedRun(SimWorld world)
         WakeUpCheck.Require(world);
         world.Checkers.Jobs?.RequireRunning();
         Driver.Finish();
-        if (world.Options.OldRelease is not null && _liveness.HasAllServers)
-        {
-            new NewFeatureCheck(world).Require();
-        }
-
         if (!world.HasUserMachine && _liveness.HasAllServers)
         {
             new OperatorRequestCheck(world).Require();

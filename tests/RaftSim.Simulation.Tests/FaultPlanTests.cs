@@ -26,6 +26,16 @@ public sealed class FaultPlanTests
         Assert.Equal(Enum.GetValues<FaultKind>(), FaultCounts.Kinds.ToArray());
     }
 
+    // Random decisions are keyed by the number of a kind, so recorded seeds depend on it.
+    [Fact]
+    public void A_removed_kind_is_unknown_and_its_number_stays_unused()
+    {
+        Assert.Equal((64, 66), ((int)FaultKind.Restore, (int)FaultKind.Recovery));
+        Assert.Throws<ArgumentOutOfRangeException>(static () => FaultCounts.NameOf((FaultKind)65));
+        Assert.False(FaultPlan.TryParse("old-release", out _, out string error));
+        Assert.StartsWith("'old-release' is not a fault: use all, none, or some of", error, StringComparison.Ordinal);
+    }
+
     // A world that does not draw a kind is the same without that kind, so a new fault leaves most seeds as they are.
     [Fact]
     [Extended]

@@ -143,7 +143,6 @@ internal sealed class WorldCheckers(SimWorld world)
     [
         new PromisesKept(), new ElectedByMajority(), new Refinement { IsClone = world.Clones.IsCloneAt },
         new LeasePromises(ClockOf, LeasePromiseOf), new CorruptionCheck(world),
-        .. world.Options.OldRelease is { } old ? [new MixedVersionChecker(world, old.Level)] : Array.Empty<IChecker>(),
     ];
 
     private IChecker[] LivenessCheckers()

@@ -7,8 +7,8 @@ internal static class FaultCatalogue
         [
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CloneFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
-            .. ReleaseFaults.All, .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All,
-            .. RaceWindowFaults.All, .. Continuous,
+            .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All, .. RaceWindowFaults.All,
+            .. Continuous,
         ]);
 
     // These kinds have no discrete injections. They affect messages or clocks until the fault phase ends.
@@ -48,14 +48,14 @@ internal static class FaultCatalogue
 
     private static Entry[] Order(Entry[] entries)
     {
-        Entry[] ordered = new Entry[FaultCounts.Kinds.Length];
+        Entry[] ordered = new Entry[FaultCounts.NumberLimit];
         foreach (Entry entry in entries)
         {
             Invariant.Require(ordered[(int)entry.Kind] is null, "a kind of fault must be in the catalogue only once");
             ordered[(int)entry.Kind] = entry;
         }
 
-        Invariant.Require(Array.TrueForAll(ordered, entry => entry is not null), "every kind of fault must be in the catalogue");
+        Invariant.Require(entries.Length == FaultCounts.Kinds.Length, "every kind of fault must be in the catalogue");
         return ordered;
     }
 

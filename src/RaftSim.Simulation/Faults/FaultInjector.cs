@@ -16,8 +16,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     private const int HealPerMille = 700;
 
     private readonly Draw _draw = Draw.Of(world.Seed, RandomStream.Fault);
-    private readonly ulong[] _counts = new ulong[FaultCounts.Kinds.Length];
-    private readonly long[] _dueAt = new long[FaultCounts.Kinds.Length];
+    private readonly ulong[] _counts = new ulong[FaultCounts.NumberLimit];
+    private readonly long[] _dueAt = new long[FaultCounts.NumberLimit];
     private readonly FaultBudget _budget = new(world, IgnoresSuspects(world.Seed, plan));
     private readonly SlotPool<ScheduledAction> _actions = new();
     private readonly SortedDictionary<int, ScheduledAction> _pendingEnds = [];
@@ -328,10 +328,8 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
         Duration gap = draw.Around(InjectionKey.Gap, FaultRates.MeanInterval(world.Seed, plan, kind));
         if (number == 1 && MustInject(kind))
         {
-            // The kind was requested by name, so it should be injected in the first half of the run. An old release may be gone
-            // after the first tenth.
-            Duration soon =
-                draw.Between(InjectionKey.FirstGap, Duration.Zero, duration / (kind == FaultKind.OldRelease ? 10 : 2));
+            // The kind was requested by name, so it should be injected in the first half of the run.
+            Duration soon = draw.Between(InjectionKey.FirstGap, Duration.Zero, duration / 2);
             if (soon < gap)
             {
                 gap = soon;

@@ -207,11 +207,8 @@ public enum FaultKind : byte
     /// <summary>An operator saves the replicated state and restores it later.</summary>
     Restore,
 
-    /// <summary>Servers run an older release until they are upgraded, while clients request newer features.</summary>
-    OldRelease,
-
     /// <summary>An operator recovers from the loss of a majority, on copies of the data directories.</summary>
-    Recovery,
+    Recovery = 66,
 
     /// <summary>Operators write, delete and use tokens and policies, several concurrently.</summary>
     Tokens,

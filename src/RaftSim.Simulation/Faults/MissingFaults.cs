@@ -35,9 +35,6 @@ internal static class MissingFaults
             CanMigrate),
         SettingsRace => new(
             "a run longer than FailureTimeout", static world => world.Runner.Length > world.Servers[0].Options.FailureTimeout),
-        FaultKind.OldRelease => new(
-            "a world of SimWorld.Swarm with the default state machine and workload",
-            static world => world.Options.OldRelease is not null),
         FaultKind.Recovery => new("the default SimOptions.StateMachine", static world => !world.HasUserMachine),
         _ => null,
     };

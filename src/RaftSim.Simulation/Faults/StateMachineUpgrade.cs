@@ -23,17 +23,8 @@ internal sealed class StateMachineUpgrade(SimWorld world, FaultInjector injector
         // A state machine in memory cannot continue from a state on disk.
         bool movesToDisk = world.Versions.Validator is IDiskStateMachine && world.Options.StateMachine() is not IDiskStateMachine;
         bool rollsBack = _draw.PerMille(MachineUpgradeKey.RollsBack, 500) && !movesToDisk;
-
-        // Faults that were requested by name must be injected, and these cannot be while a member has the oldest release.
-        bool mustFinish = world.Options.OldRelease is { Level: 0 }
-            && Array.Exists([FaultKind.Tokens, FaultKind.Save, FaultKind.Restore], injector.MustInject);
         foreach (int server in Enumerable.Range(0, world.ServerCount))
         {
-            if (server == world.Options.OldRelease?.Straggler && !mustFinish)
-            {
-                continue;
-            }
-
             Duration at = _draw.At(server).Between(Draw.OnlyValue, duration / 10, duration / 2);
             injector.Later(at, () => Install(server, isNew: true));
             if (rollsBack && server == _draw.Below(MachineUpgradeKey.Server, world.ServerCount))

@@ -256,13 +256,9 @@ internal sealed class EventLoop(SimWorld world)
             return;
         }
 
-        OldRelease? release = world.Versions.ReleaseOf(server);
-        if (release is null || release.TryDowngrade(ref envelope))
-        {
-            Record(next, ((ulong)from << 32) | (uint)next.Slot);
-            world.Tracer.LogMessage(server, from, envelope);
-            Submit(server, ServerInput.Received(envelope));
-        }
+        Record(next, ((ulong)from << 32) | (uint)next.Slot);
+        world.Tracer.LogMessage(server, from, envelope);
+        Submit(server, ServerInput.Received(envelope));
     }
 
     // Detects livelock: a server that keeps scheduling work at the same instant would stop virtual time forever.

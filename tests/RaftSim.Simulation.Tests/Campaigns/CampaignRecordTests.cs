@@ -75,6 +75,16 @@ public sealed class CampaignRecordTests
     }
 
     [Fact]
+    public void The_count_of_a_removed_fault_is_skipped()
+    {
+        string json = Run(1, 2).ToJson();
+        string earlier = json.Replace("\"Struck\": {", "\"Struck\": { \"old-release\": 1,", StringComparison.Ordinal);
+        Assert.NotEqual(json, earlier);
+        Assert.True(CampaignRecord.TryParse(earlier, out CampaignRecord? record, out string error), error);
+        Assert.Equal(json, record.ToJson());
+    }
+
+    [Fact]
     public void Seeds_are_kept_as_few_ranges()
     {
         SeedSet seeds = new();

@@ -1,6 +1,5 @@
 using RaftSim.Server;
 using RaftSim.Simulation.Checkers;
-using RaftSim.Simulation.Faults;
 using RaftSim.Simulation.Recovery;
 using RaftSim.Simulation.Tests.Worlds;
 
@@ -119,7 +118,8 @@ public sealed class StateOnDiskTests
         Enumerable.Range(0, 60).ToList().ForEach(_ => world.Commit(leader, "add"));
         world.RunFor(Duration.Seconds(3));
 
-        ErrorReply refusal = world.Ask<ErrorReply>(leader, ReleaseFaults.BeginRestore(100));
+        RestoreSnapshotRequest begin = new(new(RestoreVerb.Begin) { Bytes = 100 }, "TallyMachine"u8.ToArray());
+        ErrorReply refusal = world.Ask<ErrorReply>(leader, begin);
 
         Assert.Contains($"s{world.Next(leader)} may need a snapshot", refusal.Text, StringComparison.Ordinal);
     }

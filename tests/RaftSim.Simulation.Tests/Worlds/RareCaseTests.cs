@@ -2,7 +2,6 @@ using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Ending;
-using RaftSim.Simulation.Faults;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -205,7 +204,8 @@ public sealed class RareCaseTests
     public void A_lost_check_of_a_restore_may_wait()
     {
         SimWorld world = Settled();
-        LogIndex restore = world.Ask<CommandReply>(0, ReleaseFaults.BeginRestore(100)).Index;
+        RestoreSnapshotRequest begin = new(new(RestoreVerb.Begin) { Bytes = 100 }, "TallyMachine"u8.ToArray());
+        LogIndex restore = world.Ask<CommandReply>(0, begin).Index;
         world.Network.Rule = static (_, _, sent) =>
             sent.Message.Body is ForwardedRequest ? Verdict.Delay(Script.Patience) : Verdict.Keep;
         SimRequest check = world.Request(1, new RestoreSnapshotRequest(new(RestoreVerb.Verify, restore, 0)));

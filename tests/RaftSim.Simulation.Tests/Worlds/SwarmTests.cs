@@ -21,7 +21,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [Extended]
     public void A_range_of_seeds_has_no_violation_under_every_fault()
     {
-        long[] faults = new long[FaultCounts.Kinds.Length];
+        long[] faults = new long[FaultCounts.NumberLimit];
         int acknowledged = 0;
         int elections = 0;
         ulong seed = First;

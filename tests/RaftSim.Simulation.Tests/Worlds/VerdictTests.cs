@@ -128,7 +128,6 @@ public sealed class VerdictTests
     [InlineData(FaultKind.ZoneLoss, 3, "a zone")]
     [InlineData(FaultKind.ZoneCut, 3, "two zones")]
     [InlineData(FaultKind.UpgradeTransfer, 3, "an upgrade migration")]
-    [InlineData(FaultKind.OldRelease, 3, "a world of SimWorld.Swarm")]
     [InlineData(FaultKind.Bridge, 2, "at least 3 servers")]
     [InlineData(FaultKind.Wipe, 3, "more time")]
     public void A_fault_that_never_occurred_says_what_it_needs(FaultKind kind, int servers, string need) => Assert.Matches(

@@ -24,7 +24,6 @@ internal enum RandomStream : byte
     MachineUpgrade = 50,
     StateDirectory = 51,
     FaultFreeResponses = 60,
-    OldRelease = 70,
     Corruption = 90,
     Services = 95,
 }

@@ -3,7 +3,7 @@ using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation;
 
-/// <summary>The release and the version of the state machine that each server runs, and their upgrades.</summary>
+/// <summary>The version that each server runs, and that of its state machine, with their upgrades.</summary>
 internal sealed class Versions(SimWorld world)
 {
     // The state machine of the first server, until that server starts.
@@ -36,19 +36,6 @@ internal sealed class Versions(SimWorld world)
 
     /// <inheritdoc cref="SimWorld.DowngradeStateMachine"/>
     public void DowngradeStateMachine(int server) => RestartWith(server, isUpgraded: false);
-
-    // Returns null for a server that runs the current release.
-    public OldRelease? ReleaseOf(SimServer server) => world.Options.OldRelease is { } old && !server.Code.RunsNew ? old : null;
-
-    // Upgrades the servers that still run an old release, because the cluster may no longer admit them.
-    public void FinishRelease()
-    {
-        foreach (SimServer server in world.Servers.Where(server => ReleaseOf(server) is not null))
-        {
-            server.Code.IsNewInstalled = true;
-            world.Kill(server.Number);
-        }
-    }
 
     public IStateMachine StartMachine(SimServer server)
     {

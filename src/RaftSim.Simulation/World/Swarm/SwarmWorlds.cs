@@ -58,14 +58,13 @@ internal static class SwarmWorlds
         Workload workload = DrawWorkload(draw, plan, disabled, hasLeases);
         options = DrawMachines(options, draw, disabled);
         SimOptions adjusted = adjust(options);
-        bool hasOld = kinds.Contains(FaultKind.OldRelease) && OldRelease.IsApplicable(options, adjusted, plan);
         bool isCustom = adjusted.StateMachine != options.StateMachine;
         SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, isCustom) : adjusted;
         bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.IsApplicable(options, adjusted, plan);
         SimOptions withServices = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
         int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
         Workload adjustedWorkload = adjusted.Workload?.WithDefaultsFrom(workload) ?? workload;
-        SimWorld world = new(seed, count, hasOld ? OldRelease.AddTo(limited, seed, shape.Servers) : withServices)
+        SimWorld world = new(seed, count, withServices)
         {
             Origin = new(plan, adjustedWorkload, disabled, zones, IsAdjusted: !ReferenceEquals(adjusted, options)),
         };

@@ -32,7 +32,7 @@ internal sealed class WorldDescription(SimWorld world)
         return string.Join(
             ", ",
             string.Create(culture, $"election timeout {options.ElectionTimeout}"),
-            DescribeShape() + (world.Options.OldRelease is { } old ? $", an old release of level {old.Level}" : ""),
+            DescribeShape(),
             options.Id.IsNone ? "random server ids" : "fixed server ids",
             world.Options.EncodesMessages ? "messages encoded as bytes" : "messages passed as objects",
             $"network delay {world.Options.Network.DelayMin.Rounded()} "
