@@ -88,6 +88,8 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
             IsEmpty = cluster.IsNone,
             PeerListHash = 0,
             Intent = JoinIntent.None,
+            CommandLevel = ClusterCommand.CurrentLevel,
+            SupportsInquiries = true,
         }),
     };
 

@@ -68,10 +68,6 @@ internal static class TestBed
             address, change is null ? received : envelope => received(envelope with { Message = change(envelope.Message) }));
     }
 
-    /// <summary>Returns a change for <see cref="Connect"/> that makes all peers look like servers of an older release.</summary>
-    public static Func<ServerMessage, ServerMessage> AtCommandLevel(int level) => message =>
-        message.Body is Announcement announcement ? ServerMessage.Of(announcement with { CommandLevel = level }) : message;
-
     /// <summary>Starts a cluster, which uses TCP unless a hub is given.</summary>
     public static async Task<LocalCluster> StartAsync(
         int servers = 3,

@@ -2,6 +2,7 @@ using RaftSim.Autopilot;
 using RaftSim.Raft;
 using RaftSim.Server;
 using RaftSim.Simulation.Ending;
+using RaftSim.Simulation.Faults;
 using RaftSim.Storage;
 
 namespace RaftSim.Simulation.Tests.Worlds;

@@ -53,6 +53,11 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             : null;
     }
 
+    /// <summary>Returns the refusal of a server that is <see cref="Announcement.IsTooOld"/>.</summary>
+    public static string DescribeTooOld(in Envelope envelope, Announcement other) =>
+        $"{other.Name} at {envelope.FromAddress} runs RaftSim 0.9.0 or earlier, which cannot be in one cluster with this "
+        + "release: upgrade through 0.12.0, or stop all servers and upgrade them together";
+
     /// <summary>Returns the error for a server of another engine; null if the engines are equal, or one is unknown.</summary>
     public string? FindEngineMismatch(in Envelope envelope, Announcement other)
     {

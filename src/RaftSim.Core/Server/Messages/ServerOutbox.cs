@@ -7,10 +7,11 @@ internal sealed class ServerOutbox(ThisServer self, MemberDirectory members, ITr
 {
     private readonly List<ServerId> _unreachable = [];
 
-    /// <summary>Sends a message. False means that it will certainly not arrive.</summary>
+    /// <summary>Sends a message. False means that it will certainly not arrive, as to a server that is too old.</summary>
     public bool Send(
         ServerId to, DiskId disk, ServerAddress address, Lane lane, ServerMessage message, bool omitsCluster = false) =>
-        transport.TrySend(new Envelope
+        (message.Kind == ServerMessageKind.Announcement || !members.IsTooOld(to, disk, address))
+        && transport.TrySend(new Envelope
         {
             Cluster = omitsCluster ? default : self.Cluster,
             From = self.Id,

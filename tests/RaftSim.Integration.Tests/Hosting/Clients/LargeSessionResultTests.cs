@@ -15,16 +15,6 @@ public sealed class LargeSessionResultTests
         Assert.Equal(["applied", "applied", "applied", "forgotten"], await ProposeAsync(cluster, 2, 3, 1, 2));
     }
 
-    // All servers decide alike during an upgrade, so the rule of the older release holds while one of them runs it.
-    [Fact]
-    public async Task Servers_of_two_releases_decide_alike()
-    {
-        LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => LongResults(), configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(1)));
-        Assert.Equal(["applied", "applied", "forgotten"], await ProposeAsync(cluster, 2, 3, 1));
-    }
-
     private static async Task<List<string>> ProposeAsync(LocalCluster cluster, params ulong[] numbers)
     {
         (LocalServer leader, _) = await cluster.StabilizeAsync();

@@ -80,23 +80,6 @@ public sealed class RaftClientTests
         Assert.Equal(7, SumOf(await raft.QueryStaleAsync(_question).DefaultTimeout()));
     }
 
-    // An answer that is too large for a message between servers is refused by its cause, and the leader still gives it.
-    // Only the follower of an older leader forwards queries.
-    [Fact]
-    public async Task A_large_answer_is_not_forwarded()
-    {
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => OversizedResults(),
-            configure: QueryRoutingTests.AmongOlderServers(new() { EncodesMessages = true }));
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        ReadOnlyMemory<byte> reply = await new RaftClient(leader).QueryAsync(_question).DefaultTimeout();
-        Assert.Equal(Limits.MessageBytesMax, reply.Length);
-
-        LocalServer follower = cluster.Servers.First(server => server != leader);
-        RaftRequestException failure = await FailureOfAsync(new RaftClient(follower).QueryAsync(_question));
-        Assert.Equal("a response of 16777216 bytes: a follower can forward at most 16711680", failure.Message);
-    }
-
     [Fact]
     public async Task A_command_that_is_too_large_is_not_sent()
     {

@@ -70,20 +70,6 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         await RequireVotersAsync(first, await StartAsync("s2", engine, ListPeers));
     }
 
-    // Release 0.4.0 announces no engine.
-    [Theory]
-    [ClassData(typeof(Engines))]
-    public async Task Servers_that_announce_no_engine_are_admitted(string engine)
-    {
-        Action<RaftServerOptions> dropEngine = options => TestBed.Connect(options, _cluster.Hub, static message =>
-            message.Body is Announcement announcement ? ServerMessage.Of(WithoutEngine(announcement)) : message);
-        await FormAloneAsync(engine);
-        ServerHost first = await StartAsync("s1", engine, dropEngine);
-        await RequireVotersAsync(first);
-
-        await RequireVotersAsync(first, await StartAsync("s2", engine, dropEngine + Join));
-    }
-
     [Theory]
     [InlineData(Engines.Builtin, Engines.DotNext)]
     [InlineData(Engines.DotNext, Engines.Builtin)]
@@ -98,22 +84,6 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
         Assert.Contains("belongs to the ", refused.Message, StringComparison.Ordinal);
         Assert.True(File.Exists(segment));
     }
-
-    private static Announcement WithoutEngine(Announcement sent) => new()
-    {
-        Name = sent.Name,
-        Region = sent.Region,
-        Version = sent.Version,
-        RaftProtocol = sent.RaftProtocol,
-        IsEmpty = sent.IsEmpty,
-        PeerListHash = sent.PeerListHash,
-        WantsAnswer = sent.WantsAnswer,
-        AddedAt = sent.AddedAt,
-        Intent = sent.Intent,
-        AskedAt = sent.AskedAt,
-        LeaderAt = sent.LeaderAt,
-        CommandLevel = sent.CommandLevel,
-    };
 
     private static void Join(RaftServerOptions options) => options.Join.Add(new("s1:1"));
 

@@ -25,33 +25,20 @@ public sealed class QueryRoutingTests
         }
     }
 
-    // An older leader gives no read index, so its followers forward their queries.
+    // A follower of 0.12.0 forwards such a query until it knows the release of its leader.
     [Fact]
-    public async Task An_older_leader_answers_for_its_followers()
+    public async Task A_forwarded_query_that_prefers_a_read_index_gets_one()
     {
+        LoopbackHub hub = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: name => NameMachine(name), configure: AmongOlderServers(new()));
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        Assert.Equal($"{leader.Name} 0", await AskAsync(cluster.Servers.First(server => server != leader)));
-    }
-
-    [Fact]
-    public async Task A_follower_answers_before_it_knows_of_an_upgrade()
-    {
-        LoopbackHub hub = new() { EncodesMessages = true };
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: name => NameMachine(name),
-            configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(2)));
+            stateMachine: name => NameMachine(name), configure: options => TestBed.Connect(options, hub, static message =>
+                message.Body is ForwardedRequest { Request: ReadIndexRequest } forwarded
+                    ? ServerMessage.Of(forwarded with { Request = new QueryRequest(default) { PrefersReadIndex = true } })
+                    : message));
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         Assert.Equal($"{follower.Name} 0", await AskAsync(follower));
     }
-
-    /// <summary>Makes each server see the others as servers of the release before read indexes.</summary>
-    internal static Action<RaftServerOptions> AmongOlderServers(LoopbackHub hub) => options =>
-        TestBed.Connect(options, hub, static message => message.Body is ForwardedRequest { Request: QueryRequest query } forwarded
-            ? ServerMessage.Of(forwarded with { Request = new QueryRequest(query.Query) })
-            : TestBed.AtCommandLevel(2)(message));
 
     private static async Task<string> AskAsync(LocalServer server) =>
         Encoding.UTF8.GetString((await new RaftClient(server).QueryAsync(default).DefaultTimeout()).Span);

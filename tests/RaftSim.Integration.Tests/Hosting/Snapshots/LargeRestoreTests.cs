@@ -64,20 +64,6 @@ public sealed class LargeRestoreTests
         Assert.Matches("^s1 has .* of free disk space, but needs 2048 TiB to restore a state of 1024 TiB$", refused.Text);
     }
 
-    [Fact]
-    public async Task An_older_server_keeps_the_limit_of_its_release()
-    {
-        await using LocalCluster cluster = await StartAsync(null, TestBed.AtCommandLevel(ClusterCommand.Level));
-        await cluster.WaitForLeaderAsync().DefaultTimeout();
-        foreach (LocalServer server in cluster.Servers)
-        {
-            Assert.Matches(
-                @"^s\d runs version .*, which cannot restore more than 1 GiB: upgrade it first$",
-                Assert.IsType<ErrorReply>(await BeginAsync(server, Limits.RestoreBytesMax + 1)).Text);
-            Assert.IsType<CommandReply>(await BeginAsync(server, Limits.RestoreBytesMax));
-        }
-    }
-
     private static Task<ServerReply> BeginAsync(LocalServer asked, long bytes) => asked
         .RequestAsync(new RestoreSnapshotRequest(new(RestoreVerb.Begin) { Bytes = bytes }, "SumMachine"u8.ToArray()))
         .DefaultTimeout();

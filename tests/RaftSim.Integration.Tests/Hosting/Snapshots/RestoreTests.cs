@@ -133,21 +133,6 @@ public sealed class RestoreTests
         Assert.Equal(0, await TestBed.SumAsync(others[0]));
     }
 
-    // A restore is refused until all servers are upgraded, because an older server would stop at the new commands
-    // in the log.
-    [Fact]
-    public async Task A_restore_is_refused_while_a_server_runs_an_older_version()
-    {
-        LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new SumMachine(), configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(0)));
-        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
-        ErrorReply refused = Assert.IsType<ErrorReply>(
-            await StepAsync(leader, new(RestoreVerb.Begin), nameof(SumMachine)));
-        Assert.Equal(ServerErrorKind.Refused, refused.Kind);
-        Assert.Matches($@"^(?!{leader.Name})s\d runs version .*, which cannot do this: upgrade it first$", refused.Text);
-    }
-
     [Fact]
     public async Task A_state_of_another_program_is_refused()
     {

@@ -29,19 +29,15 @@ public sealed partial class ShortenedCommandTests
         AssertEach(cluster.Servers, server => Assert.True(server.IsRunning));
     }
 
-    [Theory]
-    [InlineData(ClusterCommand.ClockLevel, "{} has 0")]
-    [InlineData(ClusterCommand.RemovedPartsLevel, """{"Discount":0.00} has 0.00""")]
-    public async Task Another_spelling_of_a_default_leaves_the_payload_only_beside_an_earlier_release(int level, string expected)
+    [Fact]
+    public async Task Another_spelling_of_a_default_stays_in_the_payload()
     {
-        LoopbackHub hub = new();
-        await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new Echo(), configure: options => TestBed.Connect(options, hub, TestBed.AtCommandLevel(level)));
+        await using LocalCluster cluster = await TestBed.StartAsync(hub: new(), stateMachine: _ => new Echo());
         await cluster.StabilizeAsync();
 
         string result = await ApplyAsync(cluster, """{"Discount":0.00}""");
 
-        Assert.Equal(expected, JsonElement.Parse(result).GetString());
+        Assert.Equal("""{"Discount":0.00} has 0.00""", JsonElement.Parse(result).GetString());
     }
 
     private static async Task<string> ApplyAsync(LocalCluster cluster, string command)

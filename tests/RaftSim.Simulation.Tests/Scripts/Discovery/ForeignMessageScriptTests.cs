@@ -90,6 +90,8 @@ public sealed class ForeignMessageScriptTests : FormedClusterTests
                 IsEmpty = true,
                 PeerListHash = 0,
                 Intent = JoinIntent.None,
+                CommandLevel = ClusterCommand.CurrentLevel,
+                SupportsInquiries = true,
             }),
         }))]);
         World.RunFor(DiscoveryCluster.Soon);

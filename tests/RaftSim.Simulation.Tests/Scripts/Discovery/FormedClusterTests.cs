@@ -18,9 +18,12 @@ public abstract class FormedClusterTests
     /// <summary>The leader or a follower.</summary>
     private protected int Asked { get; private set; }
 
+    /// <summary>Creates the world, in which all servers are down.</summary>
+    private protected void CreateWorld(ulong seed) => Cluster = new(seed);
+
     private protected void Form(ulong seed)
     {
-        Cluster = new(seed);
+        CreateWorld(seed);
         new Founders(Cluster, Members).Form();
         World.RunFor(Cluster.Interval * 2);
         Cluster.Idle();

@@ -110,26 +110,6 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, default);
     }
 
-    [Theory]
-    [Seeds]
-    public void A_server_asks_to_join_while_a_member_runs_an_older_release(ulong seed)
-    {
-        Form(seed);
-        Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
-        const string Why = "runs an older release, which admits only initial peers";
-        Cluster.AlterAnnouncements((from, _, said) =>
-            from == Follower ? said with { Intent = JoinIntent.Unknown, AskedAt = default, LeaderAt = default } : said);
-        World.RunFor(Cluster.Interval + Soon);
-        StartJoining(Follower);
-        Cluster.AwaitReport(Joiner, Refusal(EventAction.JoinCluster, ReasonCode.OlderRelease), Why, Soon);
-        StartJoining(Leader);
-        Cluster.AwaitReport(Leader, Refusal(EventAction.AddServer, ReasonCode.OlderRelease), $"s{Follower} {Why}", Soon);
-        Cluster.AwaitReport(Joiner, Refusal(EventAction.JoinCluster, ReasonCode.Rejected), $"s{Follower} {Why}", Soon);
-        Cluster.Forbid(() => Cluster.IsConfigured(Joiner, Leader), Cluster.Interval * 2, "the server is admitted");
-        World.Network.Rewrite = null;
-        AwaitAdmission(Leader, Cluster.Interval * 2);
-    }
-
     // A member that has failed keeps no server out.
     [Theory]
     [Seeds]

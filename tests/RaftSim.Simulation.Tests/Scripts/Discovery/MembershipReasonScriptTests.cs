@@ -110,13 +110,12 @@ public sealed class MembershipReasonScriptTests
         Assert.Empty(ReasonsOf(0));
     }
 
-    // Any refusal fails the script. The replica is of a release that would take an inquiry for one from another cluster.
+    // Any refusal fails the script.
     [Theory]
     [Seeds]
     public void A_sole_voter_with_a_replica_and_former_peers_has_no_reason(ulong seed)
     {
         Form(seed, _members);
-        ActAsOlderReplica();
         StartReplica(_members);
         World.RunFor(_cluster.Interval * 2);
         World.Kill(2);
@@ -155,18 +154,13 @@ public sealed class MembershipReasonScriptTests
 
     // Any refusal fails the script. At each return, the peer first names its former leader, as it does after a pause.
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public void A_former_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isOlder, bool isPruned)
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_former_peer_that_is_asked_before_it_is_heard_causes_no_refusal(bool isPruned)
     {
         FormWithReplica(1);
-        _cluster.AlterAnnouncements((from, _, said) => said with
+        _cluster.AlterAnnouncements((_, _, said) => said with
         {
-            // The pruned peer is rolled back while it is down, so only the removed one has announced its older release.
-            SupportsInquiries = !isOlder || isPruned || from != Replica,
-            InquiringCluster = isOlder ? default : said.InquiringCluster,
             LeaderAt = said.AskedAt.IsNone ? said.LeaderAt : World.AddressOf(Outsider),
         });
         World.RunFor(_cluster.Interval * 2);
@@ -197,40 +191,6 @@ public sealed class MembershipReasonScriptTests
         _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
     }
 
-    // Any refusal fails the script. The replica announces itself only after the restarted sole voter has begun to lead.
-    [Theory]
-    [Seeds]
-    public void A_join_address_that_leads_to_an_older_replica_causes_no_refusal(ulong seed)
-    {
-        FormWithReplica(seed);
-        ActAsOlderReplica();
-        World.Network.Move(Replica, _alias, _alias);
-        World.Pause(Replica, (_cluster.FailureTimeout / 2) + _cluster.Interval);
-        World.RunFor(DiscoveryCluster.Soon);
-        _cluster.Start(0, _pair, static options => options with { Join = [_alias] });
-        World.RunFor(Expiry * 2);
-        Assert.Empty(ReasonsOf(0));
-        Assert.Empty(ReasonsOf(Replica));
-    }
-
-    // Any refusal fails the script, except that of the removed server's own request.
-    [Theory]
-    [Seeds]
-    public void A_removed_older_server_behind_a_join_address_is_not_asked(ulong seed)
-    {
-        Form(seed, [0]);
-        Array.ForEach([ReasonCode.NotListed, ReasonCode.Rejected], _cluster.Expect);
-        ActAsOlderReplica();
-        World.Network.Move(Replica, _alias, _alias);
-        _cluster.Start(Replica, [Replica], options => AsReplica(options) with { Join = [World.AddressOf(0)] });
-        World.RunFor(Expiry);
-        _cluster.Start(0, [0], static options => options with { Join = [_alias] });
-        World.RunFor(Expiry);
-        _cluster.Ask<DoneReply>(0, new RemoveServerRequest(World.Status(Replica).Self.Value, null));
-        World.RunFor(_cluster.Interval * 3);
-        Assert.False(_cluster.IsConfigured(Replica, by: 0));
-    }
-
     // The other cluster does not get the join request at startup.
     [Theory]
     [InlineData(false)]
@@ -251,19 +211,6 @@ public sealed class MembershipReasonScriptTests
         World.RunFor(Expiry);
         World.Network.Heal();
         World.RunFor(Expiry);
-        Require(0, Refused, Outsider, "has a log of cluster");
-    }
-
-    [Theory]
-    [Seeds]
-    public void A_sole_voter_with_an_older_replica_keeps_asking_a_cluster_that_has_refused_it(ulong seed)
-    {
-        FormWithReplica(seed);
-        ActAsOlderReplica();
-        _cluster.Expect(ReasonCode.OtherCluster);
-        Lead(Outsider);
-        _cluster.Start(0, _pair, options => options with { Join = [World.AddressOf(Outsider)] });
-        World.RunFor(Expiry * 3);
         Require(0, Refused, Outsider, "has a log of cluster");
     }
 
@@ -433,13 +380,6 @@ public sealed class MembershipReasonScriptTests
 
     private void AwaitPruning(int by) =>
         _cluster.Await(() => World.Status(by).Configuration.Absent.Count == 1, Duration.Seconds(60), "the replica is not pruned");
-
-    // Releases up to 0.9.0 neither send nor read the fields of inquiries.
-    private void ActAsOlderReplica() => _cluster.AlterAnnouncements((from, to, said) => said with
-    {
-        SupportsInquiries = from != Replica,
-        InquiringCluster = World.Network.Find(to) == Replica ? default : said.InquiringCluster,
-    });
 
     private void Lead(int server)
     {

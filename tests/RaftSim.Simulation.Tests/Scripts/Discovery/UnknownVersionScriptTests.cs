@@ -30,22 +30,11 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
 
     [Theory]
     [Seeds]
-    public void A_member_that_is_known_to_be_older_blocks_later_tokens_too(ulong seed)
-    {
-        Form(seed);
-        Cluster.Ask<WriteRecordsReply>(Leader, Write);
-        Cluster.AlterAnnouncements((from, _, said) => from == Follower ? said with { CommandLevel = 0 } : said);
-        World.RunFor(Cluster.Interval + Soon);
-        DiscoveryCluster.RequireError(Cluster.ReplyTo(World.Request(Leader, Write), Soon), "upgrade it first");
-    }
-
-    [Theory]
-    [Seeds]
     public void A_failed_member_that_was_downgraded_blocks_the_first_use(ulong seed)
     {
         Form(seed);
         Downgrade(Follower);
-        RequireRefusals(ElectAfterFailure());
+        RequireRefusal(ElectAfterFailure());
     }
 
     [Theory]
@@ -76,7 +65,7 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         World.RunFor(Soon);
         Cluster.Start(Follower, Members);
         Cluster.Transfer(Leader, Follower);
-        RequireRefusals(Follower);
+        RequireRefusal(Follower);
     }
 
     [Theory]
@@ -103,7 +92,7 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         World.RunFor(Soon);
         Cluster.Start(Follower, Members);
         Cluster.Transfer(Leader, Follower);
-        RequireRefusals(Follower);
+        RequireRefusal(Follower);
     }
 
     [Theory]
@@ -123,17 +112,12 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
     private void Downgrade(int server)
     {
         Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });
-        Cluster.AlterAnnouncements((from, _, said) => from == server ? said with { CommandLevel = 0, CodeVersion = 0 } : said);
+        Cluster.AlterAnnouncements((from, _, said) => from == server ? said with { CodeVersion = 0 } : said);
         World.RunFor(Cluster.Interval + Soon);
     }
 
-    private void RequireRefusals(int leader)
-    {
-        foreach (ServerRequest request in (ServerRequest[])[ScriptedCluster.Note("first"), Write])
-        {
-            DiscoveryCluster.RequireError(Cluster.ReplyTo(World.Request(leader, request), Duration.Seconds(10)), "is not known");
-        }
-    }
+    private void RequireRefusal(int leader) => DiscoveryCluster.RequireError(
+        Cluster.ReplyTo(World.Request(leader, ScriptedCluster.Note("first")), Duration.Seconds(10)), "is not known");
 
     private int ElectAfterFailure(ulong seed)
     {
