@@ -7,12 +7,6 @@ public static class Limits
     public const int CommandBytesMax = 1 << 20;
 
     /// <summary>
-    /// Maximum size of a snapshot to restore while the cluster has a server of version 0.1.0, which holds all of it in
-    /// memory: 1 GiB. Otherwise there is no limit.
-    /// </summary>
-    public const long RestoreBytesMax = 1L << 30;
-
-    /// <summary>
     /// Maximum size of one encoded message, without its frame header: 16 MiB. Larger messages are refused unread.
     /// </summary>
     public const int MessageBytesMax = 16 << 20;

@@ -36,10 +36,12 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         ServerOutbox outbox = new(Self, members, this);
         GracefulLeave departure = new(Self, events);
         ClientRequests callers = new(events, outbox, departure);
+        Requests = callers.Pending;
         Shutdown shutdown = new(Self, events, callers, departure);
         DurableLog log = new(Self, events, shutdown, identities, this);
         _applier = new Applier(Self, events, callers, new InDoubtWrites(Self, callers.Pending), this);
         Compatibility compatibility = new(Self, members, callers, _applier.State);
+        Compatibility = compatibility;
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility, shutdown);
         StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier);
         Leadership = new Leadership(
@@ -62,11 +64,17 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
 
     public MemberDirectory Members { get; }
 
+    public Compatibility Compatibility { get; }
+
     public Discovery Discovery { get; }
 
     public Leadership Leadership { get; }
 
     public List<Envelope> Sent { get; } = [];
+
+    public PendingRequests Requests { get; }
+
+    public List<ServerReply> Replies { get; } = [];
 
     public List<ServerEvent> Events { get; } = [];
 
@@ -141,7 +149,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
 
     public void Raised(in ServerEvent serverEvent) => Events.Add(serverEvent);
 
-    public void Replied(ulong requestId, ServerReply reply) => throw new NotSupportedException();
+    public void Replied(ulong requestId, ServerReply reply) => Replies.Add(reply);
 
     public void Submit(in DiskOp op) => throw new NotSupportedException();
 

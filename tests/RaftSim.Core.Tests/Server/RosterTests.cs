@@ -54,18 +54,6 @@ public sealed class RosterTests
         }
     }
 
-    // A follower knows since when its leader sends no roster, so that it can ask the others itself.
-    [Fact]
-    public void A_leader_of_an_older_release_is_noticed()
-    {
-        Roster follower = new(1);
-        follower.Apply(null, new MonoTime(5));
-        follower.Apply(null, new MonoTime(9));
-        Assert.Equal(new MonoTime(5), follower.MissingSince);
-        follower.Apply(new RosterDelta(0, 7, []), new MonoTime(10));
-        Assert.Equal(MonoTime.Never, follower.MissingSince);
-    }
-
     private static AgentMember Member(int number, string zone) =>
         new(new($"id{number}"), $"s{number}.eu", new($"s{number}:1"), number % 2 == 0 ? NodeStatus.Alive : NodeStatus.Left)
         {

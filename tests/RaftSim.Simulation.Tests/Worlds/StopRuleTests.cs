@@ -104,15 +104,15 @@ public sealed class StopRuleTests
     }
 
     [Fact]
-    public void Servers_that_report_no_availability_do_not_block_a_stop()
+    public void Servers_that_report_no_availability_block_a_stop()
     {
         SimWorld world = World(1, voters: 3, newcomers: 0);
-        int upgraded = world.Next(world.AwaitLeader());
-        world.Network.Rewrite = (from, sent) => from != upgraded && sent.Message.Body is StatsReply reply
+        int reporting = world.Next(world.AwaitLeader());
+        world.Network.Rewrite = (from, sent) => from != reporting && sent.Message.Body is StatsReply reply
             ? sent with { Message = ServerMessage.Of(new StatsReply(reply.Round, reply.Stats)) }
             : sent;
 
-        AssertEach(Enumerable.Range(0, 3), server => Assert.Equal(StopVerdictKind.Safe, Check(world, upgraded, server).Kind));
+        Assert.NotEqual(StopVerdictKind.Safe, Check(world, reporting, reporting).Kind);
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>A typed command in two parts, which together have every byte that its client has sent.</summary>
-/// <param name="Payload">The command without its <see cref="UnsetMembers"/>. Releases up to 0.7.0 read only this.</param>
+/// <param name="Payload">The command without its <see cref="UnsetMembers"/>.</param>
 /// <param name="RemovedParts">The rest, in the format of ClusterCommand.removed_parts in raftsim.proto.</param>
 internal sealed record ShortenedCommand(ReadOnlyMemory<byte> Payload, ReadOnlyMemory<byte> RemovedParts)
 {

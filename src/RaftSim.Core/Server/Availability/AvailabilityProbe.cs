@@ -56,9 +56,10 @@ internal sealed class AvailabilityProbe(
     public void Record(in Envelope envelope, StatsReply reply, MonoTime now)
     {
         Member sender = members.SenderOf(envelope)!;
-        MonoTime sentAt = reply.Availability?.QuerySentAt ?? now;
-        bool isForEarlierIncarnation = sentAt > now;
-        if (reply.Round == 0 && !isForEarlierIncarnation && sentAt > (sender.LatestProbe?.SentAt ?? default))
+
+        // A later time than now is from a query of an earlier incarnation.
+        if (reply is { Round: 0, Availability.QuerySentAt: var sentAt } && sentAt <= now
+            && sentAt > (sender.LatestProbe?.SentAt ?? default))
         {
             sender.LatestProbe = new(reply, sentAt, now);
         }

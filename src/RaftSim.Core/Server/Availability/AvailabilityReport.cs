@@ -45,6 +45,6 @@ internal sealed record PeerRoundTrip(ServerId Peer, LatencySample Sample);
 
 /// <summary>A server's response to an <see cref="AvailabilityQuery"/>.</summary>
 /// <param name="Reply">The response.</param>
-/// <param name="SentAt">When the query was sent. Releases up to 0.5.0 do not echo that, so it is the time of receipt.</param>
+/// <param name="SentAt">When the query was sent.</param>
 /// <param name="ReceivedAt">When the response arrived.</param>
 internal sealed record ProbeResponse(StatsReply Reply, MonoTime SentAt, MonoTime ReceivedAt);

@@ -75,11 +75,11 @@ internal sealed class ClusterAvailability(
 
     private bool IsPrompt(Duration? latency) => latency <= electionTimeout / 5 * 2;
 
-    // A round trip uses both directions, so either end may measure it. A link that neither end measures is assumed to work.
+    // A round trip uses both directions, so either end may measure it.
     private Duration? RoundTripBetween(ServerId one, ServerId other)
     {
         bool areTwoVoters = one != other && voters.Contains(one) && voters.Contains(other);
-        if (!areTwoVoters || (servers[one].IsOlderRelease && servers[other].IsOlderRelease))
+        if (!areTwoVoters)
         {
             return Duration.Zero;
         }

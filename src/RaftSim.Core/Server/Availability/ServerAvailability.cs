@@ -2,8 +2,8 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Defines an available server: it responds, is not stopping, hears from the leader, has made the committed entries durable and
-/// applied them, and its disk completes a sync. Only evidence from after the start of a check counts. What an older release does
-/// not report is assumed to be in order. <see cref="StopRule"/> decides whether such servers can form a quorum.
+/// applied them, and its disk completes a sync. Only evidence from after the start of a check counts.
+/// <see cref="StopRule"/> decides whether such servers can form a quorum.
 /// </summary>
 /// <param name="response">The server's latest response; <see langword="null"/> if it has none that is recent.</param>
 /// <param name="startedAt">When the check began.</param>
@@ -14,7 +14,7 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     /// <summary>Whether any server reports this one as stopping.</summary>
     public required bool IsStopping { get; init; }
 
-    /// <summary>Whether autopilot reports it as healthy. That stands in for the report of an older release.</summary>
+    /// <summary>Whether autopilot reports it as healthy.</summary>
     public required bool IsHealthy { get; init; }
 
     public bool IsAvailable => Problem is null;
@@ -33,9 +33,6 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
 
     public bool Responds => response is not null;
 
-    /// <summary>Whether it runs a release up to 0.5.0, which measures neither its disk nor its links.</summary>
-    public bool IsOlderRelease => response is { Reply.Availability: null };
-
     public bool HearsFromLeader =>
         response?.Reply.Stats.LastContact is { } contact && contact >= Duration.Zero && contact <= electionTimeout;
 
@@ -47,10 +44,9 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
         response is not null && response.Reply.Stats.LastIndex >= commit && !HasApplied && !IsDiskStalled;
 
     /// <summary>The latency of its disk; <see langword="null"/> if no sync has completed.</summary>
-    public Duration? SyncLatency => IsOlderRelease ? Duration.Zero : LatencyIfRecent(response?.Reply.Availability?.Sync);
+    public Duration? SyncLatency => LatencyIfRecent(response?.Reply.Availability?.Sync);
 
-    // Releases before 0.5.0 report no applied index.
-    private bool HasApplied => response?.Reply.Restore is not { } progress || progress.Applied >= commit;
+    private bool HasApplied => response is null || response.Reply.Restore?.Applied >= commit;
 
     private string? CommitProblem => response?.Reply switch
     {
@@ -59,8 +55,7 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
         { IsDiskFull: true } or { FreeBytes: 0 } => "has a full disk",
         _ when SyncLatency is null => "has a disk that does not complete a sync",
         _ when !HearsFromLeader => "does not hear from the leader",
-        { } reply when (reply.Availability?.Durable ?? reply.Stats.LastIndex) < commit => "has not caught up",
-        _ when IsOlderRelease && !IsHealthy => "is not healthy",
+        { Availability: { } report } when report.Durable < commit => "has not caught up",
         _ => null,
     };
 

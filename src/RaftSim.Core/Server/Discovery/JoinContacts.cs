@@ -3,7 +3,7 @@ namespace RaftSim.Server;
 /// <summary>Tracks the latest response at each of this server's join addresses and initial peers.</summary>
 internal sealed class JoinContacts(ThisServer self, MemberDirectory members, JoinState joinState)
 {
-    private readonly SortedDictionary<ServerAddress, (bool IsOtherCluster, MonoTime At)> _responses = [];
+    private readonly SortedDictionary<ServerAddress, MonoTime> _responses = [];
 
     /// <summary>The join addresses and initial peers, without this server's own address.</summary>
     public IEnumerable<ServerAddress> Others =>
@@ -15,16 +15,13 @@ internal sealed class JoinContacts(ThisServer self, MemberDirectory members, Joi
     public bool Contains(ServerAddress address) => members.IsInitialPeer(address) || self.Options.Join.Any(address.IsSameAs);
 
     /// <summary>Records that a server was heard from at an address. Ignores the addresses of other servers.</summary>
-    public void RecordResponse(ServerAddress address, ClusterId cluster)
+    public void RecordResponse(ServerAddress address)
     {
         if (Contains(address))
         {
-            _responses[address.Normalized] = (!cluster.IsNone && !self.HasEmptyLog && cluster != self.Cluster, self.HandledAt);
+            _responses[address.Normalized] = self.HandledAt;
         }
     }
-
-    /// <summary>Whether the latest response at an address came from another cluster.</summary>
-    public bool LeadsToOtherCluster(ServerAddress address) => _responses.GetValueOrDefault(address.Normalized).IsOtherCluster;
 
     /// <summary>
     /// Returns the silent contacts that this server waits for. Once it has had a cluster with others, its contacts may have left.
@@ -36,7 +33,7 @@ internal sealed class JoinContacts(ThisServer self, MemberDirectory members, Joi
         bool isForming = self.HasEmptyLog && joinState.Intent != JoinIntent.Asks;
         IEnumerable<ServerAddress> awaited = isForming ? Peers : self.Options.Join.Union(hasFormedAlone ? Peers : []);
         return awaited.Where(address => (self.HasEmptyLog || hasFormedAlone) && !address.IsSameAs(self.Options.Address)
-            && !(_responses.TryGetValue(address.Normalized, out (bool, MonoTime At) response) && IsRecent(response.At, now)));
+            && !(_responses.TryGetValue(address.Normalized, out MonoTime respondedAt) && IsRecent(respondedAt, now)));
     }
 
     /// <summary>Returns the address of this server's clone, if it has been heard from recently.</summary>

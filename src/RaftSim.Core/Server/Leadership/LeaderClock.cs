@@ -4,11 +4,9 @@ namespace RaftSim.Server;
 // 1. The cluster time goes backwards. Servers take the maximum of all timestamps, so one that is too low has no effect.
 // 2. It runs faster than real time. A leader continues from a timestamp written before it started counting, and slows its clock
 //    by the maximum drift that ClockDriftPpmMax allows. So cluster time minus real time never increases along the log.
-// 3. Replicas see different times. A server on an older version would drop the time from its snapshots, and halt at a tick entry.
-//    So the clock starts only when every server supports it.
 
 /// <summary>Advances <see cref="ClusterState.Clock"/> while this server is the leader.</summary>
-internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibility compatibility)
+internal sealed class LeaderClock(ThisServer self, ClusterState state)
 {
     private const long Million = 1_000_000;
 
@@ -21,21 +19,15 @@ internal sealed class LeaderClock(ThisServer self, ClusterState state, Compatibi
 
     /// <summary>
     /// Starts the clock in a new term, and keeps it from falling behind the replicated cluster time. Returns the timestamp for a
-    /// command; zero if the clock cannot start yet.
+    /// command.
     /// </summary>
     public Duration Advance(MonoTime now)
     {
-        if (self.Raft.Term != _term || _base == Duration.Zero)
+        if (self.Raft.Term != _term)
         {
-            bool starts = state.Clock == Duration.Zero && compatibility.IsSupportedByAll(ClusterCommand.ClockLevel);
             _term = self.Raft.Term;
-            _base = starts ? _firstTimestamp : state.Clock;
+            _base = state.Clock == Duration.Zero ? _firstTimestamp : state.Clock;
             _baseAt = now;
-        }
-
-        if (_base == Duration.Zero)
-        {
-            return _base;
         }
 
         Int128 elapsedNanos = (now - _baseAt).Nanos;

@@ -149,10 +149,7 @@ internal sealed class Proposer(
         };
         Propose(pending, new SessionCommand(use, payload) { Id = pending.Command, Time = self.WallTimeAt(now) }, now);
 
-        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, _sessionTime)
-        {
-            EvictsLowerNumbers = verb == SessionVerb.Propose && !compatibility.IsSupportedByAll(ClusterCommand.SessionGapsLevel),
-        };
+        SessionUse Of(SessionVerb verb, in SessionNumber target) => new(verb, target, Duration.Zero, _sessionTime);
     }
 
     /// <summary>Proposes a command that this server originates. Returns its index; null if it was not accepted.</summary>

@@ -15,8 +15,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     // One step may take long, but a state machine that hangs must not block log compaction for ever.
     private static readonly Duration _applyTimeout = Duration.Seconds(300);
 
-    // The status is null for a server of 0.4.0 or earlier, which cannot report one.
-    private readonly SortedDictionary<ServerId, RestoreStatus?> _responses = [];
+    private readonly SortedDictionary<ServerId, RestoreStatus> _responses = [];
     private readonly SortedDictionary<ServerId, (LogIndex Applied, MonoTime At)> _progress = [];
     private MonoTime? _sentAt;
     private MonoTime? _commitRequestedAt;
@@ -43,7 +42,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     }
 
     /// <summary>Records a follower's response. A rejection is final. Returns whether a commit may depend on it.</summary>
-    public bool Record(in Envelope envelope, RestoreStatus? status, MonoTime now)
+    public bool Record(in Envelope envelope, RestoreStatus status, MonoTime now)
     {
         bool isMember = self.Raft.Configuration.TryFind(envelope.From, out ConfiguredServer server)
             && server.Disk == envelope.FromDisk && members.Addresses.IsAt(server, envelope.FromAddress);
@@ -55,7 +54,7 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
         _responses[server.Id] = status;
 
         // A follower that crashes in the restore and replays it, again and again, makes no progress.
-        if (status is not null && status.Applied > _progress.GetValueOrDefault(server.Id).Applied)
+        if (status.Applied > _progress.GetValueOrDefault(server.Id).Applied)
         {
             _progress[server.Id] = (status.Applied, now);
         }
@@ -119,15 +118,14 @@ internal sealed class RestorePoll(ThisServer self, MemberDirectory members, Serv
     private IEnumerable<ConfiguredServer> Followers() =>
         self.Raft.Configuration.Servers.ToArray().Where(server => server.Id != self.Id);
 
-    private bool IsRedundant(in ConfiguredServer server, RestoreStatus? status) =>
-        _responses.ContainsKey(server.Id) && (StatusOf(server) == status || ErrorOf(server) is not null);
+    private bool IsRedundant(in ConfiguredServer server, RestoreStatus status) =>
+        StatusOf(server) == status || ErrorOf(server) is not null;
 
     private RestoreStatus? StatusOf(in ConfiguredServer server) => _responses.GetValueOrDefault(server.Id);
 
     private string? ErrorOf(in ConfiguredServer server) =>
         StatusOf(server) is { } status && status.Restore == restore.Id ? status.Error : null;
 
-    private bool HasAccepted(in ConfiguredServer server, ulong parts) => StatusOf(server) is { } status
-        ? status.Restore == restore.Id && status.VerifiedParts == parts
-        : _responses.ContainsKey(server.Id);
+    private bool HasAccepted(in ConfiguredServer server, ulong parts) =>
+        StatusOf(server) is { } status && status.Restore == restore.Id && status.VerifiedParts == parts;
 }

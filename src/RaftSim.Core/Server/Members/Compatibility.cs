@@ -8,19 +8,13 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class Compatibility(ThisServer self, MemberDirectory members, ClientRequests clients, ClusterState state)
 {
-    // Records are written or restored only once all servers support them. A server that is older and has joined since lacks the
-    // cluster's tokens, or has halted already.
-    private int UsedLevel => state.AclRecords.Index > LogIndex.Zero ? ClusterCommand.Level : 0;
-
     private int LevelOf(in ConfiguredServer server) => members.Find(server)?.Announcement?.CommandLevel ?? AssumedLevelOf(server);
 
-    // The level of a member that has not announced itself to this leader. Only releases with the cluster time have versions of
-    // the state machine, and no server without one is admitted once a version was used.
+    // The level of a member that has not announced itself to this leader.
     private int AssumedLevelOf(in ConfiguredServer server)
     {
         int recorded = self.HasAppliedEarlierTerms && members.Find(server) is null ? state.CommonVersion.CommandLevel : 0;
-        int impliedByVersion = state.UsedVersion > 0 ? ClusterCommand.ClockLevel : 0;
-        return Math.Max(recorded, impliedByVersion);
+        return Math.Max(recorded, ClusterCommand.OldestLevel);
     }
 
     /// <summary>
@@ -93,14 +87,14 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             }
 
             Announcement? announcement = members.Find(server)?.Announcement;
-            if (announcement is null && pending.Request.Level > Math.Max(UsedLevel, AssumedLevelOf(server)))
+            if (announcement is null && pending.Request.Level > AssumedLevelOf(server))
             {
                 pending.BlockedReason =
                     $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
             }
             else if (announcement?.CommandLevel < pending.Request.Level)
             {
-                clients.Complete(pending, TooOld(server.Id, announcement, pending.Request));
+                clients.Complete(pending, Unsupported(server.Id, announcement));
                 return true;
             }
         }
@@ -140,40 +134,27 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     public ErrorReply? CheckLeaderSupport(ServerRequest request)
     {
         bool needsAddedMachine = AddedMachineAdapter.IsNeededBy(self.Machine, request);
-        bool suitsAnyLeader = request.Level == 0 && !needsAddedMachine;
+        bool suitsAnyLeader = request.Level <= ClusterCommand.OldestLevel && !needsAddedMachine;
         if (suitsAnyLeader || members.FindLeader(self.Raft.Leader)?.Announcement is not { } announcement)
         {
             return null;
         }
 
-        // A query needs only a read index, if the leader supports those.
-        bool needsOnlyReadIndex = request is QueryRequest && announcement.CommandLevel >= ClusterCommand.ClockLevel;
-        if (needsAddedMachine && announcement.CodeVersion == 0 && !needsOnlyReadIndex)
+        // A query needs only a read index.
+        if (needsAddedMachine && announcement.CodeVersion == 0 && request is not QueryRequest)
         {
             return AddedMachineAdapter.Rejection(self.Machine!, $"upgrade {members.DisplayName(self.Raft.Leader)} first");
         }
 
-        return announcement.CommandLevel < request.Level ? TooOld(self.Raft.Leader, announcement, request) : null;
+        return announcement.CommandLevel < request.Level ? Unsupported(self.Raft.Leader, announcement) : null;
     }
 
-    /// <summary>
-    /// Whether a request must wait until the leader's release is known. An older leader would ignore a command's required version
-    /// or a restore's size, and append the command.
-    /// </summary>
-    public bool IsWaitingForLeader(ServerRequest request)
-    {
-        bool needsNewerLeader = request is ProposeRequest { RequiredVersion: > 0 } or RestoreSnapshotRequest { IsLarge: true }
-            || AddedMachineAdapter.IsNeededBy(self.Machine, request);
-        return needsNewerLeader && members.FindLeader(self.Raft.Leader)?.Announcement is null;
-    }
+    /// <summary>Whether a request must wait until <see cref="CheckLeaderSupport"/> knows the leader's release.</summary>
+    public bool IsWaitingForLeader(ServerRequest request) =>
+        (request.Level > ClusterCommand.OldestLevel || AddedMachineAdapter.IsNeededBy(self.Machine, request))
+        && members.FindLeader(self.Raft.Leader)?.Announcement is null;
 
-    private ErrorReply TooOld(ServerId server, Announcement announcement, ServerRequest request)
-    {
-        string what = request is RestoreSnapshotRequest { IsLarge: true }
-            ? $"restore more than {ByteCount.Format(Limits.RestoreBytesMax)}"
-            : "do this";
-        return new(
-            ServerErrorKind.Refused,
-            $"{members.DisplayName(server)} runs version {announcement.Version}, which cannot {what}: upgrade it first");
-    }
+    private ErrorReply Unsupported(ServerId server, Announcement announcement) => new(
+        ServerErrorKind.Refused,
+        $"{members.DisplayName(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
 }

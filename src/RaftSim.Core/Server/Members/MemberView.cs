@@ -26,7 +26,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         // A new leader, and a follower that has lost its leader, need some time to hear from the others directly.
         bool isLeader = status.Role == RaftRole.Leader;
         MonoTime? leaderContact = isLeader ? leaderSince : status.LeaderContact;
-        bool trustsLeader = leaderContact is { } contact && IsRecent(MonoTime.Min(contact, roster.MissingSince), now);
+        bool trustsLeader = leaderContact is { } contact && IsRecent(contact, now);
         SortedDictionary<ServerId, Observation> observations = [];
         foreach ((AgentMember member, MonoTime at, _) in roster.All)
         {

@@ -6,8 +6,7 @@ namespace RaftSim.Server;
 // reports a failure up to AutopilotStateInterval later than the leader. An announcement that is newer than the roster replaces a
 // live server's version and tags for one FailureTimeout. A server that the current leader does not list is alive only for those
 // that hear from it directly. The roster stays valid for one FailureTimeout after the leader is lost. By then the remaining
-// servers have heard from each other. A leader of version 0.1.0 sends no roster. Its newer followers then query all servers
-// directly.
+// servers have heard from each other.
 
 /// <summary>The entries of a leader's roster that have changed between two of its versions.</summary>
 /// <param name="Since">The version that the receiver must have; 0 for any.</param>
@@ -39,9 +38,6 @@ internal sealed class Roster(ulong firstVersion)
     /// <summary>On a follower: the version of the leader's roster that it has; 0 for none.</summary>
     public ulong Version { get; private set; }
 
-    /// <summary>Since when the leader has sent no roster, because it runs an older release; otherwise never.</summary>
-    public MonoTime MissingSince { get; private set; } = MonoTime.Never;
-
     /// <summary>All entries, ordered by id.</summary>
     public IEnumerable<Entry> All => _entries.Values;
 
@@ -59,7 +55,6 @@ internal sealed class Roster(ulong firstVersion)
     /// <summary>On the leader: updates the roster from its current member list.</summary>
     public void Update(IEnumerable<AgentMember> members, MonoTime now)
     {
-        MissingSince = MonoTime.Never;
         foreach (AgentMember member in members)
         {
             if (Find(member.Id) is not { } known || known.Version < _termVersion || !AreEqual(known.Member, member))
@@ -85,12 +80,11 @@ internal sealed class Roster(ulong firstVersion)
     public void Acknowledge(ServerId follower, ulong version) => _followers[follower] = version;
 
     /// <summary>
-    /// On a follower: applies a delta from the leader, or records that there was none. A delta that does not continue from the
-    /// follower's version is skipped. The leader learns that from the response.
+    /// On a follower: applies a delta from the leader. A delta that does not continue from the follower's version is skipped. The
+    /// leader learns that from the response.
     /// </summary>
     public void Apply(RosterDelta? delta, MonoTime now)
     {
-        MissingSince = delta is null ? MonoTime.Min(MissingSince, now) : MonoTime.Never;
         if (delta is null || (delta.Since != 0 && delta.Since != Version))
         {
             return;

@@ -8,8 +8,7 @@ namespace RaftSim.Server;
 /// so <see cref="RequestRouter"/> retries them and times them out like any other read.
 /// </summary>
 internal sealed class FollowerReads(
-    ThisServer self, IdGenerator identities, MemberDirectory members, ServerOutbox outbox, PendingRequests requests,
-    Applier applier, Queries queries)
+    ThisServer self, IdGenerator identities, ServerOutbox outbox, PendingRequests requests, Applier applier, Queries queries)
 {
     private static readonly ReadIndexRequest _request = new();
 
@@ -27,20 +26,10 @@ internal sealed class FollowerReads(
     /// <summary>When <see cref="Advance"/> is due.</summary>
     public MonoTime NextDeadline => _isRequestDue ? _batchUntil : MonoTime.Never;
 
-    private bool HasCapableLeader => self.Raft is { Role: not RaftRole.Leader, Leader: { IsNone: false } leader }
-        && members.FindLeader(leader)?.Announcement?.CommandLevel >= _request.Level;
-
-    /// <summary>
-    /// Returns what to forward for a request that <see cref="TryBegin"/> did not accept. A leader whose version is not known yet
-    /// replies to such a query with a read index if it can.
-    /// </summary>
-    public static ServerRequest ForLeader(ServerRequest request) =>
-        request is QueryRequest query ? query with { PrefersReadIndex = true } : request;
-
-    /// <summary>Accepts a query. Returns false for other requests, and if the leader may not support read indexes.</summary>
+    /// <summary>Accepts a query on a follower that knows its leader. Returns false for other requests.</summary>
     public bool TryBegin(PendingRequest pending, MonoTime now)
     {
-        if (pending.Request is not QueryRequest || !HasCapableLeader)
+        if (pending.Request is not QueryRequest)
         {
             return false;
         }
@@ -117,7 +106,8 @@ internal sealed class FollowerReads(
     {
         _latestRequest = identities.NextCommand(self.Id);
         ForwardedRequest forwarded = new(_latestRequest, _request) { Term = self.Raft.Term };
-        if (HasCapableLeader && outbox.SendToLeader(self.Raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
+        bool followsLeader = self.Raft is { Role: not RaftRole.Leader, Leader.IsNone: false };
+        if (followsLeader && outbox.SendToLeader(self.Raft.Leader, Lane.Bulk, ServerMessage.Of(forwarded)))
         {
             _batchUntil = now + _batchDelayMax;
             return;

@@ -8,9 +8,6 @@ internal sealed record ReadIndexRequest : ServerRequest
 {
     /// <inheritdoc/>
     public override bool IsWrite => false;
-
-    /// <inheritdoc/>
-    internal override int Level => ClusterCommand.ClockLevel;
 }
 
 /// <summary>A read index that a majority has confirmed.</summary>

@@ -37,7 +37,7 @@ internal sealed class NewMembers(IStateMachine older, IStateMachine newer)
     {
         SimpleStateMachine typed = (SimpleStateMachine)newer;
         TypeShape root = typed.Contract!.Command!;
-        ReadOnlyMemory<byte> forOlder = typed.Shorten(command, respellsDefaults: false)?.RestoreFor(older) ?? command;
+        ReadOnlyMemory<byte> forOlder = typed.Shorten(command)?.RestoreFor(older) ?? command;
         using JsonDocument document = JsonWalker.Parse(forOlder, root);
         string? name = null;
         JsonWalker.ForEachObject(document.RootElement, root, (json, declared) =>

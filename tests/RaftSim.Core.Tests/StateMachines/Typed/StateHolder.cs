@@ -31,11 +31,11 @@ internal class StateHolder<T>(T state, RaftSerializer? serializer = null, bool s
     }
 
     /// <summary>Returns the entry that a leader with these types appends for a command.</summary>
-    public AppliedEntry Log(string command, bool respellsDefaults = false)
+    public AppliedEntry Log(string command)
     {
         byte[] sent = Encoding.UTF8.GetBytes(command);
         ValidateCommand(sent);
-        ShortenedCommand? parts = Shorten(sent, respellsDefaults);
+        ShortenedCommand? parts = Shorten(sent);
         return new(new(1), new(1), default, default, parts?.Payload ?? sent) { Shortened = parts };
     }
 

@@ -66,7 +66,6 @@ public sealed partial class UnsetMemberTests
     public void An_older_version_skips_any_spelling_of_a_default(string command)
     {
         Assert.Equal(new OlderSale(1), ApplySale<OlderSale>(command));
-        Assert.Equal("""{"Id":1}""", TextOf(Shorten<Sale>(command, respellsDefaults: true)!.Payload));
     }
 
     [Theory]
@@ -125,8 +124,8 @@ public sealed partial class UnsetMemberTests
 
     private static StateHolder<T> MachineFor<T>() => new(default!, OrderJson.Default);
 
-    private static ShortenedCommand? Shorten<T>(string command, bool respellsDefaults = false) =>
-        MachineFor<T>().Log(command, respellsDefaults).Shortened;
+    private static ShortenedCommand? Shorten<T>(string command) =>
+        MachineFor<T>().Log(command).Shortened;
 
     private static AppliedEntry EntryOf(string sale) => MachineFor<Sale>().Log(sale);
 

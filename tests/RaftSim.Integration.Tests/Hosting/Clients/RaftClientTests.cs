@@ -122,6 +122,16 @@ public sealed class RaftClientTests
 
     private static long SumOf(ReadOnlyMemory<byte> result) => BitConverter.ToInt64(result.Span);
 
+    [Fact]
+    public async Task A_follower_gives_a_result_that_is_too_large_for_a_message()
+    {
+        await using LocalCluster cluster =
+            await TestBed.StartAsync(hub: new() { EncodesMessages = true }, stateMachine: _ => OversizedResults());
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        RaftClient follower = new(cluster.Servers.First(server => server != leader));
+        Assert.Equal(Limits.MessageBytesMax, (await follower.QueryAsync(_question).DefaultTimeout()).Length);
+    }
+
     private static StubStateMachine OversizedResults() =>
         new() { OnQuery = static (_, result) => result.Write(new byte[Limits.MessageBytesMax]) };
 }

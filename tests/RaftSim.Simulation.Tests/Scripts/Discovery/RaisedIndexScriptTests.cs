@@ -123,7 +123,7 @@ public sealed class RaisedIndexScriptTests : FormedClusterTests
     private void Downgrade(int server)
     {
         Cluster.AlterAnnouncements(
-            (from, _, said) => from == server ? said with { CommandLevel = ClusterCommand.RemovedPartsLevel } : said);
+            (from, _, said) => from == server ? said with { CommandLevel = ClusterCommand.OldestLevel } : said);
         World.RunFor(Cluster.Interval + Soon);
     }
 

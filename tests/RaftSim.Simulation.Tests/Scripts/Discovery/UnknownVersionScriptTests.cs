@@ -109,6 +109,22 @@ public sealed class UnknownVersionScriptTests : FormedClusterTests
         Assert.Equal(0, World.Node(Follower).State.CommonVersion.CodeVersion);
     }
 
+    [Theory]
+    [InlineData(ClusterCommand.OldestLevel)]
+    [InlineData(ClusterCommand.OldestLevel - 1)]
+    public void The_recorded_level_follows_the_lowest_member_even_if_that_is_too_old(int level)
+    {
+        Form(1);
+        Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
+        Cluster.AlterAnnouncements((from, _, said) => from == Follower ? said with { CommandLevel = level } : said);
+        World.RunFor(Cluster.Interval + Soon);
+        Assert.Equal(level, World.Node(Leader).State.CommonVersion.CommandLevel);
+
+        World.Network.Rewrite = null;
+        World.RunFor(Cluster.Interval + Soon);
+        Assert.Equal(ClusterCommand.CurrentLevel, World.Node(Leader).State.CommonVersion.CommandLevel);
+    }
+
     private void Downgrade(int server)
     {
         Cluster.Configure(AutopilotConfig.Default with { CleanupDeadServers = false });

@@ -112,7 +112,7 @@ public sealed partial class NullBytesUpgradeTests
             }
 
             return from == older && sent.Message.Body is Announcement said
-                ? sent with { Message = ServerMessage.Of(said with { CommandLevel = ClusterCommand.RemovedPartsLevel }) }
+                ? sent with { Message = ServerMessage.Of(said with { CommandLevel = ClusterCommand.OldestLevel }) }
                 : sent;
         };
         world.RunFor(Duration.Seconds(10));

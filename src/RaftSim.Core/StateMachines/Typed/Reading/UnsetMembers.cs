@@ -65,14 +65,6 @@ internal static class UnsetMembers
         }).ToBytes();
     }
 
-    /// <summary>Returns a command in which each value that equals its default is written like that default.</summary>
-    public static ReadOnlyMemory<byte> RespellDefaults(ReadOnlyMemory<byte> command, TypeShape root) =>
-        Edit(command, root, static (editor, property, shape) =>
-        {
-            Respell(editor, property, shape);
-            return false;
-        }).ToBytes();
-
     private static void Respell(JsonEditor editor, JsonProperty property, TypeShape shape)
     {
         if (shape.MemberOf(property) is { } member && shape.DefaultsOf(member).IsOtherSpelling(property.Value))

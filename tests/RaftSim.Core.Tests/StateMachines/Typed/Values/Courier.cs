@@ -123,7 +123,7 @@ internal sealed partial record Courier(JsonSerializerContext Json, bool IsStrict
         private ReadOnlyMemory<byte> Commit(byte[] command)
         {
             ValidateCommand(command);
-            ShortenedCommand? parts = Shorten(command, respellsDefaults: false);
+            ShortenedCommand? parts = Shorten(command);
             AppliedEntry entry = new(new(1), new(1), default, default, parts?.Payload ?? command) { Shortened = parts };
             ApplyResult applied = new SessionMachine(this).Apply(entry);
             _events = applied.Events;
