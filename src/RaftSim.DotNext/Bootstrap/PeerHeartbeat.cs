@@ -9,12 +9,9 @@ namespace RaftSim.DotNext;
 /// </summary>
 internal sealed record PeerHeartbeat
 {
-    /// <summary>The lowest protocol level at which a leader supports non-voters. Earlier releases send 0.</summary>
-    public const ulong NonVoterLevel = 1;
-
     /// <summary>
-    /// The lowest level at which a server campaigns only with a list in its own log, and supports fast transfers. Release 0.5.0
-    /// sends 1.
+    /// The level of this release, and the lowest at which a server campaigns only with a list in its own log. Servers of 0.12.0
+    /// use non-voters and fast transfers only with peers that send it.
     /// </summary>
     public const ulong LoggedListLevel = 2;
 
@@ -69,10 +66,10 @@ internal sealed record PeerHeartbeat
     public static (ulong Level, MonoTime? SentAt) ReadResponse(in RaftMessage response) =>
         (response.Round, response.Hint == LogIndex.Zero ? null : new MonoTime((long)response.Hint.Value));
 
-    /// <summary>Returns whether the responder's disk is stalled. Releases up to 0.5.0 never say so.</summary>
+    /// <summary>Returns whether the responder's disk is stalled.</summary>
     public static bool IsDiskStalled(in RaftMessage response) => response.Reject;
 
-    /// <summary>Returns the responder's term. Releases up to 0.5.0 send 0.</summary>
+    /// <summary>Returns the responder's term.</summary>
     public static long TermOf(in RaftMessage response) => (long)response.LogTerm.Value;
 
     /// <summary>

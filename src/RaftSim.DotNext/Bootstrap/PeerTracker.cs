@@ -64,26 +64,10 @@ internal sealed class PeerTracker(string server, ILogger logger, Duration electi
         }
     }
 
-    /// <summary>
-    /// Whether all other servers support non-voters. For servers that this one has not heard from, it falls back to the flag
-    /// that an earlier leader recorded in the configuration.
-    /// </summary>
-    public bool AllSupportNonVoters(NamedConfiguration configuration, DiskId localDisk)
+    /// <summary>Evicts the protocol levels of servers that are no longer configured.</summary>
+    public void OnConfigurationChanged(NamedConfiguration configuration)
     {
-        return configuration.Servers.All(peer => peer.Server.Disk == localDisk || SupportsNonVoters(peer.Server.Disk));
-
-        bool SupportsNonVoters(DiskId disk) => _levels.TryGetValue(disk, out ulong level)
-            ? level >= PeerHeartbeat.NonVoterLevel
-            : configuration.SupportsNonVoters;
-    }
-
-    /// <summary>
-    /// Evicts the protocol levels of servers that are no longer configured. A follower evicts all of them: it rarely hears from
-    /// the other servers, so the leader's flag in the configuration is more recent.
-    /// </summary>
-    public void OnConfigurationChanged(NamedConfiguration configuration, bool isLeader)
-    {
-        foreach (DiskId disk in _levels.Keys.Where(disk => !isLeader || configuration.NameOf(disk) is null).ToArray())
+        foreach (DiskId disk in _levels.Keys.Where(disk => configuration.NameOf(disk) is null).ToArray())
         {
             _levels.Remove(disk);
         }

@@ -120,16 +120,9 @@ internal sealed class Leadership(
         return true;
     }
 
-    /// <summary>Whether all voters that have responded support a fast transfer, and could vote in time for one.</summary>
-    public bool AllowsFastTransfer(PeerTracker peers)
-    {
-        bool hasSlowVoter =
-            node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor);
-        return !hasSlowVoter && !committed.Current.Servers.Any(peer => IsVoterOfEarlierRelease(peer.Server));
-
-        bool IsVoterOfEarlierRelease(ConfiguredServer server) => server.Suffrage == Suffrage.Voter
-            && Monitor.HasResponded(server.Disk) && peers.LevelOf(server.Disk) < PeerHeartbeat.LoggedListLevel;
-    }
+    /// <summary>Whether all voters could vote in time for a fast transfer.</summary>
+    public bool AllowsFastTransfer =>
+        !node.Replicators.InUse.Any(member => member.LatencyMin > _options.ElectionTimeout / FastTransferDivisor);
 
     /// <summary>
     /// Resigns without a quorum. Transfers the leadership away from a disk that hangs, or resigns if that fails. Returns true
@@ -160,7 +153,7 @@ internal sealed class Leadership(
     }
 
     /// <summary>Performs the engine's internal membership changes, and replicates to non-voters.</summary>
-    public void Reconcile(bool supportsNonVoters, MonoTime now)
+    public void Reconcile(MonoTime now)
     {
         // Until it commits an entry in its term, the leader may not have seen the latest configuration.
         if (!HasCommitted)
@@ -168,7 +161,7 @@ internal sealed class Leadership(
             return;
         }
 
-        if (TransferTargetAt(now).IsNone && !Membership.Reconcile(supportsNonVoters))
+        if (TransferTargetAt(now).IsNone && !Membership.Reconcile())
         {
             BeginTransfer(null, now);
         }

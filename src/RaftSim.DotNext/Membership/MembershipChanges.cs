@@ -88,7 +88,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// Proposes a change. <see cref="ProposeResult.TransferInProgress"/> means that it would remove this server as a voter,
     /// which only another leader can do.
     /// </summary>
-    public ProposeResult Propose(in ConfigurationChange change, bool supportsNonVoters, MonoTime now)
+    public ProposeResult Propose(in ConfigurationChange change, MonoTime now)
     {
         if (!IsIdle || node.Members.Version == MemberStore.Initial || OrphanedMember is not null)
         {
@@ -102,7 +102,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
             return result;
         }
 
-        NamedConfiguration next = committed.Current.Next(changed, supportsNonVoters);
+        NamedConfiguration next = committed.Current.Next(changed, supportsNonVoters: true);
         ConfigurationChange? unrecorded = UnrecordedChange;
         bool isUnrecordedChange = unrecorded is { } due && due.Kind == change.Kind && due.Server == change.Server;
         if (Members.HasExactly(next.VoterNames) || isUnrecordedChange)
@@ -140,7 +140,7 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
     /// Starts the next engine-internal membership change. Returns false if that is the removal of this server, which only
     /// another leader can do.
     /// </summary>
-    public bool Reconcile(bool supportsNonVoters)
+    public bool Reconcile()
     {
         if (!IsIdle)
         {
@@ -148,9 +148,9 @@ internal sealed class MembershipChanges(DotNextNode node, CommittedConfiguration
         }
 
         NamedConfiguration current = committed.Current;
-        if (!committed.IsReplicated || current.SupportsNonVoters != supportsNonVoters)
+        if (!committed.IsReplicated || !current.SupportsNonVoters)
         {
-            Append(current.Next(current.Configuration, supportsNonVoters));
+            Append(current.Next(current.Configuration, supportsNonVoters: true));
         }
         else if (node.Members.Version == MemberStore.Initial)
         {

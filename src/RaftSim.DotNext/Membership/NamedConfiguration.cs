@@ -43,7 +43,10 @@ internal sealed class NamedConfiguration
     public IEnumerable<string> VoterNames =>
         Servers.Where(static pair => pair.Server.Suffrage == Suffrage.Voter).Select(static pair => pair.Name);
 
-    /// <summary>Whether the leader that wrote it knew that all servers support non-voters.</summary>
+    /// <summary>
+    /// Whether the leader that wrote it knew that all servers support non-voters. Leaders now always set it, because
+    /// <see cref="LoggedMembership.ProvenCommit"/> and leaders of 0.12.0 read it.
+    /// </summary>
     public bool SupportsNonVoters { get; }
 
     /// <summary>The encoded form, for an entry or a snapshot.</summary>

@@ -29,7 +29,7 @@ public sealed class LevelTests
     public void A_leader_refuses_a_request_that_a_member_lacks()
     {
         Announce(Newest - 1);
-        _rig.Requests.Add(_pending);
+        Assert.True(_rig.Requests.TryAdd(_pending));
 
         Assert.True(_rig.Compatibility.RefuseOrHoldIfUnsupported(_pending));
         Assert.Equal(new ErrorReply(ServerErrorKind.Refused, Refusal), Assert.Single(_rig.Replies));

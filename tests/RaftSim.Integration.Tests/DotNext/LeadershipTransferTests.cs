@@ -94,21 +94,6 @@ public sealed class LeadershipTransferTests
     }
 
     [Fact]
-    public async Task With_a_voter_of_an_earlier_release_the_others_only_stand_by()
-    {
-        await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
-        await cluster.AddNonVoterAsync(PeerHeartbeat.NonVoterLevel);
-        await cluster.CommitAsync(cluster.Change(ConfigurationChangeKind.Promote, 3));
-        await cluster.SettleAsync();
-
-        Transfer(cluster, 2);
-
-        // A server that was just promoted may still be in standby.
-        await cluster.UntilAsync(() => TransferMessages(cluster).Any() && cluster[3].Node.IsStandby);
-        Assert.Equal([(RaftMessageKind.StandBy, cluster[3].Id, cluster.Leader.Engine.Term)], TransferMessages(cluster));
-    }
-
-    [Fact]
     public async Task A_target_that_does_not_win_gets_its_election_timeout_back()
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);

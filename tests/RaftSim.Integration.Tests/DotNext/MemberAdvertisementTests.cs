@@ -152,7 +152,7 @@ public sealed class MemberAdvertisementTests
 
     [Theory]
     [InlineData(PeerHeartbeat.LoggedListLevel, true)]
-    [InlineData(PeerHeartbeat.NonVoterLevel, false)]
+    [InlineData(PeerHeartbeat.LoggedListLevel - 1, false)]
     public async Task A_list_ahead_of_the_log_is_not_relayed_to_an_earlier_release(ulong level, bool isRelayed)
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);

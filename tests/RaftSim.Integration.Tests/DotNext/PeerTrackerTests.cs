@@ -14,41 +14,6 @@ public sealed class PeerTrackerTests
 
     public PeerTrackerTests() => _peers = new("s1", _logger, Duration.Seconds(1));
 
-    [Theory]
-    [InlineData(null, false, false)]
-    [InlineData(null, true, true)]
-    [InlineData(0UL, true, false)]
-    [InlineData(1UL, false, true)]
-    public void The_configuration_decides_about_non_voters_only_for_a_server_that_was_not_heard(
-        ulong? level, bool isRecorded, bool expected)
-    {
-        NamedConfiguration servers = NamedConfiguration.Decode(ConfigurationOf(voters: 3).Payload);
-        servers = servers.Next(servers.Configuration, isRecorded);
-        Receive(2, new() { ProtocolLevel = PeerHeartbeat.NonVoterLevel });
-        if (level is { } heard)
-        {
-            _peers.RecordResponse(PeerHeartbeat.ResponseTo(default, heard, Term.Zero) with { Disk = DiskOf(3) }, default);
-        }
-
-        _peers.OnConfigurationChanged(servers, isLeader: true);
-
-        Assert.Equal(expected, _peers.AllSupportNonVoters(servers, DiskOf(1)));
-    }
-
-    // Server 2 ran an earlier release when it was last heard. A later leader has recorded its upgrade.
-    [Fact]
-    public void A_follower_prefers_the_configuration_to_what_it_has_heard_before()
-    {
-        Configuration servers = NamedConfiguration.Decode(ConfigurationOf(voters: 2).Payload).Configuration;
-        NamedConfiguration recorded = NamedConfiguration.Empty.Next(servers, supportsNonVoters: true);
-        Receive(2, new() { ProtocolLevel = 0 });
-        Assert.False(_peers.AllSupportNonVoters(recorded, DiskOf(1)));
-
-        _peers.OnConfigurationChanged(recorded, isLeader: false);
-
-        Assert.True(_peers.AllSupportNonVoters(recorded, DiskOf(1)));
-    }
-
     [Fact]
     public void The_leader_is_the_sender_with_the_highest_term()
     {
@@ -93,7 +58,7 @@ public sealed class PeerTrackerTests
 
             // A single late response says nothing about the network.
             Duration roundTrip = Duration.Milliseconds(second == 2 ? 950 : milliseconds);
-            _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now + roundTrip);
+            _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, Term.Zero), now + roundTrip);
         }
 
         Assert.Equal(expected, string.Concat(_logger.Lines));
@@ -109,7 +74,7 @@ public sealed class PeerTrackerTests
 
         _peers.Stalls.BeginIteration(poolWaitsSince: sentAt, now);
         _peers.Stalls.ExpectIteration(MonoTime.Never);
-        _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.NonVoterLevel, Term.Zero), now);
+        _peers.RecordResponse(PeerHeartbeat.ResponseTo(heartbeat, PeerHeartbeat.LoggedListLevel, Term.Zero), now);
         _peers.WarnIfTooSlow(hasLeader: false, now + Duration.Seconds(10));
 
         Assert.Empty(_logger.Lines);

@@ -41,8 +41,8 @@ internal sealed class SteppedCluster(Func<ServerOptions, ServerOptions>? configu
             cluster.Create(static host => host.StartAt(0));
         }
 
-        await cluster.UntilAsync(() => cluster.Leader.Engine.SupportsNonVoters
-            && cluster._servers.All(static server => server.IsStarted && server.Node.Members.Version > MemberStore.Initial));
+        await cluster.UntilAsync(() =>
+            cluster._servers.All(static server => server.IsStarted && server.Node.Members.Version > MemberStore.Initial));
         await cluster.SettleAsync();
         return cluster;
     }

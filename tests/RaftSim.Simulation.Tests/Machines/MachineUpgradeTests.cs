@@ -80,27 +80,6 @@ public sealed class MachineUpgradeTests
         world.Ask<CommandReply>(2, twice with { Session = new(session, 1, 1) });
     }
 
-    // A server that has just started passes no new command to a leader whose release it does not know yet. An older
-    // release would overlook the required version.
-    [Fact]
-    public void A_new_command_waits_for_the_release_of_the_leader()
-    {
-        SimWorld world = Start(_twoVersions, upgraded: 3);
-        int follower = (world.Leader!.Value + 1) % 3;
-        world.Kill(follower);
-        bool isDeaf = true;
-        world.Network.Rule = (_, to, envelope) =>
-            isDeaf && to == follower && envelope.Message.Kind == ServerMessageKind.Announcement ? Verdict.Drop : Verdict.Keep;
-        world.Restart(follower);
-        world.RunFor(Duration.Seconds(1));
-        Assert.False(world.Status(follower).Leader.IsNone);
-        SimRequest twice = world.Propose(follower, VersionedMachine.Twice);
-        Assert.False(world.RunUntil(() => twice.IsOver, Duration.Seconds(1)));
-        isDeaf = false;
-        Assert.True(world.RunUntil(() => twice.IsOver, Duration.Seconds(5)));
-        Assert.IsType<CommandReply>(twice.Reply);
-    }
-
     [Theory]
     [InlineData(0)]
     [InlineData(40)]

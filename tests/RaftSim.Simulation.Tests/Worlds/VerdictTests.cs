@@ -66,7 +66,7 @@ public sealed class VerdictTests
     }
 
     [Fact]
-    public void A_member_that_never_fails_may_keep_out_a_newcomer()
+    public void A_member_that_never_fails_keeps_out_its_successor_but_no_newcomer()
     {
         SimWorld world = new(1, 4, new()
         {
@@ -78,7 +78,7 @@ public sealed class VerdictTests
         world.UpdatePeers(2);
 
         Assert.Single(world.Run(_second).RequireSuccess().Unchecked);
-        Assert.Equal(3, world.GetRaftConfiguration().Servers.Count);
+        Assert.Equal(4, world.GetRaftConfiguration().Servers.Count);
     }
 
     [Fact]

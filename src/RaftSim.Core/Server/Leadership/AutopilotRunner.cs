@@ -52,7 +52,7 @@ internal sealed class AutopilotRunner(
             autopilot.CheckLocalServer(now);
             autopilot.Driver.Tick(autopilot.GatherInputs(now), now);
             acted = _stepDown.TryBegin(autopilot.State, now);
-            ReportIgnoredSettings();
+            ReportConflictingSettings();
         }
 
         // The upgrade voter record, which is attached to every change, needs the server versions from autopilot's state.
@@ -209,17 +209,8 @@ internal sealed class AutopilotRunner(
         }
     }
 
-    private void ReportIgnoredSettings()
+    private void ReportConflictingSettings()
     {
-        // By the time it computes its first state, a new leader knows which servers support non-voters.
-        if (autopilot.State is not null)
-        {
-            foreach (string text in autopilot.IgnoredSettings)
-            {
-                events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.OlderRelease, text, default);
-            }
-        }
-
         foreach (string text in autopilot.ConflictingSettings)
         {
             events.ReportRefusal(EventAction.ChangeSettings, ReasonCode.None, text, default);

@@ -47,43 +47,14 @@ internal sealed class LeaderAutopilot(
     /// <summary>The latest state, unless autopilot makes no changes.</summary>
     public AutopilotState? ActiveState => self.Options.ReconciliationEnabled && !IsPassive ? State : null;
 
-    /// <summary>Describes each setting that is enabled but has no effect without non-voters.</summary>
-    public IReadOnlyList<string> IgnoredSettings
-    {
-        get
-        {
-            const string NoEffect = "has no effect until every server supports non-voters: upgrade, start or remove the others";
-            List<string> ignored = [];
-            if (!self.SupportsNonVoters && state.Autopilot is { } settings)
-            {
-                if (settings.EnableRedundancyZones)
-                {
-                    ignored.Add($"{nameof(settings.EnableRedundancyZones)} {NoEffect}");
-                }
-
-                if (settings.EnableCustomUpgrades)
-                {
-                    ignored.Add($"{nameof(settings.EnableCustomUpgrades)} {NoEffect}");
-                }
-            }
-
-            return ignored;
-        }
-    }
-
     /// <summary>Describes settings that conflict with each other.</summary>
     public IEnumerable<string> ConflictingSettings =>
-        EffectiveSettings is { } settings && State is { } current
+        state.Autopilot is { } settings && State is { } current
             ? SettingConflicts.Of(settings, current, self.Options.HeartbeatInterval, self.Raft.ContactIntervalMax)
                 .Concat(SettingConflicts.OfReadReplicas(current, self.Options.ReconciliationEnabled))
             : [];
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
-
-    // Disables the settings that need non-voters, until every server supports them.
-    private AutopilotConfig? EffectiveSettings => state.Autopilot is { } settings && !self.SupportsNonVoters
-        ? settings with { EnableRedundancyZones = false, DisableUpgradeMigration = true, EnableCustomUpgrades = false }
-        : state.Autopilot;
 
     // An entry gets the request timeout to replicate, and the server then gets the failure timeout. The default of 15 s is enough
     // for the largest command at 1 Mbit/s, which takes 8.4 s. The sum saturates, because neither setting has an upper limit.
@@ -110,7 +81,7 @@ internal sealed class LeaderAutopilot(
     {
         RaftStatus status = self.Raft.Status;
         LogPosition last = new(status.LastIndex, status.LastTerm);
-        AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, EffectiveSettings, now, self.WallTimeAt(now));
+        AutopilotInputs inputs = _view.Gather(self.Id, status.Configuration, last, state.Autopilot, now, self.WallTimeAt(now));
         inputs = inputs with { Commit = status.Commit, StallTimeout = StallTimeout, IsDiskStalled = _isDiskStalled };
         inputs = PruneDelays.AddTo(inputs, now);
         return IsPassive ? inputs with { ReconciliationEnabled = false, Divergence = Divergence } : inputs;
@@ -206,7 +177,7 @@ internal sealed class LeaderAutopilot(
             problems.Add("autopilot makes no changes while the leader's state diverges");
         }
 
-        problems.AddRange(IgnoredSettings.Concat(ConflictingSettings));
+        problems.AddRange(ConflictingSettings);
         return string.Join("; ", problems);
     }
 }

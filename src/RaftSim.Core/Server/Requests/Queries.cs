@@ -3,9 +3,6 @@ namespace RaftSim.Server;
 /// <summary>Passes queries to the user's state machine, and its results to the clients.</summary>
 internal sealed class Queries(IdGenerator identities, ClientRequests clients, Applier applier)
 {
-    // Leaves room for the message overhead. An oversized message is not sent, and the query would be retried.
-    private const int ForwardedResultMax = Limits.MessageBytesMax - (64 << 10);
-
     private readonly Lookup<ulong, (PendingRequest Pending, LogIndex Floor)> _queries = new();
 
     /// <summary>
@@ -34,14 +31,9 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
         if (_queries.TryTake(number, out (PendingRequest Pending, LogIndex Floor) query)
             && query.Pending is { Stage: PendingStage.Querying } pending)
         {
-            clients.Complete(pending, (result.Result, pending.ForwardedBy) switch
-            {
-                (null, _) => new ErrorReply(ServerErrorKind.Refused, result.Error),
-                ({ Length: > ForwardedResultMax } payload, not null) => new ErrorReply(
-                    ServerErrorKind.Refused,
-                    $"a response of {payload.Length} bytes: a follower can forward at most {ForwardedResultMax}"),
-                ({ } payload, _) => new QueryReply(pending.Index, payload) { IndexFloor = query.Floor },
-            });
+            clients.Complete(pending, result.Result is { } payload
+                ? new QueryReply(pending.Index, payload) { IndexFloor = query.Floor }
+                : new ErrorReply(ServerErrorKind.Refused, result.Error));
         }
     }
 }

@@ -99,7 +99,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
             bool isResponse = !announcement.AskedAt.IsNone;
             bool accepts = isResponse && !isForeign && !isSelf && announcement.Rejection.Length == 0;
             bool isUnhelpfulResponse = isResponse && (!accepts || announcement.IsEmpty);
-            MayBeRejected |= isSelf || announcement.Intent == JoinIntent.Unknown || isUnhelpfulResponse;
+            MayBeRejected |= isSelf || isUnhelpfulResponse;
             if (accepts)
             {
                 Accepted.Add(new PeerIdentity(announcement.AskedAt, envelope.From, envelope.FromDisk));

@@ -8,17 +8,14 @@ namespace RaftSim.Core.Tests.Server;
 /// <summary>Tests optional members of commands whose converter does not reproduce their default.</summary>
 public sealed partial class ConvertedMemberTests
 {
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_default_that_reads_as_another_value_stays_in_the_payload_and_is_unset(bool hasEarlierRelease)
+    [Fact]
+    public void A_default_that_reads_as_another_value_stays_in_the_payload_and_is_unset()
     {
         const string Sent = """{"Id":1,"Text":null,"Fee":null,"Title":"","Rank":null,"Raw":null}""";
         Memo expected = new(1, Text: "none", Title: "none", Rank: -1);
 
-        AppliedEntry entry = MachineFor<Memo>().Log(Sent, hasEarlierRelease);
+        AppliedEntry entry = MachineFor<Memo>().Log(Sent);
 
-        // Release 0.7.0 reads the payload alone.
         string payload = Encoding.UTF8.GetString(entry.Payload.Span);
         Assert.Equal("""{"Id":1,"Text":null,"Title":"","Rank":null}""", payload);
         Assert.Equal(expected, MachineFor<Memo>().ApplyJson(payload));

@@ -110,10 +110,9 @@ public sealed class JoinScriptTests : FormedClusterTests
         AwaitAdmission(Leader, default);
     }
 
-    // A member that has failed keeps no server out.
     [Theory]
     [Seeds]
-    public void A_server_asks_a_leader_that_does_not_know_the_release_of_a_member(ulong seed)
+    public void A_leader_admits_a_server_without_knowing_the_release_of_a_member(ulong seed)
     {
         Form(seed);
         int leader = 3 - Follower;
@@ -123,9 +122,7 @@ public sealed class JoinScriptTests : FormedClusterTests
         Cluster.Start(leader, [0, 1, 2]);
         Cluster.Transfer(Leader, leader);
         StartJoining(leader);
-        Cluster.Forbid(() => Cluster.IsConfigured(Joiner, leader), Cluster.Interval * 2, "the server is admitted");
-        World.Kill(Follower);
-        AwaitAdmission(leader, Cluster.FailureTimeout + Cluster.Interval);
+        AwaitAdmission(leader, Cluster.Interval);
     }
 
     private static EventCode Refusal(EventAction action, ReasonCode reason) => new(action, EventPhase.Refused, reason);

@@ -33,15 +33,6 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
 
     [Theory]
     [Seeds]
-    public void A_follower_of_an_older_release_is_not_awaited(ulong seed)
-    {
-        Form(seed);
-        AlterStatus(static _ => null);
-        Cluster.ReplyTo<CommandReply>(RequestCommit(), Soon);
-    }
-
-    [Theory]
-    [Seeds]
     public void A_stalled_follower_only_delays_the_commit(ulong seed)
     {
         Form(seed);
@@ -83,7 +74,7 @@ public sealed class RestoreFollowerScriptTests : FormedClusterTests
         Cluster.ReplyTo<CommandReply>(RequestCommit(), Cluster.FailureTimeout + Cluster.Interval);
     }
 
-    private void AlterStatus(Func<RestoreStatus, RestoreStatus?> change) =>
+    private void AlterStatus(Func<RestoreStatus, RestoreStatus> change) =>
         Cluster.AlterStats(Follower, reply => reply.Restore is { } status ? reply with { Restore = change(status) } : reply);
 
     private SimRequest RequestCommit()
