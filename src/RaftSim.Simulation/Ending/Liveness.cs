@@ -109,8 +109,8 @@ internal sealed class Liveness(SimWorld world)
 
     private Duration ReplyBound => Duration.Seconds(30) + _delays.Reply;
 
-    // A member with a lost disk or address that never counts as failed keeps out its successor. Until a new leader has heard
-    // from it, it also keeps out newcomers, because its release is unknown.
+    // A member with a lost disk or address that never counts as failed keeps out its successor. Any missing server may be that
+    // successor.
     private bool IsLockedOut(int server)
     {
         if (world.Leader is not int leader || !RecoveryDelays.IsEndless(world.At(leader).Options.FailureTimeout))
