@@ -9,7 +9,7 @@ using DotNextLog = DotNext.Net.Cluster.Consensus.Raft.StateMachine.WriteAheadLog
 
 namespace RaftSim.DotNext;
 
-/// <summary>Implements what DotNext expects of its log on a <see cref="ReplicaLog"/>. DESIGN.md has that contract.</summary>
+/// <summary>Implements what DotNext expects of its log on a <see cref="NodeLog"/>. DESIGN.md has that contract.</summary>
 /// <remarks>
 /// <see cref="IPersistentState.ConfigurationStorage"/> has an internal setter, which only a class of DotNext can implement. So
 /// this one inherits that property from DotNext's log, and implements every other member again. It runs no constructor, because
@@ -46,7 +46,7 @@ internal sealed class AuditTrail : DotNextLog, IPersistentState
 
     long IAuditTrail.LastCommittedEntryIndex => Log.LastCommittedEntryIndex;
 
-    private ReplicaLog Log => _node.Log;
+    private NodeLog Log => _node.Log;
 
     /// <summary>Creates the log of a node.</summary>
     public static IPersistentState Of(DotNextNode node)

@@ -40,7 +40,7 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     public bool ShouldReoffer { get; set; }
 
     /// <summary>Advances over the next committed entries, as far as the budget for unapplied ones allows.</summary>
-    public LogEntry[] Advance(ReplicaLog? log)
+    public LogEntry[] Advance(NodeLog? log)
     {
         _batch.Clear();
         _configurationBefore = (committed.Index, committed.Current.Payload);
@@ -92,7 +92,7 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     /// <summary>
     /// Returns the snapshot that the leader requires this server to fetch, if the offer is new or must be re-sent.
     /// </summary>
-    public SnapshotOffer? TakeOffer(ReplicaLog? log, ServerId source)
+    public SnapshotOffer? TakeOffer(NodeLog? log, ServerId source)
     {
         LogPosition? requested = log?.RequestedSnapshot;
         bool shouldOffer = ShouldReoffer || requested != _offered;

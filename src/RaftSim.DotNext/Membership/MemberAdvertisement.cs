@@ -37,7 +37,7 @@ internal sealed record MemberAdvertisement(ReadOnlyMemory<byte> List, long Versi
         }
 
         // Only an offline recovery stores a list that no leader has committed. A snapshot can bring it to other survivors.
-        ReplicaLog log = node.Log;
+        NodeLog log = node.Log;
         bool mayBeRecovered = log.Membership.At(version) is { IsRecovered: true } || SpansRecovery(log.LastTerm, node.Term);
 
         // A server that lags may still address a removed one, which in an earlier release would campaign under a reused name.

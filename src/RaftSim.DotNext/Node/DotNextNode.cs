@@ -47,7 +47,7 @@ internal sealed class DotNextNode : IAsyncDisposable
     }
 
     /// <summary>The log.</summary>
-    public ReplicaLog Log { get; }
+    public NodeLog Log { get; }
 
     /// <summary>The log as DotNext uses it.</summary>
     public IPersistentState Trail { get; }

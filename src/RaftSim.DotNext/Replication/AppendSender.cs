@@ -7,7 +7,7 @@ namespace RaftSim.DotNext;
 /// <param name="log">The log.</param>
 /// <param name="term">The term of the leader.</param>
 /// <param name="heartbeat">How long a request may wait for entries from disk. It is then sent without them.</param>
-internal sealed class AppendSender(ReplicaLog log, long term, TimeSpan heartbeat)
+internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
 {
     // How far the last conflict has moved the next index back; 0 once the logs match.
     private long _backoff;

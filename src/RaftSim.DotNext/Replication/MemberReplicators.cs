@@ -10,7 +10,7 @@ namespace RaftSim.DotNext;
 /// <param name="term">The term.</param>
 /// <param name="options">The settings.</param>
 /// <param name="clock">The server's clock.</param>
-internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions options, Func<MonoTime> clock)
+internal sealed class MemberReplicators(NodeLog log, long term, ServerOptions options, Func<MonoTime> clock)
 {
     /// <summary>The capacity of DotNext's queue of rounds for one member. It would count a full queue as a failure.</summary>
     public const int QueuedRoundsMax = 1 << 16;
@@ -23,7 +23,7 @@ internal sealed class MemberReplicators(ReplicaLog log, long term, ServerOptions
     private long _signaledRead;
 
     /// <summary>The log.</summary>
-    public ReplicaLog Log => log;
+    public NodeLog Log => log;
 
     /// <summary>The term.</summary>
     public long Term => term;

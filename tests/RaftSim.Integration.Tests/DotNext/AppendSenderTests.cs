@@ -88,7 +88,7 @@ public sealed class AppendSenderTests
         Assert.Equal((acked > 0, acked), (await link.SendAsync(from: 1) == 3, link.Sender.AckedIndex));
     }
 
-    private static void Compact(ReplicaLog log, long at) => log.SnapshotStored(new(new((ulong)at), new((ulong)log.TermAt(at))));
+    private static void Compact(NodeLog log, long at) => log.SnapshotStored(new(new((ulong)at), new((ulong)log.TermAt(at))));
 
     // Does what DotNext does on both sides of a request.
     private sealed class Link : ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>, IAsyncDisposable
@@ -148,7 +148,7 @@ public sealed class AppendSenderTests
         async ValueTask<Result<ReplicationStatus>> ILogEntryConsumer<IRaftLogEntry, Result<ReplicationStatus>>
             .ReadAsync<TEntry, TList>(TList entries, long? snapshotIndex, CancellationToken token)
         {
-            ReplicaLog log = Follower.Log;
+            NodeLog log = Follower.Log;
             long previous = _request.Previous;
             _last = snapshotIndex ?? previous + entries.Count;
             HeartbeatResult result = HeartbeatResult.Rejected;

@@ -68,7 +68,7 @@ public sealed class BootstrapFailureTests
         await cluster.StabilizeAsync();
 
         // The event comes before any request can carry the commit index of the list.
-        ReplicaLog log = nodes.First().Log;
+        NodeLog log = nodes.First().Log;
         Term term = first.Status.Term;
         log.Members.ConfigurationChanged += (_, _) =>
         {

@@ -70,7 +70,7 @@ internal sealed class EngineHost : IAsyncDisposable
     /// <summary>The node, once there is one. The host disposes it.</summary>
     public DotNextNode Node { get; set; } = null!;
 
-    public ReplicaLog Log => Node.Log;
+    public NodeLog Log => Node.Log;
 
     /// <summary>The error with which the engine has stopped its server.</summary>
     public Exception? Failure => _failure;

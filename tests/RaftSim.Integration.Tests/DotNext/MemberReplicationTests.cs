@@ -17,7 +17,7 @@ public sealed class MemberReplicationTests
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(3);
         await cluster.BlockRequestsAsync(2);
         await CommitOneByOneAsync(cluster);
-        ReplicaLog log = cluster[2].Node.Log;
+        NodeLog log = cluster[2].Node.Log;
         long last = cluster.Leader.Node.Log.LastEntryIndex;
         ConcurrentQueue<long> lastIndexes = [];
         cluster[2].Node.OnLeaderContact += () => lastIndexes.Enqueue(log.LastEntryIndex);
@@ -110,7 +110,7 @@ public sealed class MemberReplicationTests
     {
         await using SteppedCluster cluster = await SteppedCluster.StartAsync(2);
         await cluster.BlockRequestsAsync(2);
-        ReplicaLog log = cluster.Leader.Node.Log;
+        NodeLog log = cluster.Leader.Node.Log;
         long last = (long)cluster.Propose().First.Value;
         cluster.Step();
         await cluster.DeposeAsync();

@@ -14,7 +14,7 @@ namespace RaftSim.DotNext;
 /// A node's Raft state: entries, term, vote, commit index and member list. DotNext's threads and the server loop share it.
 /// </summary>
 /// <remarks>This file has Raft's rules, and .Storage.cs connects the log to the server's disk and snapshots.</remarks>
-internal sealed partial class ReplicaLog
+internal sealed partial class NodeLog
 {
     private readonly Lock _gate = new();
     private readonly RaftOptions _options;
@@ -39,7 +39,7 @@ internal sealed partial class ReplicaLog
     /// <param name="start">The settings, and what the server has recovered.</param>
     /// <param name="state">The stored state, or the first one.</param>
     /// <param name="wake">Signals the server that there is something to write, read or deliver.</param>
-    public ReplicaLog(ConsensusStart start, EngineState state, Action wake)
+    public NodeLog(ConsensusStart start, EngineState state, Action wake)
     {
         RecoveredState recovered = start.Recovered.EngineState is null ? RecoveredState.Empty : start.Recovered;
         if (recovered.Snapshot?.Last is { } end && end.Index == recovered.LogStart.Index && end.Index < recovered.LastIndex)
@@ -303,7 +303,7 @@ internal sealed partial class ReplicaLog
         return _hasReplacedEntries;
     }
 
-    private T Read<T>(Func<ReplicaLog, T> read)
+    private T Read<T>(Func<NodeLog, T> read)
     {
         lock (_gate)
         {
@@ -311,7 +311,7 @@ internal sealed partial class ReplicaLog
         }
     }
 
-    private async ValueTask WhenAsync(Func<ReplicaLog, LogIndex, bool> holds, LogIndex index, CancellationToken token)
+    private async ValueTask WhenAsync(Func<NodeLog, LogIndex, bool> holds, LogIndex index, CancellationToken token)
     {
         while (true)
         {

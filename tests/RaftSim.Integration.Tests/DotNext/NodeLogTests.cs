@@ -10,9 +10,9 @@ using static RaftSim.Integration.Tests.DotNext.EngineHost;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Tests Raft's rules in <see cref="ReplicaLog"/>, as DotNext calls it through <see cref="AuditTrail"/>.</summary>
+/// <summary>Tests Raft's rules in <see cref="NodeLog"/>, as DotNext calls it through <see cref="AuditTrail"/>.</summary>
 [Deterministic]
-public sealed class ReplicaLogTests
+public sealed class NodeLogTests
 {
     // The log has the terms 1, 1, 2, 2, and its first entry is committed.
     [Theory]

@@ -4,9 +4,9 @@ using RaftSim.Raft;
 
 namespace RaftSim.Integration.Tests.DotNext;
 
-/// <summary>Compares <see cref="ReplicaLog"/> with a plain list of entries, after each of many generated steps.</summary>
+/// <summary>Compares <see cref="NodeLog"/> with a plain list of entries, after each of many generated steps.</summary>
 [Deterministic]
-public sealed class ReplicaLogModelTests
+public sealed class NodeLogModelTests
 {
     public enum Operation { Append, Replace, Duplicate, AppendAsLeader, Commit, TakeSnapshot, InstallSnapshot, Restart }
 
@@ -31,7 +31,7 @@ public sealed class ReplicaLogModelTests
         private int _commit;
         private ulong _term = 1;
 
-        private ReplicaLog Log => host.Log;
+        private NodeLog Log => host.Log;
 
         private int ServerCommit => _entries[.._commit].FindLastIndex(static entry => !EntryKinds.IsInternal(entry)) + 1;
 
