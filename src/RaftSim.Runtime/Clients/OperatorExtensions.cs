@@ -102,7 +102,7 @@ public static class OperatorExtensions
         this IOperator server, IReadOnlyList<ServerAddress> addresses, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(addresses);
-        ArgumentOutOfRangeException.ThrowIfZero(addresses.Count);
+        ArgumentOutOfRangeException.ThrowIfZero(addresses.Count, nameof(addresses));
         JoinReply reply = await SendAsync<JoinReply>(server, new JoinRequest([.. addresses]), cancellationToken)
             .ConfigureAwait(false);
         return reply.Joined > 0 ? reply : throw RaftRequestException.Of(new(ServerErrorKind.Refused, reply.Error));

@@ -3,7 +3,6 @@ using RaftSim.Autopilot;
 using RaftSim.DotNext;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.DotNext;
 

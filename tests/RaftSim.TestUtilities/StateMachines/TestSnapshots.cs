@@ -11,6 +11,7 @@ internal static class TestSnapshots
     extension(ByteSnapshot)
     {
         /// <summary>For <see cref="IStateMachine.BeginRestore"/>: buffers a snapshot, reads it, and replaces the state.</summary>
+        /// <typeparam name="TState">The type of the state.</typeparam>
         public static ISnapshotSink Into<TState>(Func<ReadOnlyMemory<byte>, TState> read, Action<TState> replace) =>
             new Sink<TState>(read, replace);
     }

@@ -1,6 +1,5 @@
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 

@@ -10,7 +10,6 @@ public sealed class MembershipReasonScriptTests
     private const int Replica = 1;
     private const int Outsider = 3;
 
-    private static readonly ServerAddress _alias = new("servers:4647");
     private static readonly int[] _pair = [0, Replica];
     private static readonly int[] _members = [0, 1, 2];
 
