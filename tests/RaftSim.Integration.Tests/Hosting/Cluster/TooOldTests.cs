@@ -26,10 +26,11 @@ public sealed class TooOldTests
 
         Volatile.Write(ref oldName.Value, followers[0].Name);
         await Wait.ForEventAsync(one => one.Event.Code.Reason == ReasonCode.OlderRelease);
+        await Wait.UntilAsync(() => followers[0].Status.Leader.IsNone);
         LogIndex first = await TestBed.AddAsync(leader, times: 1);
         LogIndex last = await TestBed.AddAsync(leader, times: 20);
         await Wait.UntilAsync(() => followers[1].Status.Applied >= last);
-        Assert.True(followers[0].Status.Applied <= first);
+        Assert.True(followers[0].Status.Applied < first);
 
         Volatile.Write(ref oldName.Value, null);
         await Wait.UntilAsync(() => followers[0].Status.Applied >= last);
