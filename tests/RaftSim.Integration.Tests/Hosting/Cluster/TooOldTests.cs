@@ -14,13 +14,14 @@ public sealed class TooOldTests
         LoopbackHub hub = new();
         StrongBox<string?> oldName = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            stateMachine: _ => new SumMachine(), engine: engine, configure: options =>
+            stateMachine: _ => new SumMachine(), configure: options =>
             {
                 TestBed.KeepDeadServers(options);
                 TestBed.Connect(options, hub, message => message.Body is Announcement said && IsOld(said.Name)
                     ? ServerMessage.Of(said with { SupportsInquiries = false })
                     : message);
-            });
+            },
+            engine: engine);
         (LocalServer leader, _) = await cluster.StabilizeAsync();
         LocalServer[] followers = [.. cluster.Servers.Where(server => server != leader)];
 
