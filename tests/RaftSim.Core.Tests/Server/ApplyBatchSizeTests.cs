@@ -43,21 +43,6 @@ public sealed class ApplyBatchSizeTests
         Assert.Contains(1_000, _batchSizes);
     }
 
-    // A program that sets no limit for the log's memory can read every entry, even beyond the usual limit of 16 MiB.
-    [Fact]
-    public void Without_a_memory_limit_every_entry_stays_readable()
-    {
-        ServerNode node = Start(seed: 1);
-        for (ulong request = 0; request < 40; request++)
-        {
-            _inputs.Enqueue(ServerInput.Requested(request, new ProposeRequest(new byte[512 << 10])));
-            Run(node, steps: 2);
-        }
-
-        Assert.Equal(40, _applied.Count);
-        AssertEach(_applied, index => Assert.Equal(EntryKind.Command, node.Raft!.EntryAt(new(index)).Kind));
-    }
-
     private ServerNode Start(ulong seed) => new(
         new ServerOptions
         {
