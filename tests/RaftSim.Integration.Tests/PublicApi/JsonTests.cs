@@ -13,9 +13,12 @@ namespace RaftSim.Integration.Tests.PublicApi;
 [Deterministic]
 public sealed partial class JsonTests
 {
+    // Only a plan of a recovery has these, and they are meant for the log.
+    private static readonly Type[] _logTypes = [typeof(LogBatch), typeof(LogEntry), typeof(EntryKind), typeof(HardState)];
+
     private static IEnumerable<Type> Values => PublicTypes.Reachable(
     [
-        .. PublicTypes.All.Where(type => type is { IsValueType: true, Namespace: "RaftSim" }),
+        .. PublicTypes.All.Where(type => type is { IsValueType: true, Namespace: "RaftSim" }).Except(_logTypes),
         .. PublicTypes.All.Where(type => type.IsSubclassOf(typeof(ServerReply))),
         typeof(ServerStatus), typeof(RaftStatus), typeof(ServerEvent), typeof(EventBatch), typeof(AppliedEntry),
         typeof(ListedPeer), typeof(ClusterHealth), typeof(RaftConfiguration), typeof(AutopilotConfiguration), typeof(Variable),

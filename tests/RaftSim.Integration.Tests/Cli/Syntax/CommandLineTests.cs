@@ -44,17 +44,20 @@ public sealed class CommandLineTests : IDisposable
 
     // A scenario may list every decision of a long run.
     [Theory]
-    [InlineData("what-if outage.txt")]
-    [InlineData("simulate --scenario outage.txt")]
-    public async Task A_huge_scenario_is_read_to_its_end(string command)
+    [InlineData("what-if outage.txt", 15, "nonsense")]
+    [InlineData("what-if outage.txt", 16, "16 MiB")]
+    [InlineData("simulate --scenario outage.txt", 15, "nonsense")]
+    [InlineData("simulate --scenario outage.txt", 16, "16 MiB")]
+    public async Task A_huge_scenario_is_read_to_its_end_or_refused(string command, int mebibytes, string cause)
     {
         using TempDirectory directory = new();
-        await File.WriteAllTextAsync(Path.Combine(directory.Path, "outage.txt"), $"# {new string('-', 16 << 20)}\nnonsense\n");
+        string text = $"# {new string('-', mebibytes << 20)}\nnonsense\n";
+        await File.WriteAllTextAsync(Path.Combine(directory.Path, "outage.txt"), text);
 
         (int exit, _, string error) = await InProcess.RunAsync(directory.Path, null, command.Split(' '));
 
         Assert.NotEqual(0, exit);
-        Assert.Contains("nonsense", error, StringComparison.Ordinal);
+        Assert.Contains(cause, error, StringComparison.Ordinal);
     }
 
     [Fact]
