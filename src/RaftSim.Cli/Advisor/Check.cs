@@ -11,6 +11,12 @@ internal sealed record Check(string Name, string Title)
     /// <summary>The result of a scenario that the cluster should have passed, and did not.</summary>
     public const string Failed = "failed";
 
+    /// <summary>The position of <see cref="Result"/> in <see cref="Cells"/>.</summary>
+    public const int ResultColumn = 1;
+
+    /// <summary>The row of the check-up's table.</summary>
+    public string[] Cells => [Title, Result, GradedVerdict, Downtime];
+
     /// <summary>The command line that runs it; null if it is skipped.</summary>
     public WhatIfArguments? Arguments { get; init; }
 

@@ -54,16 +54,16 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
         {
             if (Result.Count == 1)
             {
-                yield return new($"Seed {Result.Usual.Seed}", Result.Usual.Lines, null);
+                yield return new($"Seed {Result.Usual.Seed}", Result.Usual.Seed, Result.Usual.Lines, null);
                 yield break;
             }
 
             string mostCommon = $"The most common outcome, in {Result.UsualCount} of {Result.Count} runs";
-            yield return new(mostCommon, Result.Usual.ShortLines, Result.TimesOf);
+            yield return new(mostCommon, Result.Usual.Seed, Result.Usual.ShortLines, Result.TimesOf);
             if (!Result.IsWorstUsual)
             {
                 string worst = $"The worst of {Result.Count} runs, seed {Result.Worst.Seed}";
-                yield return new(worst, Result.Worst.ShortLines, Result.TimesOf);
+                yield return new(worst, Result.Worst.Seed, Result.Worst.ShortLines, Result.TimesOf);
             }
         }
     }

@@ -1,6 +1,7 @@
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Recording;
+using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands;
 
@@ -57,8 +58,8 @@ internal sealed class TimelinePage : IDisposable
 
     /// <summary>Writes the page. A world that hangs has no result and cannot be shown, because it is still running.</summary>
     /// <param name="result">The result of the run.</param>
-    /// <param name="headerHtml">HTML to show above the timeline.</param>
-    public void Write(SimulationResult? result, string headerHtml = "")
+    /// <param name="frame">What the page shows around the timeline; null for the seed alone.</param>
+    public void Write(SimulationResult? result, PageFrame? frame = null)
     {
         if (result is null)
         {
@@ -69,12 +70,21 @@ internal sealed class TimelinePage : IDisposable
         }
 
         _record.Result = result;
-        PageWriter.Write(_record, _writer, headerHtml);
-        if (_record.KeptFrom > Duration.Zero)
+        PageWriter.Write(_record, _writer, frame);
+        Duration omitted = _record.KeptFrom - _record.Origin;
+        if (omitted > Duration.Zero)
         {
             _terminal.Error.WriteLine(
-                $"--html {_file}: the run is too long for one page: events before {_record.KeptFrom.Rounded()} are omitted");
+                $"--html {_file}: the run is too long for one page: events before {omitted.Rounded()} are omitted");
         }
+    }
+
+    /// <summary>Runs a scenario of what-if again and writes its page, with the names and the clock of its report.</summary>
+    public void Replay(SimScenario scenario, ulong seed, PageFrame frame)
+    {
+        RunReport report = scenario.Tell(seed, Watch);
+        _record.MatchReport([.. Enumerable.Range(0, scenario.ServerCount).Select(scenario.Cluster.NameOf)], report.StartedAt);
+        Write(report.Result, frame);
     }
 
     /// <summary>Writes the page of an interrupted run.</summary>

@@ -5,9 +5,11 @@ namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>The report of a run, formatted as a table.</summary>
 /// <param name="Heading">Identifies the run.</param>
+/// <param name="Seed">The seed of the run.</param>
 /// <param name="Lines">The lines.</param>
 /// <param name="TimesOf">Returns a line's time range across all runs that have its events; null for a single-run report.</param>
-internal sealed record ReportTable(string Heading, IReadOnlyList<ReportLine> Lines, Func<ReportLine, TimeRange>? TimesOf)
+internal sealed record ReportTable(
+    string Heading, ulong Seed, IReadOnlyList<ReportLine> Lines, Func<ReportLine, TimeRange>? TimesOf)
 {
     /// <summary>The titles of the columns.</summary>
     public string[] Titles => TimesOf is null

@@ -2,7 +2,6 @@ using System.CommandLine;
 using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
 using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
@@ -12,8 +11,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     private readonly string? _htmlPath = parsed.GetValue(WhatIfOptions.Html);
 
     // Null with --json, which prints nothing until the end.
-    private readonly WhatIfPrinter? _printer =
-        parsed.GetValue(WhatIfOptions.Json) ? null : new(ApiOptions.ColourOutput(parsed, terminal));
+    private readonly WhatIfReport? _report =
+        parsed.GetValue(WhatIfOptions.Json) ? null : new(new WhatIfPrinter(ApiOptions.ColourOutput(parsed, terminal)));
 
     /// <summary>Creates the command.</summary>
     public static Command Create(Terminal terminal)
@@ -72,7 +71,8 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
 
         TimelinePage.EnsureWritable(_htmlPath, terminal);
         Save(input, scenario);
-        _printer?.Print(input);
+        _report?.WriteWarning(input);
+        _report?.WriteFindings(input);
         WhatIfRunner runner = new(ApiOptions.Output(parsed, terminal));
         string? error = isCheckUp ? RunCheckUp(input, scenario, runner) : RunScenario(input, scenario, runner);
         return error is null ? 0 : throw new UsageException(error);
@@ -145,17 +145,14 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
             return $"interrupted after 0 of {SeedList.Of(scenario.Arguments).Length} runs";
         }
 
-        _printer?.Print(outcome);
+        _report?.Write(outcome);
         outcome = outcome.WithAdvice(input, runner);
-        if (_printer is null)
+        if (_report is null)
         {
             terminal.Out.WriteLine(WhatIfJson.Of(input, outcome));
         }
-        else if (outcome.Advice is { } advice)
-        {
-            _printer.Print(advice, "Advice");
-        }
 
+        _report?.WriteAdvice(outcome);
         WritePage(input, outcome);
         int failedRuns =
             outcome.Result.FromBest.Count(static report => report.Broken.Count > 0 || report.Result.Violation is not null);
@@ -170,12 +167,12 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
     private string? RunCheckUp(WhatIfInput input, WhatIfScenario cluster, WhatIfRunner runner)
     {
         CheckUp checkUp = CheckUp.Run(input, cluster, runner);
-        if (_printer is null)
+        if (_report is null)
         {
             terminal.Out.WriteLine(WhatIfJson.Of(input, checkUp));
         }
 
-        _printer?.Print(checkUp);
+        _report?.Write(checkUp);
         if (_htmlPath is not null)
         {
             Write("--html", _htmlPath, WhatIfPage.Of(input, checkUp));
@@ -189,21 +186,17 @@ internal sealed class WhatIfCommand(ParseResult parsed, Terminal terminal)
         };
     }
 
-    // The model of Nomad records no timeline.
     private void WritePage(WhatIfInput input, WhatIfOutcome outcome)
     {
+        // The model of Nomad records no timeline.
         if (_htmlPath is not null && outcome.WhatIf.Product != Product.RaftSim)
         {
             Write("--html", _htmlPath, WhatIfPage.Of(input, outcome));
+            return;
         }
-        else if (_htmlPath is not null)
-        {
-            using TimelinePage page = TimelinePage.Open(_htmlPath, terminal)!;
-            RunReport worst = outcome.WhatIf.Scenario.Tell(outcome.Result.Worst.Seed, page.Watch);
-            page.Write(worst.Result, WhatIfPage.TimelineHeader(input, outcome, worst));
-            terminal.Error.WriteLine(
-                $"--html {_htmlPath}: on that page the scenario starts at {RunReport.Round(worst.StartedAt)}");
-        }
+
+        using TimelinePage? page = TimelinePage.Open(_htmlPath, terminal);
+        page?.Replay(outcome.WhatIf.Scenario, outcome.Result.Worst.Seed, WhatIfPage.AroundTimeline(input, outcome));
     }
 
     private void Write(string option, string file, string text) =>

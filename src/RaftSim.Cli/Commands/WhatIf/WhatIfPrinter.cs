@@ -1,110 +1,52 @@
 using RaftSim.Cli.Advisor;
-using RaftSim.Simulation.Scenarios;
-using RaftSim.Simulation.Reports;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;
 
 /// <summary>Prints what-if results: in colour on a terminal, as plain lines otherwise.</summary>
-internal sealed class WhatIfPrinter(Terminal terminal)
+internal sealed class WhatIfPrinter(Terminal terminal) : IReportWriter
 {
     // A table whose unwrapped columns are wider than the terminal is not drawn at all.
     private const int UnwrappedMax = 16;
 
-    /// <summary>Prints what was found in a running cluster, and what was assumed.</summary>
-    public void Print(WhatIfInput input)
+    /// <inheritdoc/>
+    public void WriteLine(string text, LineStyle style)
     {
-        foreach (string warning in input.SuspectWarning)
+        // The terminal wraps a line without markup itself, so a command can be copied in one piece.
+        if (MarkupOf(style) is { } markup && terminal.Display is { } display)
         {
-            PrintLine(warning, "bold red");
-            PrintLine("");
+            display.MarkupLine($"[{markup}]{Markup.Escape(text)}[/]");
         }
-
-        Print(input.Sections);
-    }
-
-    /// <summary>Prints the scenario, the verdict, the run reports, and the summary of all runs.</summary>
-    public void Print(WhatIfOutcome outcome)
-    {
-        WhatIfScenario scenario = outcome.WhatIf;
-        PrintLine(scenario.Title, "bold");
-        PrintLine($"Product: {scenario.Product.Title()}");
-        PrintLine("");
-        PrintLine(outcome.InterruptionNotice, "yellow");
-        PrintLine(outcome.Headline, outcome.Level switch
+        else
         {
-            GradeLevel.Unharmed => "bold green",
-            < GradeLevel.MayBeLost => "bold yellow",
-            _ => "bold red",
-        });
-        PrintLine(outcome.Result.Verdict);
-        PrintLine(outcome.Caveat, "yellow");
-        PrintLine(outcome.ExpectationFailure, "red");
-        foreach (ReportTable report in outcome.Reports)
-        {
-            PrintLine("");
-            PrintLine(report.Heading, "underline");
-            Print(report.Titles, [.. report.Rows], report.HealthColumn);
-        }
-
-        if (outcome.Result.Count > 1)
-        {
-            PrintLine("");
-            PrintLine(outcome.Result.Summary);
-            WhatIfArguments worst = scenario.Replay(outcome.Result.Worst.Seed);
-            if (scenario.Product == Product.RaftSim)
-            {
-                worst = worst.With(WhatIfOptions.Html, "worst.html");
-            }
-
-            PrintLine($"See the worst run: {worst}");
+            terminal.Out.WriteLine(text);
         }
     }
 
-    /// <summary>Prints the remedies that work, each with its verdict and its command.</summary>
-    public void Print(Advice advice, string heading)
-    {
-        PrintLine("");
-        PrintLine(heading, "underline");
-        foreach ((string text, string cost, WhatIfOutcome outcome) in advice.WorkingRemedies)
-        {
-            PrintLine($"  {text}", "bold");
-            PrintLine([$"    Cost: {cost}.", $"    {outcome.Result.Grade.Headline}", $"    {outcome.WhatIf.Arguments}"]);
-        }
+    /// <inheritdoc/>
+    public void WriteTable(ReportTable run) => Print(run.Titles, [.. run.Rows], run.HealthColumn);
 
-        PrintLine(advice.Notes.Select(static note => $"  {note}"));
+    /// <inheritdoc/>
+    public void WriteTable(IReadOnlyList<Check> checks) =>
+        Print(CheckUp.Titles, [.. checks.Select(static check => check.Cells)], Check.ResultColumn);
+
+    /// <inheritdoc/>
+    public void DrawChart(WhatIfOutcome outcome)
+    {
+        // Only a page has a chart.
     }
 
-    /// <summary>Prints the table of a check-up, the command for each row, and advice for each failure.</summary>
-    public void Print(CheckUp checkUp)
+    private static string? MarkupOf(LineStyle style) => style switch
     {
-        PrintLine(checkUp.Title, "bold");
-        PrintLine(checkUp.Customizations);
-        PrintLine(checkUp.Verdict, checkUp.Passes ? "bold green" : "bold red");
-        PrintLine("");
-        IEnumerable<string[]> rows = checkUp.Checks.Select(
-            static check => (string[])[check.Title, check.Result, check.GradedVerdict, check.Downtime]);
-        Print(CheckUp.Titles, [.. rows], colouredColumn: 1);
-        PrintLine([$"  {CheckUp.PacingNote}", ""]);
-        Print(checkUp.Sections);
-        PrintLine("The report for each row", "underline");
-        PrintLine(
-            checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"));
-        foreach (Check check in checkUp.Checks.Where(static check => check.Outcome?.Advice is not null))
-        {
-            Print(check.Outcome!.Advice!, $"Advice: {check.Title}");
-        }
-    }
-
-    private void Print(IEnumerable<(string, IReadOnlyList<string>)> lists)
-    {
-        foreach ((string heading, IReadOnlyList<string> items) in lists)
-        {
-            PrintLine(heading, "underline");
-            PrintLine(items.Select(static item => $"  {item}"));
-            PrintLine("");
-        }
-    }
+        LineStyle.Title or LineStyle.Remedy => "bold",
+        LineStyle.Heading => "underline",
+        LineStyle.Notice => "yellow",
+        LineStyle.Failure => "red",
+        LineStyle.GoodVerdict => "bold green",
+        LineStyle.WeakVerdict => "bold yellow",
+        LineStyle.BadVerdict => "bold red",
+        _ => null,
+    };
 
     private void Print(string[] titles, string[][] rows, int colouredColumn)
     {
@@ -132,26 +74,5 @@ internal sealed class WhatIfPrinter(Terminal terminal)
         }
 
         display.Write(table);
-    }
-
-    // The terminal wraps these lines itself, so a command can be copied in one piece.
-    private void PrintLine(IEnumerable<string> lines)
-    {
-        foreach (string line in lines)
-        {
-            PrintLine(line);
-        }
-    }
-
-    private void PrintLine(string? text, string? style = null)
-    {
-        if (text is not null && style is not null && terminal.Display is { } display)
-        {
-            display.MarkupLine($"[{style}]{Markup.Escape(text)}[/]");
-        }
-        else if (text is not null)
-        {
-            terminal.Out.WriteLine(text);
-        }
     }
 }

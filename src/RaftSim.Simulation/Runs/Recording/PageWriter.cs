@@ -15,30 +15,35 @@ internal static class PageWriter
         "hit.js", "list.js", "main.js",
     ];
 
-    /// <summary>Writes one self-contained page, with optional HTML above the timeline.</summary>
-    public static void Write(RunRecord record, TextWriter writer, string headerHtml = "")
+    /// <summary>Writes one self-contained page, with an optional report above the timeline.</summary>
+    public static void Write(RunRecord record, TextWriter writer, PageFrame? frame = null)
     {
+        string seed = record.World.Seed.ToString(CultureInfo.InvariantCulture);
+        frame ??= new($"RaftSim seed {seed}", "", $"Seed {seed}");
         string template = Read("timeline.html");
         while (template.IndexOf("{{", StringComparison.Ordinal) is int start and >= 0)
         {
             int end = template.IndexOf("}}", start, StringComparison.Ordinal);
             writer.Write(template.AsSpan(0, start));
-            Fill(template[(start + 2)..end], record, writer, headerHtml);
+            Fill(template[(start + 2)..end], record, writer, frame);
             template = template[(end + 2)..];
         }
 
         writer.Write(template);
     }
 
-    private static void Fill(string placeholder, RunRecord record, TextWriter writer, string headerHtml)
+    private static void Fill(string placeholder, RunRecord record, TextWriter writer, PageFrame frame)
     {
         switch (placeholder)
         {
-            case "seed":
-                writer.Write(record.World.Seed.ToString(CultureInfo.InvariantCulture));
+            case "title":
+                writer.Write(frame.Title);
                 break;
-            case "lead":
-                writer.Write(headerHtml);
+            case "report":
+                writer.Write(frame.Report);
+                break;
+            case "heading":
+                writer.Write(frame.Heading);
                 break;
             case "style":
                 writer.Write(Read("timeline.css"));

@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Recording;
 
 /// <summary>
 /// Writes a record as columnar JSON: one array per field of the messages, changes and so on. Times are delta-encoded
-/// nanoseconds. Page/data.js reads it.
+/// nanoseconds since the record's origin. Page/data.js reads it.
 /// </summary>
 internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
 {
@@ -51,10 +51,11 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     {
         json.WriteString("seed", string.Create(CultureInfo.InvariantCulture, $"{result.Seed}"));
         json.WriteNumber("servers", record.InitialRows.Length);
-        json.WriteNumber("from", record.KeptFrom.Nanos);
-        json.WriteNumber("end", result.Elapsed.Nanos);
+        WriteNames();
+        json.WriteNumber("from", SinceOrigin(record.KeptFrom.Nanos));
+        json.WriteNumber("end", SinceOrigin(result.Elapsed.Nanos));
         json.WritePropertyName("settled");
-        json.WriteRawValue(record.SettledAt?.ToString(CultureInfo.InvariantCulture) ?? "null");
+        json.WriteRawValue(record.SettledAt is long at ? SinceOrigin(at).ToString(CultureInfo.InvariantCulture) : "null");
         json.WriteNumber("whole", record.IsWhole ? 1 : 0);
         json.WriteString("outcome", result.Outcome);
         json.WriteString("traits", result.Traits);
@@ -68,10 +69,21 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         }
 
         json.WriteStartObject();
-        json.WriteNumber("at", violation.Time.Nanos);
+        json.WriteNumber("at", SinceOrigin(violation.Time.Nanos));
         json.WriteString("checker", violation.Checker);
         json.WriteString("text", violation.Explanation);
         json.WriteEndObject();
+    }
+
+    private void WriteNames()
+    {
+        json.WriteStartArray("names");
+        foreach (string name in record.Names)
+        {
+            json.WriteStringValue(name);
+        }
+
+        json.WriteEndArray();
     }
 
     // Writes each message kind with its filter group.
@@ -122,7 +134,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         RowChange[] changes =
             [.. record.InitialRows.Select(change => change with { Time = record.KeptFrom.Nanos }), .. record.Changes];
         json.WriteStartObject("lanes");
-        json.WriteDeltas("t", changes, change => change.Time);
+        WriteTimes(changes, change => change.Time);
         json.WriteColumn("s", changes, change => change.Server);
         json.WriteColumn("state", changes, change => (long)change.State);
         json.WriteColumn("term", changes, change => (long)change.Term.Value);
@@ -134,7 +146,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteColumn("vote", changes, change => change.Vote);
         json.WriteEndObject();
         json.WriteStartObject("pauses");
-        json.WriteDeltas("t", record.Pauses, pause => pause.Time);
+        WriteTimes(record.Pauses, pause => pause.Time);
         json.WriteColumn("d", record.Pauses, pause => pause.Until - pause.Time);
         json.WriteColumn("s", record.Pauses, pause => pause.Server);
         json.WriteEndObject();
@@ -144,7 +156,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     {
         ClusterChange[] changes = record.Cluster.Retained(record.KeptFrom.Nanos);
         json.WriteStartObject("cluster");
-        json.WriteDeltas("t", changes, change => change.Time);
+        WriteTimes(changes, change => change.Time);
         json.WriteColumn("s", changes, change => change.Leader);
         json.WriteColumn("healthy", changes, change => change.IsHealthy ? 1 : 0);
         json.WriteColumn("tolerance", changes, change => change.Tolerance);
@@ -152,7 +164,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteEndObject();
         TimeSeries<AppliedChange> applied = record.Cluster.Applied;
         json.WriteStartObject("applied");
-        json.WriteDeltas("t", applied, change => change.Time);
+        WriteTimes(applied, change => change.Time);
         json.WriteColumn("s", applied, change => change.Server);
         json.WriteColumn("index", applied, change => (long)change.Index.Value);
         json.WriteEndObject();
@@ -162,7 +174,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     {
         TimeSeries<RecordedMessage> messages = record.Messages.Items;
         json.WriteStartObject("messages");
-        json.WriteDeltas("t", messages, message => message.Time);
+        WriteTimes(messages, message => message.Time);
         json.WriteColumn("d", messages, message => message.End - message.Time);
         json.WriteColumn("from", messages, message => message.From);
         json.WriteColumn("to", messages, message => message.To);
@@ -189,13 +201,13 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         }
 
         json.WriteStartObject("strikes");
-        json.WriteDeltas("t", record.Faults, fault => fault.Time);
+        WriteTimes(record.Faults, fault => fault.Time);
         json.WriteColumn("d", record.Faults, fault => fault.End - fault.Time);
         json.WriteColumn("name", record.Faults, fault => Intern(FaultCounts.NameOf(fault.Decision.Fault)));
         json.WriteColumn("no", record.Faults, fault => (long)fault.Decision.Number);
         json.WriteEndObject();
         json.WriteStartObject("notes");
-        json.WriteDeltas("t", record.Annotations, annotation => annotation.Time);
+        WriteTimes(record.Annotations, annotation => annotation.Time);
         json.WriteColumn("k", record.Annotations, annotation => (long)annotation.Kind);
         json.WriteColumn("s", record.Annotations, annotation => annotation.Server);
         json.WriteColumn("strike", record.Annotations, annotation => annotation.Fault?.Index ?? -1);
@@ -207,7 +219,7 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
     {
         TimeSeries<SimRequest> requests = record.Requests;
         json.WriteStartObject("requests");
-        json.WriteDeltas("t", requests, request => request.AskedAt.Nanos);
+        WriteTimes(requests, request => request.AskedAt.Nanos);
         json.WriteColumn("d", requests, request => request.AnsweredAt is { } at ? at.Nanos - request.AskedAt.Nanos : -1);
         json.WriteColumn("id", requests, request => (long)request.Id);
         json.WriteColumn("s", requests, request => request.Server);
@@ -217,6 +229,11 @@ internal sealed class RecordWriter(RunRecord record, Utf8JsonWriter json)
         json.WriteColumn("reply", requests, request => request.Reply is { } reply ? Intern(RequestSummary.Summarize(reply)) : -1);
         json.WriteEndObject();
     }
+
+    private void WriteTimes<T>(IEnumerable<T> items, Func<T, long> timeOf) =>
+        json.WriteDeltas("t", items, item => SinceOrigin(timeOf(item)));
+
+    private long SinceOrigin(long time) => time - record.Origin.Nanos;
 
     // Returns a string's index in the deduplicated string table; -1 for the empty string.
     private int Intern(string text)

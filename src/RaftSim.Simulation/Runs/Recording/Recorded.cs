@@ -84,6 +84,9 @@ internal enum AnnotationKind : byte
 
     /// <summary>An event that a server reports to its operator.</summary>
     Server = 1,
+
+    /// <summary>A line of the scenario. It has the user's names for servers; all other texts have the simulator's.</summary>
+    ScenarioStep = 2,
 }
 
 /// <summary>An event that the page shows as text.</summary>

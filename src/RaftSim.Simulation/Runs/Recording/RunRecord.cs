@@ -73,6 +73,12 @@ public sealed class RunRecord
     /// <summary>When all faults were healed; null if they were not.</summary>
     internal long? SettledAt { get; private set; }
 
+    /// <summary>The time of the world that the page shows as 0.</summary>
+    internal Duration Origin { get; private set; }
+
+    /// <summary>The names that the page shows for the servers, by number; empty for the simulator's own.</summary>
+    internal IReadOnlyList<string> Names { get; private set; } = [];
+
     internal SimWorld World =>
         _world ?? throw new InvalidOperationException("the record has no world: set SimWorld.Record first");
 
@@ -108,6 +114,14 @@ public sealed class RunRecord
         _world = world;
         InitialRows = [.. Enumerable.Range(0, world.SlotCount).Select(CurrentState)];
         KeptFrom = new Duration(Now);
+    }
+
+    /// <summary>Makes the page of a finished run use the names and the clock of its report, and drops what came before.</summary>
+    internal void MatchReport(IReadOnlyList<string> names, Duration startedAt)
+    {
+        Names = names;
+        Origin = startedAt;
+        DropBefore(Math.Max(startedAt.Nanos, KeptFrom.Nanos));
     }
 
     internal void RecordChange(in ServerObservation observation)
@@ -170,7 +184,7 @@ public sealed class RunRecord
     /// <summary>
     /// Records an event that happens to the world; <paramref name="cause"/> is the decision that led to it, if any.
     /// </summary>
-    internal void RecordWorldEvent(string description, Decision? cause)
+    internal void RecordWorldEvent(WorldEvent raised, Decision? cause)
     {
         if (cause is { Kind: DecisionKind.Request })
         {
@@ -181,7 +195,8 @@ public sealed class RunRecord
         RecordedFault? fault = cause is { } decision ? Faults.LastOrNull(one => one.Decision == decision) : null;
         if (fault is null || fault.TryAnnotate(Now))
         {
-            Add(new Annotation(Now, AnnotationKind.World, description) { Fault = fault });
+            AnnotationKind kind = raised.Kind == WorldEventKind.ScenarioStep ? AnnotationKind.ScenarioStep : AnnotationKind.World;
+            Add(new Annotation(Now, kind, raised.Text) { Fault = fault });
         }
     }
 
@@ -257,7 +272,11 @@ public sealed class RunRecord
         long time = Messages.Items.Count > Changes.Count
             ? Messages.Items.TimeAt(Messages.Items.Count / DropDivisor)
             : Changes.TimeAt(Changes.Count / DropDivisor);
-        time = Math.Max(time, KeptFrom.Nanos + 1);
+        DropBefore(Math.Max(time, KeptFrom.Nanos + 1));
+    }
+
+    private void DropBefore(long time)
+    {
         KeptFrom = new Duration(time);
         Messages.Items.DropBefore(time, _ => _bytes -= MessageBytes);
         Changes.DropBefore(time, change =>

@@ -55,7 +55,7 @@ internal sealed class Tracer(SimWorld world)
         }
 
         world.Runner.Backend?.Recorder?.OnLog(raised);
-        Record?.RecordWorldEvent(message, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
+        Record?.RecordWorldEvent(raised, world.Filter.Cause is int index ? world.Decisions?.Entries[index].Decision : null);
         if (world.Filter.Cause is int cause)
         {
             world.Decisions?.AddEffect(cause, world.Now, message);

@@ -3,9 +3,19 @@
 const chart = byId("chart");
 const overview = byId("overview");
 const stage = byId("stage");
-const Gutter = 72, RulerHeight = 20, StrikeHeight = 14, ClusterHeight = 16, LaneMin = 32, LaneMax = 120;
+const Font = "11px system-ui, sans-serif", NameFont = "600 12px system-ui, sans-serif";
+const RulerHeight = 20, StrikeHeight = 14, ClusterHeight = 16, LaneMin = 32, LaneMax = 120;
 const size = { width: 0, height: 0, ratio: 1, lane: LaneMin, cluster: 0, top: 0 };
+const Gutter = measureGutter();
 let colours = {};
+
+// The room for the names of the servers: enough for the longest, but at most a quarter of the window.
+function measureGutter() {
+  const pen = chart.getContext("2d");
+  pen.font = NameFont;
+  const longest = Math.max(...lanes.map(({ server }) => pen.measureText(nameOf(server)).width));
+  return Math.max(72, Math.ceil(Math.min(longest + 14, window.innerWidth / 4)));
+}
 
 function readColours() {
   const style = getComputedStyle(document.documentElement);

@@ -1,6 +1,6 @@
 "use strict";
 // What the simulator has written, as typed arrays: one for each field of all messages, changes and so on. Times are nanoseconds
-// since the start of the world.
+// since the start of the world, or on a page of what-if since the start of the scenario.
 
 const byId = id => document.getElementById(id);
 const States = ["follower", "pre-candidate", "candidate", "leader", "starting", "down", "not started", "removed permanently"];
@@ -8,6 +8,9 @@ const Outcomes = ["no answer yet", "acknowledged", "answered", "refused", "unkno
 const Groups = ["votes", "appends", "heartbeats", "snapshots", "other"];
 const Arrived = 0, Lost = 1, UnderWay = 2;
 const Starting = 4, Down = 5, Coming = 6, Gone = 7;
+
+// Who tells a note: a server, or a line of the scenario. The world tells the others.
+const ByServer = 1, ByScenario = 2;
 
 // What an event in the list is about.
 const OfMessage = 0, OfChange = 1, OfNote = 2, OfRequest = 3, OfAnswer = 4, OfViolation = 5, OfStrike = 6, OfPeace = 7;
@@ -96,7 +99,7 @@ function readRun(raw) {
   const run = {
     seed: raw.seed, servers: raw.servers, from: raw.from, end: Math.max(raw.end, raw.from + 1), settled: raw.settled,
     outcome: raw.outcome, traits: raw.traits, replay: raw.replay, hash: raw.trace, violation: raw.violation,
-    isWhole: raw.whole === 1,
+    isWhole: raw.whole === 1, names: raw.names, hasReport: raw.names.length > 0,
     kinds: raw.kinds, texts: raw.texts,
     messages: readMessages(raw.messages, raw.kinds),
     changes: readLanes(raw.lanes),

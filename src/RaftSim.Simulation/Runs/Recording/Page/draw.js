@@ -1,7 +1,5 @@
 // Draws what does not move between servers: ruler, faults, lanes, requests, violation, cursor, and the overview.
 
-const Font = "11px system-ui, sans-serif", NameFont = "600 12px system-ui, sans-serif";
-
 function drawRuler(pen) {
   const wanted = scale() * 110;
   const power = 10 ** Math.floor(Math.log10(wanted));
@@ -47,10 +45,10 @@ function drawStrikes(pen) {
   for (const [name, x, y, room] of names) label(pen, [name], x, y, room);
 }
 
-// A text, and then ever shorter beginnings of it.
-function abbreviations(text) {
-  const words = text.split(" ");
-  return words.map((_, cut) => cut === 0 ? text : words.slice(0, -cut).join(" ") + "…");
+// A text, and then ever shorter beginnings of it, cut at a separator.
+function abbreviations(text, separator = " ") {
+  const parts = text.split(separator);
+  return parts.map((_, cut) => cut === 0 ? text : parts.slice(0, -cut).join(separator) + "…");
 }
 
 // Notes that are too close for a label each share the first one's.
@@ -63,7 +61,7 @@ function drawLoneNotes(pen) {
     pen.fillStyle = colours["fault-edge"];
     pen.fillRect(x, y + 2, 2, StrikeHeight - 4);
     pen.fillStyle = colours.text;
-    texts.unshift(textAt(run.notes.text[loneNotes[i]]));
+    texts.unshift(noteWords(loneNotes[i]));
     const previous = i > 0 ? xOf(run.notes.t[loneNotes[i - 1]]) : -Infinity;
     if (previous >= Gutter && x - previous < 4) continue;
     label(pen, abbreviations(texts.slice(0, 3).join("; ")), x + 4, y + 11, next - x - 8);
@@ -197,7 +195,7 @@ function drawNames(pen) {
     const y = bandMiddle(lane.server) + 4;
     pen.fillStyle = view.servers[lane.server] ? colours.text : colours.dim;
     pen.font = NameFont;
-    pen.fillText(nameOf(lane.server), 6, y);
+    label(pen, abbreviations(nameOf(lane.server), ""), 6, y, Gutter - 10);
     pen.font = Font;
     const member = memberAt(lane.server, focus());
     pen.fillStyle = colours.dim;

@@ -59,7 +59,7 @@ function lifeOf(index) {
 // What is known only from the beginning of the page on may have happened before it.
 function momentText(time) {
   if (Number.isNaN(time)) return "not yet";
-  return time <= run.from && run.from > 0 ? "before this page" : timeText(time);
+  return time <= run.from && (run.from > 0 || run.hasReport) ? "before this page" : timeText(time);
 }
 
 function showEntry(index) {

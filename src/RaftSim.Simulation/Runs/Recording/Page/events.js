@@ -4,7 +4,7 @@ function listEvents() {
   const parts = [
     [OfPeace, run.settled === null ? [] : [run.settled]],
     [OfStrike, run.strikes.t], [OfNote, run.notes.t], [OfChange, run.changes.t], [OfMember, news.t], [OfMessage, run.messages.t],
-    [OfRequest, run.requests.t],
+    [OfCluster, run.cluster.t], [OfRequest, run.requests.t],
   ];
   const answers = [];
   for (let i = 0; i < run.requests.count; i++) if (!Number.isNaN(run.requests.end[i])) answers.push(i);

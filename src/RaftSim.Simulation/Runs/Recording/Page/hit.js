@@ -80,7 +80,7 @@ function describe(target) {
     case OfCluster: return describeCluster(target);
     case OfPeace: return ["All faults end", [["at", timeText(run.settled)], ["then", "the world has to recover"]]];
     default: return [`Broken: ${run.violation.checker}`, [
-      ["at", timeText(run.violation.at)], ["why", run.violation.text], ...namedFields()]];
+      ["at", timeText(run.violation.at)], ["why", withNames(run.violation.text)], ...namedFields()]];
   }
 }
 
@@ -100,7 +100,7 @@ function describeMessage(i) {
 function describeStrike(i) {
   const s = run.strikes, fields = [["from", timeText(s.t[i])]];
   if (s.end[i] > s.t[i]) fields.push(["until", `${timeText(s.end[i])}, for ${timeText(s.end[i] - s.t[i])}`]);
-  for (const note of s.notes[i].slice(0, 12)) fields.push([timeText(run.notes.t[note]), textAt(run.notes.text[note])]);
+  for (const note of s.notes[i].slice(0, 12)) fields.push([timeText(run.notes.t[note]), noteWords(note)]);
   if (s.notes[i].length > 12) fields.push(["…", `${s.notes[i].length - 12} more`]);
   if (s.notes[i].length === 0) fields.push(["effect", "none reported"]);
   return [strikeText(i), fields];

@@ -4,6 +4,9 @@ function makeLane(server) {
   return { server, at: [], t: [], state: [], term: [], commitAt: [], commit: [], pauses: [], requests: [] };
 }
 
+// The changes with which a server takes another role or enters another term.
+const newRoles = new Set();
+
 function buildLanes() {
   const c = run.changes;
   const lanes = Array.from({ length: run.servers }, (_, server) => makeLane(server));
@@ -12,6 +15,7 @@ function buildLanes() {
     lane.at.push(i);
     const last = lane.t.length - 1;
     if (last < 0 || lane.state[last] !== c.state[i] || lane.term[last] !== c.term[i]) {
+      if (last >= 0) newRoles.add(i);
       lane.t.push(c.t[i]);
       lane.state.push(c.state[i]);
       lane.term.push(c.term[i]);
@@ -65,7 +69,7 @@ function placeStrikes() {
     free[row] = Math.max(free[row] ?? 0, s.end[i], s.t[i] + (s.notes[i].length > 0 ? room : room / 20));
     s.row[i] = row;
     s.servers ??= [];
-    s.servers[i] = new Set(s.notes[i].flatMap(note => serversIn(textAt(run.notes.text[note]))));
+    s.servers[i] = new Set(s.notes[i].flatMap(note => serversIn(run.texts[run.notes.text[note]])));
   }
   return free.length;
 }
@@ -73,7 +77,7 @@ function placeStrikes() {
 // What befalls the world without a strike, as scripts do it.
 const loneNotes = [];
 for (let i = 0; i < run.notes.count; i++) {
-  if (run.notes.kind[i] === 0 && run.notes.strike[i] < 0) loneNotes.push(i);
+  if (run.notes.kind[i] !== ByServer && run.notes.strike[i] < 0) loneNotes.push(i);
 }
 
 const strikeRows = placeStrikes();

@@ -18,7 +18,7 @@ function rowClass(event) {
   switch (events.kind[event]) {
     case OfMessage: return run.messages.fate[item] === Lost ? "lost" : "";
     case OfStrike: return "fault";
-    case OfNote: return run.notes.kind[item] === 0 ? "fault" : "";
+    case OfNote: return run.notes.kind[item] === ByServer ? "" : "fault";
     case OfViolation: return "violation";
     default: return "";
   }
@@ -83,16 +83,30 @@ function step(direction) {
   }
 }
 
+// What a search reads: the text of an event, the name of a message's filter, and the other words for an election.
+function searchText(event) {
+  const item = events.item[event], kind = events.kind[event];
+  if (kind === OfMessage) return `${eventText(event)} ${Groups[run.messages.group[item]]}`;
+  return kind === OfChange && electionWords(item) ? `${eventText(event)} elections elected` : eventText(event);
+}
+
+// A word may be part of a longer one, unless it is a server's name: s1 is not s10.
+function patternOf(word) {
+  const literal = word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const isName = lanes.some(({ server }) => nameOf(server).toLowerCase() === word);
+  return new RegExp(isName ? `(?<![\\w-])${literal}(?![\\w-])` : literal);
+}
+
 // Goes on from the cursor, and search wrapped around when there is none; all words must be in the text. Hidden ones count, too.
 function find(text, direction) {
   words.value = text;
-  const wanted = text.toLowerCase().split(/\s+/).filter(word => word.length > 0);
+  const wanted = text.toLowerCase().split(/\s+/).filter(word => word.length > 0).map(patternOf);
   if (wanted.length === 0) return void (found.textContent = "");
   const at = goesOnAt(direction);
   for (let n = 0; n < events.count; n++) {
     const i = ((at + direction * n) % events.count + events.count) % events.count;
-    const told = eventText(i).toLowerCase();
-    if (wanted.every(word => told.includes(word))) {
+    const told = searchText(i).toLowerCase();
+    if (wanted.every(pattern => pattern.test(told))) {
       const isRound = direction > 0 ? at + n >= events.count : at - n < 0;
       found.textContent = `at ${tidy(timeText(events.t[i]))}${isRound ? ", search wrapped around" : ""}`;
       return choose(i);

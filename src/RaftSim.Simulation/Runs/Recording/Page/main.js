@@ -3,12 +3,15 @@
 function fillHead() {
   const verdict = byId("verdict");
   verdict.textContent = tidy(run.violation
-    ? `after ${timeText(run.violation.at)}: ${run.violation.checker}: ${run.violation.text}`
+    ? `after ${timeText(run.violation.at)}: ${run.violation.checker}: ${withNames(run.violation.text)}`
     : `${run.isWhole ? "" : "interrupted: "}no violations in ${roughTime(run.end, 1e8)} with ${run.servers} `
       + `server${run.servers === 1 ? "" : "s"}`);
   byId("result").textContent = run.violation ? "FAILED" : run.isWhole ? "passed" : "incomplete";
   byId("result").classList.toggle("failed", run.violation !== null);
   verdict.classList.toggle("failed", run.violation !== null);
+  // A report has its own verdict and command. Without violations, its cluster may still be lost.
+  if (run.hasReport && !run.violation) verdict.parentElement.remove();
+  byId("about").hidden = run.hasReport;
   byId("outcome").textContent = `${run.outcome}\nsetup: ${run.traits}\ntrace ${run.hash}`;
   byId("replay").textContent = run.replay;
   byId("to-violation").hidden = run.violation === null;
@@ -227,6 +230,8 @@ function hearKeys() {
   document.addEventListener("keydown", event => {
     const isTyping = event.target instanceof HTMLInputElement && event.target.type === "search";
     const isScrolling = event.target === byId("events") && event.key.startsWith("Arrow");
+    // Outside the timeline, keys such as End and the arrows scroll the report.
+    if (run.hasReport && event.key.length > 1 && !byId("timeline").contains(event.target)) return;
     if (isTyping || isScrolling || event.ctrlKey || event.altKey || event.metaKey || !Keys[event.key]) return;
     event.preventDefault();
     Keys[event.key](event);
@@ -260,6 +265,11 @@ function hearEntries() {
   });
 }
 
+// A time in the report leads to the timeline, also if the address does not change.
+function hearLinks() {
+  for (const link of document.querySelectorAll("a")) link.addEventListener("click", () => byId("timeline").scrollIntoView());
+}
+
 function recolour() {
   readColours();
   overviewCopy = null;
@@ -282,6 +292,7 @@ function begin() {
   hearKeys();
   hearButtons();
   hearEntries();
+  hearLinks();
   new ResizeObserver(changed).observe(stage);
   window.addEventListener("hashchange", readAddress);
   window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", recolour);

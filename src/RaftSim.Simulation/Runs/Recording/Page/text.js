@@ -43,8 +43,15 @@ function readTime(text) {
   return text.trim().length === 0 ? NaN : sum;
 }
 
-const nameOf = server => "s" + server;
-const textAt = place => place < 0 ? "" : run.texts[place];
+// A server beyond the named ones is a copy of a data directory.
+const nameOf = server => run.hasReport ? run.names[server] ?? `copy${server - run.names.length + 1}` : "s" + server;
+
+// The simulator's texts name a server by its number, as "s0" or "server 0".
+const withNames = text => run.hasReport
+  ? text.replace(/\b(?:s|server )(\d+)\b/g, (words, server) => server < run.servers ? nameOf(+server) : words)
+  : text;
+const textAt = place => place < 0 ? "" : withNames(run.texts[place]);
+const noteWords = i => run.notes.kind[i] === ByScenario ? run.texts[run.notes.text[i]] : textAt(run.notes.text[i]);
 
 // Where the term of an entry is not said, only its index.
 const placeText = (index, term) => term > 0 ? `${index}@${term}` : String(index);
@@ -75,13 +82,17 @@ function messageText(i) {
   return `${nameOf(m.from[i])} → ${nameOf(m.to[i])} ${run.kinds[m.kind[i]][0]} ${fields}${fields ? ", " : ""}${fateText(i)}`;
 }
 
+// What a server does by taking a role: pre-candidate, candidate or leader.
+const ElectionWords = ["", " and tries to start an election", " and starts an election", " and wins the election"];
+const electionWords = i => newRoles.has(i) ? ElectionWords[run.changes.state[i]] ?? "" : "";
+
 function changeText(i) {
   const c = run.changes, state = c.state[i];
   if (state >= Starting) return `${nameOf(c.server[i])} is ${States[state]}`;
   const leader = c.leader[i] >= 0 && state !== 3 ? `, follows ${nameOf(c.leader[i])}` : "";
   const vote = c.vote[i] >= 0 ? `, voted for ${nameOf(c.vote[i])}` : "";
-  return `${nameOf(c.server[i])} is ${States[state]} in term ${c.term[i]}, log to ${c.last[i]}@${c.lastTerm[i]}, durable `
-    + `${c.durable[i]}, committed ${c.commit[i]}${leader}${vote}`;
+  return `${nameOf(c.server[i])} is ${States[state]} in term ${c.term[i]}${electionWords(i)}, `
+    + `log to ${c.last[i]}@${c.lastTerm[i]}, durable ${c.durable[i]}, committed ${c.commit[i]}${leader}${vote}`;
 }
 
 const strikeText = i => `fault ${textAt(run.strikes.name[i])}, no. ${run.strikes.number[i]}`;
@@ -99,10 +110,10 @@ function answerText(i) {
 function noteText(i) {
   const n = run.notes;
   const cause = n.strike[i] >= 0 ? ` (${textAt(run.strikes.name[n.strike[i]])})` : "";
-  return (n.server[i] >= 0 ? nameOf(n.server[i]) + " " : "") + textAt(n.text[i]) + cause;
+  return (n.server[i] >= 0 ? nameOf(n.server[i]) + " " : "") + noteWords(i) + cause;
 }
 
-const violationText = () => `FAILED ${run.violation.checker}: ${run.violation.text}`;
+const violationText = () => `FAILED ${run.violation.checker}: ${withNames(run.violation.text)}`;
 
 function eventText(event) {
   const item = events.item[event];
@@ -114,6 +125,7 @@ function eventText(event) {
     case OfAnswer: return answerText(item);
     case OfStrike: return strikeText(item);
     case OfMember: return newsText(item);
+    case OfCluster: return `health: ${clusterText(item)}`;
     case OfPeace: return "all faults end: from now on the world has to recover";
     default: return violationText();
   }
@@ -132,5 +144,5 @@ function eventServer(event) {
   }
 }
 
-// The servers that a text names.
+// The servers that one of the simulator's texts names.
 const serversIn = text => Array.from(text.matchAll(/\bs(\d+)\b/g), match => +match[1]).filter(s => s < run.servers);

@@ -95,7 +95,9 @@ function choose(event) {
 const isShownMessage = i => view.groups[run.messages.group[i]] && view.servers[run.messages.from[i]]
   && view.servers[run.messages.to[i]] && (!view.lostOnly || run.messages.fate[i] === Lost);
 
+// A search may choose an event that the filters hide.
 function isShownEvent(event) {
+  if (event === view.chosen) return true;
   if (events.kind[event] === OfMessage) return isShownMessage(events.item[event]);
   const server = eventServer(event);
   return server < 0 || view.servers[server];

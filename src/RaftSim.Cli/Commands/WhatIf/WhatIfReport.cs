@@ -1,0 +1,127 @@
+using RaftSim.Cli.Advisor;
+using RaftSim.Simulation.Scenarios;
+using RaftSim.Simulation.Reports;
+
+namespace RaftSim.Cli.Commands.WhatIf;
+
+/// <summary>Decides what a what-if result says, both on the terminal and on a page.</summary>
+internal sealed class WhatIfReport(IReportWriter writer)
+{
+    /// <summary>Writes the warning about servers that are treated as down, if there are any.</summary>
+    public void WriteWarning(WhatIfInput input)
+    {
+        foreach (string warning in input.SuspectWarning)
+        {
+            WriteLine(warning, LineStyle.BadVerdict);
+            WriteLine("");
+        }
+    }
+
+    /// <summary>Writes what was found in a running cluster, and what was assumed.</summary>
+    public void WriteFindings(WhatIfInput input) => WriteLists(input.Sections);
+
+    /// <summary>Writes the scenario, the verdict, the run reports, and the summary of all runs.</summary>
+    public void Write(WhatIfOutcome outcome)
+    {
+        WhatIfScenario scenario = outcome.WhatIf;
+        WriteLine(scenario.Title, LineStyle.Title);
+        WriteLine($"Product: {scenario.Product.Title()}");
+        WriteLine("");
+        WriteLine(outcome.InterruptionNotice, LineStyle.Notice);
+        WriteLine(outcome.Headline, outcome.Level switch
+        {
+            GradeLevel.Unharmed => LineStyle.GoodVerdict,
+            < GradeLevel.MayBeLost => LineStyle.WeakVerdict,
+            _ => LineStyle.BadVerdict,
+        });
+        WriteLine(outcome.Result.Verdict);
+        WriteLine(outcome.Caveat, LineStyle.Notice);
+        WriteLine(outcome.ExpectationFailure, LineStyle.Failure);
+        writer.DrawChart(outcome);
+        foreach (ReportTable run in outcome.Reports)
+        {
+            WriteLine("");
+            WriteLine(run.Heading, LineStyle.Heading);
+            writer.WriteTable(run);
+        }
+
+        if (outcome.Result.Count > 1)
+        {
+            WriteLine("");
+            WriteLines(outcome.Result.Summary);
+            WhatIfArguments worst = scenario.Replay(outcome.Result.Worst.Seed);
+            if (scenario.Product == Product.RaftSim)
+            {
+                worst = worst.With(WhatIfOptions.Html, "worst.html");
+            }
+
+            WriteLine($"See the worst run: {worst}");
+        }
+    }
+
+    /// <summary>Writes the remedies that work, each with its verdict and its command, if any were tried.</summary>
+    public void WriteAdvice(WhatIfOutcome? outcome, string heading = "Advice")
+    {
+        if (outcome?.Advice is not { } advice)
+        {
+            return;
+        }
+
+        WriteLine("");
+        WriteLine(heading, LineStyle.Heading);
+        foreach ((string text, string cost, WhatIfOutcome remedied) in advice.WorkingRemedies)
+        {
+            WriteLine($"  {text}", LineStyle.Remedy);
+            WriteLines([$"    Cost: {cost}.", $"    {remedied.Result.Grade.Headline}"]);
+            WriteLine($"    {remedied.WhatIf.Arguments}", LineStyle.Command);
+        }
+
+        WriteLines(advice.Notes.Select(static note => $"  {note}"));
+    }
+
+    /// <summary>Writes the table of a check-up, the command for each row, and advice for each failure.</summary>
+    public void Write(CheckUp checkUp)
+    {
+        WriteLine(checkUp.Title, LineStyle.Title);
+        WriteLines(checkUp.Customizations);
+        WriteLine(checkUp.Verdict, checkUp.Passes ? LineStyle.GoodVerdict : LineStyle.BadVerdict);
+        WriteLine("");
+        writer.WriteTable(checkUp.Checks);
+        WriteLines([$"  {CheckUp.PacingNote}", ""]);
+        WriteLists(checkUp.Sections);
+        WriteLine("The report for each row", LineStyle.Heading);
+        WriteLines(
+            checkUp.Checks.Where(static check => check.Arguments is not null).Select(static check => $"  {check.Arguments}"),
+            LineStyle.Command);
+        foreach (Check check in checkUp.Checks)
+        {
+            WriteAdvice(check.Outcome, $"Advice: {check.Title}");
+        }
+    }
+
+    private void WriteLists(IEnumerable<(string, IReadOnlyList<string>)> lists)
+    {
+        foreach ((string heading, IReadOnlyList<string> items) in lists)
+        {
+            WriteLine(heading, LineStyle.Heading);
+            WriteLines(items.Select(static item => $"  {item}"), LineStyle.Item);
+            WriteLine("");
+        }
+    }
+
+    private void WriteLines(IEnumerable<string> lines, LineStyle style = LineStyle.Plain)
+    {
+        foreach (string line in lines)
+        {
+            WriteLine(line, style);
+        }
+    }
+
+    private void WriteLine(string? text, LineStyle style = LineStyle.Plain)
+    {
+        if (text is not null)
+        {
+            writer.WriteLine(text, style);
+        }
+    }
+}

@@ -1,0 +1,136 @@
+// The page that `raftsim what-if --html` writes for RaftSim: the result, and below it the timeline of the worst run.
+
+import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { before, test } from "node:test";
+import { pathToFileURL } from "node:url";
+import { checkAccess, checkWidth, folder, Looks, raftsim, withCluster, withPage } from "./support.mjs";
+
+const urlOf = name => pathToFileURL(join(folder, `${name}.html`)).href;
+const Markup = "<img/src=x>", Long = "a-server-with-a-very-long-name-that-has-to-wrap.eu-central-1.compute.example";
+const printed = {};
+
+async function ask(name, ...args) {
+  const { output, code } = await raftsim("what-if", ...args, "--html", `${name}.html`);
+  assert.equal(code, 0, output);
+  printed[name] = output;
+}
+
+// The running servers are s1 to s3, which the simulator numbers 0 to 2.
+before(async () => {
+  await withCluster(3, ([{ url }]) => Promise.all([
+    ask("leader", "--from", url, "--stop", "leader", "--duration", "20s", "--seed", "1"),
+    ask("lost", "--from", url, "--stop", "2", "--duration", "20s", "--seeds", "1..2"),
+  ]));
+  await writeFile(join(folder, "names.txt"),
+    `servers ${Markup} web-10 web-1 s0 ${Long}\nleads ${Markup}\nfor 20s\nat 10s crash ${Markup}\nat 15s kill s0\n`);
+  await ask("names", "names.txt", "--seed", "1");
+});
+
+const squeeze = text => text.replace(/\s+/g, " ").trim();
+const stoppedLeader = () => /(s\d) stops/.exec(printed.leader)[1];
+const newLeader = () => /End of the run: (s\d) is the leader/.exec(printed.leader)[1];
+const nextFrame = page => page.evaluate(() => new Promise(requestAnimationFrame));
+
+// Searches the timeline, and returns the row that it selects: the time, the server and the text.
+async function search(page, words) {
+  await page.getByRole("searchbox").fill(words);
+  await page.keyboard.press("Enter");
+  assert.match(await page.locator("#found").textContent(), /^at /, words);
+  await nextFrame(page);
+  return page.locator("#rows tr.chosen td").allTextContents();
+}
+
+// The texts that are drawn on the timeline.
+const labelsOf = page => page.evaluate(() => {
+  const found = [];
+  chart.getContext("2d").fillText = text => found.push(text);
+  drawChart();
+  return found;
+});
+
+for (const name of ["leader", "lost"]) {
+  test(`The page shows every line of the terminal: ${name}`, () => withPage(urlOf(name), Looks.light, async page => {
+    const shown = squeeze(await page.locator("body").innerText());
+    assert.match(printed[name], name === "lost" ? /\nAssumed\n.*\nAdvice\n/s : /\nAssumed\n/);
+    assert.deepEqual(printed[name].split("\n").map(squeeze).filter(line => !shown.includes(line)), []);
+  }));
+}
+
+test("The page of a lost cluster says so first, and never that it passed", () => withPage(urlOf("lost"), Looks.light, async page => {
+  assert.doesNotMatch(await page.locator("body").innerText(), /no violations|passed/);
+  assert.match(await page.title(), /stop any 2/);
+  assert.match(await page.locator(".verdict").first().innerText(), /^Lost/);
+}));
+
+test("The chart and the timeline have the names of the cluster", () => withPage(urlOf("leader"), Looks.light, async page => {
+  const names = ["s1", "s2", "s3"];
+  assert.deepEqual((await page.locator(".lanes b[title]").allTextContents()).slice(2), names);
+  assert.deepEqual((await labelsOf(page)).filter(text => /^s\d$/.test(text)), names);
+  assert.deepEqual(await page.locator("#servers label").allTextContents(), names);
+  assert.equal((await search(page, "asked to stop"))[2], `${stoppedLeader()} is asked to stop`);
+  assert.deepEqual((await search(page, "leads in term"))[2].match(/\bs\d\b/g), [newLeader(), newLeader()]);
+  await search(page, "is down");
+  assert.match(await page.locator("#standing").innerText(), new RegExp(`^${stoppedLeader()}\\sdown`, "m"));
+  assert.doesNotMatch(await page.evaluate(() => Array.from(events.t, (_, i) => eventText(i)).join("\n")), /\bs0\b/);
+}));
+
+test("The timeline has the clock of the report", () => withPage(urlOf("leader"), Looks.light, async page => {
+  assert.equal((await search(page, "asked to stop"))[0], "10s");
+  await page.locator("#readout").filter({ hasText: "cursor at 10s" }).waitFor();
+  assert.deepEqual(await page.evaluate(() => [run.from, run.end, events.t[0]]), [0, 20e9, 0]);
+}));
+
+test("A tooltip has the same name and clock", () => withPage(urlOf("leader"), Looks.light, async page => {
+  await nextFrame(page);
+  const position = await page.evaluate(
+    server => ({ x: xOf(19e9), y: bandMiddle(server) }), ["s1", "s2", "s3"].indexOf(stoppedLeader()));
+  await page.locator("#chart").hover({ position });
+  assert.match(await page.locator("#tip").innerText(), new RegExp(`^${stoppedLeader()}: down\\nat: 1[89].*\\nsince: 10\\b`));
+}));
+
+test("A time in the report leads to that time on the timeline", () => withPage(urlOf("leader"), Looks.light, async page => {
+  await page.getByRole("link", { name: "10s", exact: true }).first().click({ timeout: 5000 });
+  await page.locator("#readout").filter({ hasText: /^8s to 12s.*cursor at 10s$/ }).waitFor();
+  assert.ok((await page.locator("#chart").boundingBox()).y < Looks.light.viewport.height / 2);
+}));
+
+test("The key End scrolls the report", () => withPage(urlOf("lost"), Looks.light, async page => {
+  await page.keyboard.press("End");
+  await page.waitForFunction(() => scrollY > innerHeight);
+}));
+
+test("A search for election finds the election", () => withPage(urlOf("leader"), Looks.light, async page => {
+  const [time, , text] = await search(page, "election");
+  assert.match(time, /^10\b/);
+  assert.match(text, new RegExp(`^${newLeader()} is candidate in term \\d+ and starts an election`));
+  assert.match((await search(page, "election"))[2], new RegExp(`^${newLeader()} is leader in term \\d+ and wins the election`));
+}));
+
+test("A search finds what the page shows, also if a filter hides it", () => withPage(urlOf("names"), Looks.light, async page => {
+  const Found = {
+    "crash": /crash/, "no leader": /no leader/, "elections": /an election/, "votes": /Vote/, "leader": /leader/,
+    "heartbeats": /Heartbeat|Stats|Announcement/, "unhealthy": /unhealthy/,
+  };
+  for (const [words, text] of Object.entries(Found)) assert.match((await search(page, words))[2] ?? "", text, words);
+  for (let match = 0; match < 10; match++) assert.match((await search(page, "web-1"))[2], /web-1\b/);
+}));
+
+test("Names stay text, and a line of the scenario stays as it was written", () =>
+  withPage(urlOf("names"), Looks.light, async page => {
+    assert.equal((await search(page, `${Markup} crashes`))[2].split(";")[0], `${Markup} crashes`);
+    assert.equal((await search(page, "scenario kill"))[2], "scenario: at 15s kill s0");
+    assert.equal((await search(page, "is killed"))[2], "s0 is killed");
+    assert.equal(await page.locator("img").count(), 0);
+    const labels = await labelsOf(page);
+    assert.ok(labels.includes(Markup) && labels.some(text => /^a-server-with.*…$/.test(text)), labels.join("\n"));
+  }));
+
+for (const [name, look] of Object.entries(Looks)) {
+  test(`The page is shown without errors, requests or accessibility problems: ${name}`, () =>
+    withPage(urlOf("names"), look, async page => {
+      await checkAccess(page);
+      await checkWidth(page);
+    }));
+}
