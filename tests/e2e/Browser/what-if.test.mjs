@@ -58,7 +58,7 @@ for (const name of ["leader", "lost"]) {
   }));
 }
 
-test("The page of a lost cluster says so first, and never that it passed", () => withPage(urlOf("lost"), Looks.light, async page => {
+test("The page of a lost cluster says so, and never that it passed", () => withPage(urlOf("lost"), Looks.light, async page => {
   assert.doesNotMatch(await page.locator("body").innerText(), /no violations|passed/);
   assert.match(await page.title(), /stop any 2/);
   assert.match(await page.locator(".verdict").first().innerText(), /^Lost/);
@@ -73,7 +73,7 @@ test("The chart and the timeline have the names of the cluster", () => withPage(
   assert.deepEqual((await search(page, "leads in term"))[2].match(/\bs\d\b/g), [newLeader(), newLeader()]);
   await search(page, "is down");
   assert.match(await page.locator("#standing").innerText(), new RegExp(`^${stoppedLeader()}\\sdown`, "m"));
-  assert.doesNotMatch(await page.evaluate(() => Array.from(events.t, (_, i) => eventText(i)).join("\n")), /\bs0\b/);
+  assert.doesNotMatch(await page.evaluate(() => Array.from(events.t, (_, i) => eventText(i)).join("\n")), /\bs0\b|\.global/);
 }));
 
 test("The timeline has the clock of the report", () => withPage(urlOf("leader"), Looks.light, async page => {
@@ -91,7 +91,9 @@ test("A tooltip has the same name and clock", () => withPage(urlOf("leader"), Lo
 }));
 
 test("A time in the report leads to that time on the timeline", () => withPage(urlOf("leader"), Looks.light, async page => {
-  await page.getByRole("link", { name: "10s", exact: true }).first().click({ timeout: 5000 });
+  // The page writes its first view to the address together with this text, which must not replace the link's address.
+  await page.locator("#readout").filter({ hasText: "in view" }).waitFor();
+  await page.getByRole("link", { name: "10s", exact: true }).first().click();
   await page.locator("#readout").filter({ hasText: /^8s to 12s.*cursor at 10s$/ }).waitFor();
   assert.ok((await page.locator("#chart").boundingBox()).y < Looks.light.viewport.height / 2);
 }));
@@ -116,6 +118,18 @@ test("A search finds what the page shows, also if a filter hides it", () => with
   for (const [words, text] of Object.entries(Found)) assert.match((await search(page, words))[2] ?? "", text, words);
   for (let match = 0; match < 10; match++) assert.match((await search(page, "web-1"))[2], /web-1\b/);
 }));
+
+test("The timeline of simulate keeps the simulator's names and clock, and has the same search", async () => {
+  await writeFile(join(folder, "settled.txt"), "settled\nservers a b c\nfor 3s\nat 1s snapshot a\nat 2s crash leader\n");
+  const { output, code } = await raftsim("simulate", "--scenario", "settled.txt", "--html", "simulate.html");
+  assert.equal(code, 0, output);
+  await withPage(urlOf("simulate"), Looks.light, async page => {
+    assert.deepEqual(await page.locator("#servers label").allTextContents(), ["s0", "s1", "s2"]);
+    assert.notEqual((await search(page, "scenario snapshot"))[0], "1s");
+    assert.match((await search(page, "snapshot"))[2], /^s0 Snapshot: /);
+    assert.match((await search(page, "wins election"))[2], /^s[012] is leader/);
+  });
+});
 
 test("Names stay text, and a line of the scenario stays as it was written", () =>
   withPage(urlOf("names"), Looks.light, async page => {

@@ -265,7 +265,7 @@ function hearEntries() {
   });
 }
 
-// A time in the report leads to the timeline, also if the address does not change.
+// A time in the report leads to the timeline, which follows the address.
 function hearLinks() {
   for (const link of document.querySelectorAll("a")) link.addEventListener("click", () => byId("timeline").scrollIntoView());
 }

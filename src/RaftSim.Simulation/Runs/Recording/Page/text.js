@@ -46,9 +46,9 @@ function readTime(text) {
 // A server beyond the named ones is a copy of a data directory.
 const nameOf = server => run.hasReport ? run.names[server] ?? `copy${server - run.names.length + 1}` : "s" + server;
 
-// The simulator's texts name a server by its number, as "s0" or "server 0".
+// The simulator's texts name a server by its number, as "s0", "s0.global" or "server 0".
 const withNames = text => run.hasReport
-  ? text.replace(/\b(?:s|server )(\d+)\b/g, (words, server) => server < run.servers ? nameOf(+server) : words)
+  ? text.replace(/\b(?:s|server )(\d+)(?:\.global)?\b/g, (words, server) => server < run.servers ? nameOf(+server) : words)
   : text;
 const textAt = place => place < 0 ? "" : withNames(run.texts[place]);
 const noteWords = i => run.notes.kind[i] === ByScenario ? run.texts[run.notes.text[i]] : textAt(run.notes.text[i]);
