@@ -120,15 +120,22 @@ test("A search finds what the page shows, also if a filter hides it", () => with
 }));
 
 test("The timeline of simulate keeps the simulator's names and clock, and has the same search", async () => {
-  await writeFile(join(folder, "settled.txt"), "settled\nservers a b c\nfor 3s\nat 1s snapshot a\nat 2s crash leader\n");
+  await writeFile(join(folder, "settled.txt"), "settled\nservers a b c\nfor 3s\nat 2s crash leader\n");
   const { output, code } = await raftsim("simulate", "--scenario", "settled.txt", "--html", "simulate.html");
   assert.equal(code, 0, output);
   await withPage(urlOf("simulate"), Looks.light, async page => {
     assert.deepEqual(await page.locator("#servers label").allTextContents(), ["s0", "s1", "s2"]);
-    assert.notEqual((await search(page, "scenario snapshot"))[0], "1s");
-    assert.match((await search(page, "snapshot"))[2], /^s0 Snapshot: /);
+    assert.notEqual((await search(page, "scenario crash"))[0], "2s");
     assert.match((await search(page, "wins election"))[2], /^s[012] is leader/);
   });
+});
+
+test("A search for snapshot finds one", async () => {
+  // In the world of this seed, servers take snapshots often.
+  const { output, code } =
+    await raftsim("simulate", "--seed", "1", "--faults", "crash", "--duration", "10s", "--html", "snapshots.html");
+  assert.equal(code, 0, output);
+  await withPage(urlOf("snapshots"), Looks.light, async page => assert.match((await search(page, "snapshot"))[2], /Snapshot/));
 });
 
 test("Names stay text, and a line of the scenario stays as it was written", () =>
