@@ -266,7 +266,7 @@ public enum ReasonCode : byte
     SameName,
 
     /// <summary>
-    /// The leader rejected the command because of its content, without appending it, so retrying does not help.
+    /// The leader rejected the command without appending it: it is invalid, or it requires a version that a server lacks.
     /// </summary>
     CommandRefused,
 

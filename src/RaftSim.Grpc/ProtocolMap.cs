@@ -98,6 +98,7 @@ internal static class ProtocolMap
                 Text = error.Text,
                 CommandRefused = error.Reason == ReasonCode.CommandRefused,
                 CommandSkipped = error.Reason == ReasonCode.CommandSkipped,
+                AwaitsUpgrade = error.AwaitsUpgrade,
             },
         },
         _ => throw new InvariantException($"{request.KindCase} has an unexpected reply type: {reply.GetType().Name}"),
@@ -119,6 +120,7 @@ internal static class ProtocolMap
                 { CommandSkipped: true } => ReasonCode.CommandSkipped,
                 _ => ReasonCode.None,
             },
+            AwaitsUpgrade = message.Error.AwaitsUpgrade,
         },
         _ => new ErrorReply(ServerErrorKind.OutcomeUnknown, "the server sent a reply that this release does not know"),
     };
@@ -128,6 +130,7 @@ internal static class ProtocolMap
         KindOf(error) switch
         {
             _ when IsDenied(error) => StatusCode.PermissionDenied,
+            _ when error.AwaitsUpgrade => StatusCode.Unavailable,
             ServerErrorKind.NoLeader or ServerErrorKind.NotReady => StatusCode.Unavailable,
             ServerErrorKind.NotFound => StatusCode.NotFound,
             ServerErrorKind.OutcomeUnknown => StatusCode.Unknown,

@@ -1,4 +1,5 @@
 using System.Reflection;
+using RaftSim.Runtime;
 using RaftSim.Simulation;
 
 namespace RaftSim.Cli.Processes;
@@ -49,18 +50,8 @@ internal static class ProgramInfo
         ? $"dotnet run --project {Quote(_project.FullName)} -- {arguments}"
         : CommandLineFor(arguments);
 
-    /// <summary>Quotes an argument for the shell if it contains special characters.</summary>
-    public static string Quote(string argument)
-    {
-        if (argument.Length > 0
-            && argument.All(static character => char.IsLetterOrDigit(character) || "-_./:=,+%@".Contains(character)))
-        {
-            return argument;
-        }
-
-        bool isPlain = OperatingSystem.IsWindows() || argument.All(static character => !"\"$`\\!".Contains(character));
-        return isPlain ? $"\"{argument}\"" : $"'{argument.Replace("'", "'\\''", StringComparison.Ordinal)}'";
-    }
+    /// <inheritdoc cref="ShellArgument.Quote"/>
+    public static string Quote(string argument) => ShellArgument.Quote(argument);
 
     /// <summary>Returns the result with a replay command that starts this program in the same way.</summary>
     public static SimulationResult WithReplayCommand(SimulationResult result) =>

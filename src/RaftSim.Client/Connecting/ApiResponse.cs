@@ -53,9 +53,12 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult)
         || (Status is 500 or 503 && BodyContains(ServerErrorText.NotExecuted) && !BodyContains(ServerErrorText.OutcomeUnknown));
 
-    /// <summary>Whether the failure is transient: a retry may succeed later or on another server.</summary>
-    public bool IsTransient => IsSafeToRetry || Status is NoResponse or > 501
-        || (Status is 500 && BodyContains(ServerErrorText.Interrupted));
+    /// <summary>Whether the request must wait for an upgrade. That may take days, so the caller decides when to retry.</summary>
+    public bool AwaitsUpgrade => Status is 503 && BodyContains(ServerErrorText.AwaitsUpgrade);
+
+    /// <summary>Whether the failure is transient: a retry may succeed soon or on another server.</summary>
+    public bool IsTransient => !AwaitsUpgrade
+        && (IsSafeToRetry || Status is NoResponse or > 501 || (Status is 500 && BodyContains(ServerErrorText.Interrupted)));
 
     /// <summary>Whether the response leaves open if the request was executed.</summary>
     public bool IsInconclusive => Status is Unrecognized || (IsTransient && !IsSafeToRetry);
@@ -92,7 +95,7 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     public ClusterException ToException() => this switch
     {
         { IsOutcomeUnknown: true } => new(ClusterErrorKind.OutcomeUnknown, OutcomeMessage),
-        { IsTransient: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
+        { IsTransient: true } or { AwaitsUpgrade: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
         { Status: 401 or 403 } => new(ClusterErrorKind.Denied, ErrorMessage),
         _ => new(ClusterErrorKind.Refused, ErrorMessage.Replace(ServerErrorText.BadRequestPrefix, "", StringComparison.Ordinal)),
     };

@@ -11,6 +11,9 @@ internal static class ServerErrorText
 
     public const string OutcomeUnknown = "outcome unknown";
 
+    /// <summary>The request was not executed, and fails on every server until an operator has completed an upgrade.</summary>
+    public const string AwaitsUpgrade = "until all servers are upgraded";
+
     /// <summary>Distinguishes a missing variable from an unknown route, which also has status 404.</summary>
     public const string VariableNotFound = "variable not found";
 

@@ -34,6 +34,9 @@ internal sealed class ClusterMember(JsonFields json)
 
     public string Protocol => json["ProtocolCur"].Text;
 
+    /// <summary>The version of its state machine; <see langword="null"/> if it is not known.</summary>
+    public ulong? CodeVersion => json[nameof(CodeVersion)] is { Exists: true } version ? version.Number : null;
+
     public IReadOnlyDictionary<string, string> Tags { get; } = json[nameof(Tags)].ToMap();
 
     public string JoinAddress => Combine(Host, Port);
@@ -43,6 +46,10 @@ internal sealed class ClusterMember(JsonFields json)
     /// <summary>Returns a tag; empty if it is missing.</summary>
     public string Tag(string name) => Tags.GetValueOrDefault(name, "");
 
-    private static string Combine(string host, string port) =>
-        host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}";
+    // Port 0 marks an address of a custom transport that is not HOST:PORT.
+    private static string Combine(string host, string port) => port switch
+    {
+        "0" => host,
+        _ => host.Contains(':', StringComparison.Ordinal) ? $"[{host}]:{port}" : $"{host}:{port}",
+    };
 }

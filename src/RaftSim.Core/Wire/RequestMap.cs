@@ -125,8 +125,7 @@ internal static class RequestMap
             wire => new(new LogIndex(wire.ReadIndex.Index))),
         Reply<ErrorReply>(
             ReplyCase.Error,
-            (error, wire) => wire.Error =
-                new() { Kind = (uint)error.Kind, Text = error.Text, Forwarded = error.Forwarded, Reason = (uint)error.Reason },
+            (error, wire) => wire.Error = To(error),
             wire => From(wire.Error)),
         Reply<DoneReply>(ReplyCase.Done, (_, wire) => wire.Done = new(), _ => new()),
         Reply<SessionReply>(
@@ -239,6 +238,15 @@ internal static class RequestMap
         ? throw new WireFormatException("the id of a request is missing")
         : new(WireStrings.Id(id.Origin), id.Incarnation, id.Sequence);
 
+    private static Proto.ErrorReply To(ErrorReply error) => new()
+    {
+        Kind = (uint)error.Kind,
+        Text = error.Text,
+        Forwarded = error.Forwarded,
+        Reason = (uint)error.Reason,
+        AwaitsUpgrade = error.AwaitsUpgrade,
+    };
+
     // An unknown kind from a later version is still an error, but this version cannot know whether the request took effect.
     private static ErrorReply From(Proto.ErrorReply error) => new(
         error.Kind <= (uint)ServerErrorKind.SessionGone ? (ServerErrorKind)error.Kind : ServerErrorKind.OutcomeUnknown,
@@ -246,6 +254,7 @@ internal static class RequestMap
         error.Forwarded)
     {
         Reason = IsForwardedReason(error.Reason) ? (ReasonCode)error.Reason : ReasonCode.None,
+        AwaitsUpgrade = error.AwaitsUpgrade,
     };
 
     private static bool IsForwardedReason(uint reason) =>

@@ -26,6 +26,11 @@ internal static class RosterMap
             Version = member.Version,
             RaftProtocol = member.RaftProtocol,
         };
+        if (member.CodeVersion is { } codeVersion)
+        {
+            result.CodeVersion = (uint)codeVersion;
+        }
+
         WireStrings.AddTags(result.Meta, member.Meta);
         return result;
     }
@@ -36,6 +41,7 @@ internal static class RosterMap
             Region = member.Region,
             Version = member.Version,
             RaftProtocol = member.RaftProtocol,
+            CodeVersion = member.HasCodeVersion ? int.CreateSaturating(member.CodeVersion) : null,
             Meta = WireStrings.Tags(member.Meta),
         };
 }

@@ -213,9 +213,13 @@ public sealed class ApiCall
     }
 
     private static TReply Expect<TReply>(ServerReply reply)
-        where TReply : ServerReply => reply is ErrorReply error
-            ? throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError)
-            : (TReply)reply;
+        where TReply : ServerReply => reply switch
+        {
+            ErrorReply { AwaitsUpgrade: true } error =>
+                throw new BadHttpRequestException(ErrorText.OfUpgrade(error), StatusCodes.Status503ServiceUnavailable),
+            ErrorReply error => throw new BadHttpRequestException(ErrorText.Of(error), StatusCodes.Status500InternalServerError),
+            _ => (TReply)reply,
+        };
 
     private async Task<TReply> SendAsync<TReply>(ServerRequest request)
         where TReply : ServerReply => Expect<TReply>(await RequestAsync(request).ConfigureAwait(false));

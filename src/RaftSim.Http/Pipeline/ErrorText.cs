@@ -28,6 +28,12 @@ internal static class ErrorText
     }
 
     /// <summary>
+    /// Returns the message for a request that must wait for an upgrade. By its first four words, clients of 0.12.0 know that the
+    /// request was not executed.
+    /// </summary>
+    public static string OfUpgrade(ErrorReply error) => $"Not ready to serve until all servers are upgraded: {error.Text}";
+
+    /// <summary>
     /// Sanitizes a message that may quote client input into one line. Control characters are escaped. A long message is
     /// truncated in the middle, because the offending value comes first and the violated rule last.
     /// </summary>

@@ -114,6 +114,9 @@ internal sealed record ServerOverview
     /// <summary>The version used for upgrade migrations.</summary>
     public string Version { get; init; } = "";
 
+    /// <summary>The version of its state machine; <see langword="null"/> if it is not known.</summary>
+    public int? CodeVersion { get; init; }
+
     /// <summary>Milliseconds since its last contact with the leader, as of its last report; negative if there was none.</summary>
     public double? Contact { get; init; }
 

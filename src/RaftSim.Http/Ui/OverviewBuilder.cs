@@ -71,6 +71,7 @@ internal static class OverviewBuilder
             Votes = server.Suffrage == Suffrage.Voter,
             Answers = member?.Status == NodeStatus.Alive,
             Version = member?.Version ?? "",
+            CodeVersion = member?.CodeVersion,
         };
         if (state is not null)
         {

@@ -36,19 +36,26 @@ public sealed class RaftRequestException : Exception
     /// <summary>The kind of failure.</summary>
     public RaftRequestError Error { get; }
 
-    /// <summary>Whether the request had no effect and may succeed if retried later.</summary>
-    public bool IsTransient => Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
+    /// <summary>
+    /// Whether the request had no effect and may succeed if retried later. That includes a command that is
+    /// <see cref="RaftRequestError.Refused"/> until every server is upgraded.
+    /// </summary>
+    public bool IsTransient =>
+        AwaitsUpgrade || Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
 
     /// <summary>
     /// The HTTP status with which a web service should respond. It is 500 if the command may have been applied.
     /// </summary>
     public int HttpStatus => Error switch
     {
+        _ when IsTransient => 503,
         RaftRequestError.Refused => 400,
         RaftRequestError.EventsLost => 410,
         RaftRequestError.TooLarge => 413,
-        _ => IsTransient ? 503 : 500,
+        _ => 500,
     };
+
+    private bool AwaitsUpgrade { get; init; }
 
     internal static RaftRequestException Of(ErrorReply reply) => new(
         reply.Kind switch
@@ -60,5 +67,8 @@ public sealed class RaftRequestException : Exception
             _ when reply.Reason == ReasonCode.Unavailable => RaftRequestError.Unavailable,
             _ => RaftRequestError.Refused,
         },
-        reply.Text);
+        reply.Text)
+    {
+        AwaitsUpgrade = reply.AwaitsUpgrade,
+    };
 }

@@ -13,6 +13,7 @@ namespace RaftSim.Runtime;
 /// <param name="Disk">The disk, if it has a queue.</param>
 /// <param name="Apply">The apply stage, once it exists.</param>
 /// <param name="Transport">The transport, if its queues are visible.</param>
+/// <param name="CodeVersion">The version of the state machine.</param>
 internal sealed record GaugeSources(
     Func<ServerStatus> Status,
     Func<MonoTime> Now,
@@ -20,7 +21,8 @@ internal sealed record GaugeSources(
     Func<int> PendingRequests,
     Func<FileDisk?> Disk,
     Func<ApplyStage?> Apply,
-    Func<TcpTransport?> Transport);
+    Func<TcpTransport?> Transport,
+    int CodeVersion);
 
 // Observable gauges, evaluated when a collector polls. They never access the server directly; they read values that its loop
 // has published.
@@ -38,6 +40,7 @@ public sealed partial class ServerMetrics
 
     private void ObserveLog()
     {
+        StatusGauge("raftsim.code_version", "{version}", "The CodeVersion of the state machine.", _ => _sources.CodeVersion);
         StatusGauge("raftsim.term", "{term}", "Raft term.", status => (long)status.Term.Value);
         StatusGauge("raftsim.role", "{role}", "0 follower, 1 pre-candidate, 2 candidate, 3 leader.",
             status => (long)status.Role);

@@ -40,6 +40,7 @@ internal static class StatusJson
         ["Address"] = server.Label.Address,
         ["Role"] = server.Role,
         ["Version"] = server.Version,
+        ["CodeVersion"] = server.CodeVersion,
         ["Health"] = server.Health,
         ["Lag"] = server.Lag,
         ["LastContact"] = server.LastContact?.ToString(),

@@ -17,6 +17,9 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
     /// <summary>Its version; empty if it is not known.</summary>
     public string Version { get; init; } = "";
 
+    /// <summary>The version of its state machine; null if it is not known.</summary>
+    public ulong? CodeVersion { get; init; }
+
     /// <summary>Its redundancy zone; empty if it has none, or zones are off.</summary>
     public string Zone { get; init; } = "";
 

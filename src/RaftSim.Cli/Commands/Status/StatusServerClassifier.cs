@@ -48,7 +48,11 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         ServerLabel label = KnownServers.LabelOf(member);
         bool isRefused = IsQueried(member) ? responses.OwnReasonKind is "removed" or "refused" : responses.Refuses(label);
         string running = isRefused ? "refused" : "joining";
-        return new(label, "none", member.Status is "alive" ? running : "removed") { Version = member.Tag("build") };
+        return new(label, "none", member.Status is "alive" ? running : "removed")
+        {
+            Version = member.Tag("build"),
+            CodeVersion = member.CodeVersion,
+        };
     }
 
     private bool IsQueried(ClusterMember? member) => responses.Members is { } list
@@ -74,6 +78,7 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
         StatusServer server = new(label, role, "")
         {
             Version = member?.Tag("build") is { Length: > 0 } build ? build : health?.Version ?? "",
+            CodeVersion = member?.CodeVersion,
             Zone = responses.Settings is { EnableRedundancyZones: false } ? "" : member?.Tag(ServerTraits.ZoneTag) ?? "",
             UpgradeVersion =
                 responses.Settings is { EnableCustomUpgrades: false } ? "" : member?.Tag(ServerTraits.VersionTag) ?? "",

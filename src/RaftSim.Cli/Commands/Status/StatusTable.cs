@@ -8,7 +8,8 @@ internal static class StatusTable
 {
     private const int VersionWidth = 20;
 
-    private static readonly string[] _headers = ["Server", "Role", "Version", "Health", "Lag", "Contact", "Zone", "Upgrade"];
+    private static readonly string[] _headers =
+        ["Server", "Role", "Version", "Health", "Lag", "Contact", "Zone", "Upgrade", "CodeVersion"];
 
     /// <summary>Returns the header and one row for each server, with all columns.</summary>
     public static string[][] Full(IReadOnlyList<StatusServer> servers) =>
@@ -30,12 +31,13 @@ internal static class StatusTable
         return [.. names.Zip(cells, static (name, rest) => (string[])[name, .. rest])];
     }
 
-    // The last two columns appear only if a server has a value in them.
+    // The last three columns appear only if a server has a value in them.
     private static string[] InUse(string[] row, IReadOnlyList<StatusServer> servers) =>
     [
-        .. row[..^2],
-        .. servers.Any(static server => server.Zone.Length > 0) ? row[^2..^1] : [],
-        .. servers.Any(static server => server.UpgradeVersion.Length > 0) ? row[^1..] : [],
+        .. row[..^3],
+        .. servers.Any(static server => server.Zone.Length > 0) ? row[^3..^2] : [],
+        .. servers.Any(static server => server.UpgradeVersion.Length > 0) ? row[^2..^1] : [],
+        .. servers.Any(static server => server.CodeVersion is not null) ? row[^1..] : [],
     ];
 
     private static StatusServer[][] Group(IReadOnlyList<StatusServer> servers, int rows)
@@ -43,9 +45,10 @@ internal static class StatusTable
         Func<StatusServer, object>[] keys =
         [
             static server => server,
-            static one => one.IsFailing ? one : (one.Role, one.Version, one.Health, one.UpgradeVersion, one.Zone),
-            static server => server.IsFailing ? server : (server.Role, server.Version, server.Health, server.UpgradeVersion),
-            static server => (server.Role, server.Version, server.Health),
+            static one =>
+                one.IsFailing ? one : (one.Role, one.Version, one.CodeVersion, one.Health, one.UpgradeVersion, one.Zone),
+            static one => one.IsFailing ? one : (one.Role, one.Version, one.CodeVersion, one.Health, one.UpgradeVersion),
+            static server => (server.Role, server.Version, server.CodeVersion, server.Health),
             static server => (server.Role is "leader", server.Health),
             static server => (server.Role is "leader", server.IsFailing),
         ];
@@ -62,6 +65,7 @@ internal static class StatusTable
             group.Max(static server => server.Lag)?.ToString(CultureInfo.InvariantCulture) ?? "-",
             group.Max(static server => server.LastContact) is { } contact ? Rounded(contact) : "-",
             Common(static server => server.Zone), Common(static server => server.UpgradeVersion),
+            Common(static server => CodeVersionText.Of(server.CodeVersion)),
         ];
 
         string Common(Func<StatusServer, string> cell) => group.Select(cell).Distinct(StringComparer.Ordinal).ToArray() switch

@@ -9,13 +9,18 @@ namespace RaftSim.Cli.Commands;
 internal static class StorageInspection
 {
     /// <summary>Runs the command.</summary>
-    public static int Run(StoredLog log, string? entries, bool asJson, Terminal terminal)
+    public static int Run(StoredLog log, string? entries, bool showsContent, bool asJson, Terminal terminal)
     {
+        if (showsContent && entries is null)
+        {
+            throw new UsageException("--content: needs --entries, such as --entries 12..12");
+        }
+
         (ulong First, ulong Last)? range = entries is null ? null : ParseRange(entries);
         using DataFolder directory = log.OpenToRead();
         (LogReading reading, LogContents contents) = log.Read(directory);
         IReadOnlyList<LogEntry>? listed = range is { } requested ? EntriesInRange(reading, requested, entries!) : null;
-        StoredLogView view = new(log, reading, contents, listed);
+        StoredLogView view = new(log, reading, contents, listed) { ShowsContent = showsContent };
         if (asJson)
         {
             terminal.Out.WriteLine(StoredLogJson.Of(view));
@@ -69,6 +74,9 @@ internal static class StorageInspection
 internal sealed record StoredLogView(
     StoredLog Log, LogReading Reading, LogContents Contents, IReadOnlyList<LogEntry>? EntriesInRange)
 {
+    /// <summary>Whether the content of the listed entries is shown.</summary>
+    public bool ShowsContent { get; init; }
+
     /// <summary>The index of the first entry in the log, or 0 if the log is empty.</summary>
     public LogIndex First
     {

@@ -24,7 +24,7 @@ internal static class StoredLogJson
             WriteSegments(json, view.Reading);
             if (view.EntriesInRange is { } listed)
             {
-                WriteEntries(json, listed);
+                WriteEntries(json, listed, view.ShowsContent);
             }
 
             json.WriteEndObject();
@@ -145,7 +145,7 @@ internal static class StoredLogJson
         json.WriteNumber("SyncedThrough", reading.SyncedThrough);
     }
 
-    private static void WriteEntries(Utf8JsonWriter json, IReadOnlyList<LogEntry> entries)
+    private static void WriteEntries(Utf8JsonWriter json, IReadOnlyList<LogEntry> entries, bool showsContent)
     {
         json.WriteStartArray("Entries");
         foreach (LogEntry entry in entries)
@@ -156,6 +156,11 @@ internal static class StoredLogJson
             json.WriteString("Kind", entry.Kind.ToString().ToLowerInvariant());
             json.WriteNumber("Bytes", entry.Payload.Length);
             json.WriteString("What", EntrySummary.Of(entry));
+            if (showsContent && CommandContent.Of(entry) is { } content)
+            {
+                json.WriteString(content.IsText ? "Text" : "Base64", content.Value);
+            }
+
             json.WriteEndObject();
         }
 

@@ -26,6 +26,24 @@ internal static class StoredLogText
             output.WriteLine();
             output.WriteLine("Entries");
             Columns.Print(output, "  ", [["Index", "Term", "Kind", "Bytes", "What"], .. listed.Select(RowOf)]);
+            if (view.ShowsContent)
+            {
+                PrintContent(listed, output);
+            }
+        }
+    }
+
+    private static void PrintContent(IReadOnlyList<LogEntry> entries, TextWriter output)
+    {
+        output.WriteLine();
+        output.WriteLine("Content of user commands");
+        foreach (LogEntry entry in entries)
+        {
+            if (CommandContent.Of(entry) is { } content)
+            {
+                string form = content.IsText ? "text" : "base64";
+                output.WriteLine($"  {entry.Index} {form}: {PlainText.EscapeCell(content.Value)}");
+            }
         }
     }
 

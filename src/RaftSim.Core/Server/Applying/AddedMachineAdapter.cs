@@ -78,6 +78,7 @@ internal sealed class AddedMachineAdapter
         ServerErrorKind.Refused, $"{machine.SnapshotName} cannot be used until every server has this state machine: {remedy}")
     {
         Reason = ReasonCode.CommandRefused,
+        AwaitsUpgrade = true,
     };
 
     /// <summary>Begins a restore that also accepts an empty snapshot.</summary>

@@ -149,6 +149,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
         return announcement.CommandLevel < request.Level ? Unsupported(self.Raft.Leader, announcement) : null;
     }
 
+    /// <summary>
+    /// Whether the leader may refuse a command for its version without <see cref="ErrorReply.AwaitsUpgrade"/>, as 0.12.0 does.
+    /// </summary>
+    public bool MayLeaderRefuseUnmarked(ProposeRequest command) => command.RequiredVersion > state.UsedVersion
+        && members.FindLeader(self.Raft.Leader)?.Announcement is not { CommandLevel: > ClusterCommand.OldestLevel };
+
     /// <summary>Whether a request must wait until <see cref="CheckLeaderSupport"/> knows the leader's release.</summary>
     public bool IsWaitingForLeader(ServerRequest request) =>
         (request.Level > ClusterCommand.OldestLevel || AddedMachineAdapter.IsNeededBy(self.Machine, request))

@@ -11,7 +11,8 @@ namespace RaftSim.Server;
 /// <param name="members">The servers that it has heard from.</param>
 /// <param name="roster">The member list received from leaders.</param>
 /// <param name="names">The member names.</param>
-internal sealed class MemberView(ServerOptions options, MemberTable members, Roster roster, NodeNames names)
+/// <param name="codeVersion">The <see cref="IStateMachine.CodeVersion"/> of this server.</param>
+internal sealed class MemberView(ServerOptions options, MemberTable members, Roster roster, NodeNames names, int codeVersion)
 {
     /// <summary>The name of a server whose name is not known.</summary>
     public const string Unknown = "(unknown)";
@@ -89,8 +90,12 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         bool isNewer = isAnnouncedLater && (reported is { IsAlive: false } || IsRecent(heard.AnnouncedAt, now));
         bool isBetter = isNewer || reported is { Member.Version.Length: 0 };
         bool preferLocal = reported is null || (heard.Announcement is not null && isBetter);
+        AgentMember member = preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member;
+
+        // The roster of a 0.12.0 leader has no code versions. A server that has been silent may have restarted with another one.
+        int? announced = IsRecent(heard.HeardAt, now) ? heard.Announcement?.CodeVersion : null;
         return new(
-            preferLocal ? Describe(heard.Id, heard.Address, heard.Announcement) : reported!.Member,
+            member with { CodeVersion = member.CodeVersion ?? announced },
             reported is { IsAlive: true } || IsRecent(heard.HeardAt, now),
             reported is null ? heard.HeardAt : MonoTime.Max(reported.At, heard.HeardAt));
     }
@@ -115,6 +120,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
         {
             Region = announcement?.Region ?? options.Region,
             Version = announcement?.Version ?? "",
+            CodeVersion = announcement?.CodeVersion,
             RaftProtocol = announcement?.RaftProtocol ?? 0,
             Meta = announcement?.Meta ?? SortedTags.Empty,
         };
@@ -123,6 +129,7 @@ internal sealed class MemberView(ServerOptions options, MemberTable members, Ros
     {
         Region = options.Region,
         Version = options.Version,
+        CodeVersion = codeVersion,
         RaftProtocol = AutopilotView.RaftProtocol,
         Meta = options.Meta,
     };

@@ -157,12 +157,15 @@ internal static class AgentBody
 
     private static void WriteMember(NomadJson json, AgentMember member)
     {
-        string address = member.Address.ToString();
-        int colon = address.LastIndexOf(':');
-        string host = (colon < 0 ? address : address[..colon]).Trim('[', ']');
-        _ = ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port);
+        (string host, ushort port) = Split(member.Address.ToString());
         json.BeginObject();
         json.Text("Addr", host);
+        if (member.CodeVersion is { } codeVersion)
+        {
+            // Nomad has no such field.
+            json.Number("CodeVersion", codeVersion);
+        }
+
         json.Number("DelegateCur", 4);
         json.Number("DelegateMax", 5);
         json.Number("DelegateMin", 2);
@@ -175,6 +178,17 @@ internal static class AgentBody
         json.Name("Tags");
         WriteStrings(json, TagsOf(member, host, port));
         json.EndObject();
+    }
+
+    // A custom transport may have any address. One that a client could not join from a host and a port stays whole, with port 0.
+    private static (string Host, ushort Port) Split(string address)
+    {
+        int colon = address.LastIndexOf(':');
+        string host = address[..Math.Max(colon, 0)].Trim('[', ']');
+        _ = ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port);
+        string bracketed = host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host;
+        string joined = string.Create(CultureInfo.InvariantCulture, $"{bracketed}:{port}");
+        return port > 0 && joined.Equals(address, StringComparison.Ordinal) ? (host, port) : (address, default);
     }
 
     private static SortedDictionary<string, string> TagsOf(AgentMember member, string host, ushort port)

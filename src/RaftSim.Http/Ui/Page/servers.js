@@ -25,7 +25,8 @@ function makeRow(id) {
     make("div", { role: "cell", className: `cell ${column.toLowerCase()}`, "data-label": column }));
   const element = make("div", { role: "row", className: "row" }, ...cells);
   const [name, health, vote, zone, version, log, contact, actions] = cells;
-  const row = { element, id, vote, zone, version, log, contact,
+  const row = { element, id, vote, zone, log, contact,
+    release: make("div"), code: make("div", { className: "small" }),
     name: make("a", { className: "name" }),
     badge: make("span", { className: "badge" }), here: make("span", { className: "here" }),
     address: make("span", { className: "small address" }), state: make("span", { className: "state" }),
@@ -35,6 +36,7 @@ function makeRow(id) {
     remove: make("button", { type: "button", textContent: "Remove…" }), lab: make("span", { className: "lab" }) };
   name.append(row.name, row.badge, row.here, row.address);
   health.append(row.state, row.reason, row.outlook);
+  version.append(row.release, row.code);
   actions.append(row.check, row.lead, row.remove, row.lab);
   return row;
 }
@@ -55,7 +57,8 @@ function fill(row, server, now, time, access) {
   row.vote.classList.toggle("weak", !server.Votes);
   fillHealth(row, server, now, time, isKnown);
   say(row.zone, server.Zone);
-  say(row.version, server.Version);
+  say(row.release, server.Version);
+  say(row.code, server.IsOutside ? "" : `CodeVersion ${server.CodeVersion ?? "unknown"}`);
   say(row.log, logText(server, now));
   say(row.contact, isKnown && !isLeader ? contactText(server) : "");
   offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && isKnown);

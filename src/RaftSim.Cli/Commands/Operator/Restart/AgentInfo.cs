@@ -18,6 +18,9 @@ internal sealed record AgentInfo(
     /// <summary>Its priority for leadership.</summary>
     public int Priority { get; init; }
 
+    /// <summary>The version of its state machine; <see langword="null"/> if it does not report one.</summary>
+    public ulong? CodeVersion { get; init; }
+
     /// <summary>Reads the body of <c>/v1/agent/self</c>.</summary>
     public static AgentInfo Read(JsonFields self)
     {
@@ -37,6 +40,7 @@ internal sealed record AgentInfo(
             config["RaftSim"]["AutopilotStateInterval"].Duration ?? TimeSpan.FromSeconds(2))
         {
             Priority = ServerTraits.ParsePriority(member.Tag(ServerTraits.PriorityTag)) ?? 0,
+            CodeVersion = member.CodeVersion,
         };
     }
 }

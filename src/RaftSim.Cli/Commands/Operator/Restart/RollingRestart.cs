@@ -136,8 +136,9 @@ internal sealed class RollingRestart(
         ClusterObservation after = await PollAsync(server.Name, CheckRejoinedAsync, wasHealthy: false);
         double seconds = terminal.Time.GetElapsedTime(startedAt).TotalSeconds;
         string role = after.PeerOf(self!).IsVoter ? "voting" : "without a vote";
+        string versions = $"version {self!.Version}, CodeVersion {CodeVersionText.Of(self.CodeVersion)}";
         Log(server.Name, string.Create(
-            CultureInfo.InvariantCulture, $"back after {seconds:0}s with version {self!.Version}: healthy, caught up, {role}"));
+            CultureInfo.InvariantCulture, $"back after {seconds:0}s with {versions}: healthy, caught up, {role}"));
 
         async Task<ClusterObservation> CheckRejoinedAsync()
         {

@@ -36,12 +36,12 @@ public sealed class RollingRestartTests : IAsyncLifetime, IDisposable
     {
         Assert.Equal("""
             s2: running echo s2 >> restarts
-            s2: back after 3s with version 0.2.0: healthy, caught up, voting
+            s2: back after 3s with version 0.2.0, CodeVersion unknown: healthy, caught up, voting
             s3: running echo s3 >> restarts
-            s3: back after 3s with version 0.2.0: healthy, caught up, voting
+            s3: back after 3s with version 0.2.0, CodeVersion unknown: healthy, caught up, voting
             s1: transferring leadership to s2
             s1: running echo s1 >> restarts
-            s1: back after 3s with version 0.2.0: healthy, caught up, voting
+            s1: back after 3s with version 0.2.0, CodeVersion unknown: healthy, caught up, voting
             3 servers were restarted.
 
             """, await RunAsync(0, ""));

@@ -56,7 +56,7 @@ public sealed class StatusCommandTests
         string address = $"-address={api.Urls.Single()}";
 
         await WaitForAsync(
-            ["status"], "Upgrade    to 2.0.0: autopilot gives the older newcomers no vote", "Contact  Upgrade\n",
+            ["status"], "Upgrade    to 2.0.0: autopilot gives the older newcomers no vote", "Contact  Upgrade  CodeVersion\n",
             "No vote    s4: version 1.9.0 is older than 2.0.0",
             $"  raftsim operator autopilot set-config -disable-upgrade-migration=true\n           {address}\n");
         await WaitForAsync(
