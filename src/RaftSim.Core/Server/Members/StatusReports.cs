@@ -21,6 +21,7 @@ internal sealed class StatusReports(
             Leader = status.Leader.IsNone ? default : members.AddressOf(status.Leader),
             LeaderContact = status.LeaderContact is { } heard ? now - heard : null,
             RecoveredThrough = self.RecoveredThrough,
+            PendingSkip = PendingSkip.Find(self, members),
         };
     }
 

@@ -17,6 +17,10 @@ internal static class DataRemedies
     public const string SaveFromCopy =
         $"and save its writes from a copy of its data directory. {Manual}#save-from-a-copy, {Help} save-from-copy";
 
+    /// <summary>The remedy for a divergence, whichever servers are reported.</summary>
+    public const string ForDivergence = "Restart and delete nothing yet: a reported server may have the only correct state. "
+        + $"First save each server's own state with snapshot save -stale. {Manual}#divergence, {Help} divergence";
+
     private const string Manual = "For the steps, see docs/guides/RECOVERY.md";
     private const string Help = "or run: raftsim help";
     private const string DeleteNothing = "Either may have the data that you need, so delete nothing.";
@@ -35,6 +39,11 @@ internal static class DataRemedies
     public static string ForReplacedEntries(ServerAddress server) =>
         $"Stop the server at {server} if it runs, and keep its data directory: it has writes that the others lack. Save them "
         + $"before it rejoins. {Manual}#replaced-writes, {Help} replaced-writes";
+
+    /// <summary>Returns the remedy for servers that wait for a skip, given the setting with its value.</summary>
+    public static string ForPendingSkip(string setting) =>
+        $"Start each stopped server with the setting {setting}. Do not restart a running one yet: it may have applied the "
+        + $"command. {Manual}#poison-command, {Help} poison-command";
 
     private static string Both(ServerAddress one, ServerAddress other) => one.CompareTo(other) <= 0
         ? $"The servers at {one} and {other}"

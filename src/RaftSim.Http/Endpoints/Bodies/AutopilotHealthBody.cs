@@ -1,5 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Http.Go;
+using RaftSim.Server;
 
 namespace RaftSim.Http.Bodies;
 
@@ -83,6 +84,17 @@ internal static class AutopilotHealthBody
         json.Bool("Healthy", state.Health.Healthy);
         json.Bool("Voter", state.HasVotingRights);
         json.Text("StableSince", GoTime.Rounded(state.Health.StableSince));
+
+        // Nomad has no such object.
+        if (state.Stats.Divergence is { IsDetected: true } divergence)
+        {
+            json.Name("Divergence");
+            json.BeginObject();
+            json.Text("Message", divergence.Text);
+            json.Text("Remedy", DataRemedies.ForDivergence);
+            json.EndObject();
+        }
+
         json.EndObject();
     }
 
