@@ -36,6 +36,10 @@ internal sealed record ClusterResponses
     /// <summary>The kind of the most urgent of <see cref="OwnReasons"/>; empty for none.</summary>
     public string OwnReasonKind => OwnReasons is [var first, ..] ? first["Kind"].Text : "";
 
+    /// <summary>The skip that servers wait for; null if there is none. Without node:read, only the explanation has it.</summary>
+    public JsonFields? PendingSkip =>
+        (Members?.PendingSkip ?? Explanation?[nameof(PendingSkip)]) is { Exists: true } skip ? skip : null;
+
     /// <summary>The autopilot settings.</summary>
     public AutopilotConfiguration? Settings { get; init; }
 

@@ -11,11 +11,15 @@ internal sealed record AgentMembers(string ServerName, string ServerRegion, IRea
     /// <summary>Why that server, or one that it refuses, is outside its cluster. Nomad and 0.9.0 give no reasons.</summary>
     public IReadOnlyList<JsonFields> Reasons { get; init; } = [];
 
+    /// <summary>The skip that servers wait for, which is usually missing.</summary>
+    public JsonFields PendingSkip { get; init; } = JsonFields.None;
+
     public static AgentMembers Read(JsonFields json) => new(
         json[nameof(ServerName)].Text, json[nameof(ServerRegion)].Text,
         json[nameof(Members)].List(static member => new ClusterMember(member)))
     {
         Reasons = json[nameof(Reasons)].Items,
+        PendingSkip = json[nameof(PendingSkip)],
     };
 }
 

@@ -43,6 +43,9 @@ public sealed record PeerHealth(RaftPeer Peer)
     /// <summary>When its health last changed.</summary>
     public DateTimeOffset StableSince { get; init; }
 
+    /// <summary>How its state differs from that of other voters; empty if it does not.</summary>
+    internal string Divergence { get; init; } = "";
+
     internal static PeerHealth Read(JsonFields json) => new(RaftPeer.Read(json))
     {
         IsHealthy = json["Healthy"].Bool,
@@ -52,5 +55,6 @@ public sealed record PeerHealth(RaftPeer Peer)
         LastTerm = json[nameof(LastTerm)].Number,
         LastIndex = json[nameof(LastIndex)].Number,
         StableSince = json[nameof(StableSince)].Time,
+        Divergence = json[nameof(Divergence)]["Message"].Text,
     };
 }

@@ -37,6 +37,6 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     /// <summary>Describes the divergence of the named server, with the remedy.</summary>
     public string DescribeFor(string server) => IsVersionSkew
         ? $"{server} disagrees with other servers: {Text}; finish the upgrade if that is intended, or go back to one version"
-        : $"{server} has diverged: {Text}; it may have the only correct state, so back it up with a stale snapshot, and find "
-            + "out which servers are right before you repair any";
+        : $"{server} has diverged: {Text}; it may have the only correct state, so save it before you restart or repair any "
+            + "server. For the steps, run: raftsim help divergence";
 }

@@ -99,16 +99,26 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
     /// </summary>
     private Task AutopilotExplanationAsync(HttpContext context) => api.ServeAsync(context, request => request.Method switch
     {
-        "GET" => ReadAsync<AutopilotExplanationReply>(
+        "GET" => ExplainAsync(request),
+        _ => Task.FromResult(NotFound),
+    });
+
+    // The leader's explanation lacks a pending skip, which the queried server knows of itself.
+    private static async Task<ApiResult> ExplainAsync(ApiRequest request)
+    {
+        ServerReply? agent = request.Denial is null
+            ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
+            : null;
+        PendingSkip? skip = (agent as AgentReply)?.PendingSkip;
+        return await ReadAsync<AutopilotExplanationReply>(
             request,
             _ => new GetAutopilotExplanationRequest(),
-            reply => ApiResult.Json(AutopilotExplanationBody.Encode(reply.Explanation, request.IsPretty)),
+            reply => ApiResult.Json(AutopilotExplanationBody.Encode(reply.Explanation, skip, request.IsPretty)),
 
             // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
             failure => ErrorPrefix.ExplainsNoLeader(failure)
-                ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null),
-        _ => Task.FromResult(NotFound),
-    });
+                ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// <c>GET …/autopilot/state</c>, as in Consul: always returns 200. Always served by the leader; <c>stale</c> is ignored.

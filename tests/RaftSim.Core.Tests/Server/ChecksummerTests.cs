@@ -2,6 +2,8 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json.Serialization;
 using RaftSim.Autopilot;
+using RaftSim.Core.Tests.Raft;
+using RaftSim.Raft;
 using RaftSim.Server;
 
 namespace RaftSim.Core.Tests.Server;
@@ -57,6 +59,41 @@ public sealed partial class ChecksummerTests
 
         Divergence Hear(ChecksumSample sample) =>
             machine.Checksums.Poll(new(new(sample, new(sample.Index, IsTie: false)), default, Duration.Seconds(1))).Divergence;
+    }
+
+    // A verdict from before a restart lasts until then, and the snapshot that a server loads at its start does not end it.
+    [Fact]
+    public void Only_a_verdict_or_a_restore_settles_an_index()
+    {
+        Checksummer checksums = new(new Publisher(1));
+        ChecksumPoll poll = new(null, default, Duration.Zero);
+        checksums.Replace(RunningChecksum.NotStarted(new(5)));
+        checksums.Poll(poll);
+        ChecksumReport loaded = checksums.Poll(poll);
+        Assert.Equal(LogIndex.Zero, loaded.SettledThrough);
+        Assert.Equal(new(5), checksums.Poll(poll with { Verdict = new(loaded.Samples[0], default) }).SettledThrough);
+
+        AppliedEntry restore = new(new(7), new(1), default, default, default) { Restore = new(RestoreVerb.Commit) };
+        checksums.AfterApply(restore, default);
+        checksums.Replace(RunningChecksum.NotStarted(new(9)));
+        Assert.Equal(new(7), checksums.Poll(poll).SettledThrough);
+    }
+
+    // A server of another version is compared by its results, which may be equal although the states differ.
+    [Fact]
+    public void Equal_results_do_not_clear_a_report_about_a_state()
+    {
+        Configuration three = new([TestCluster.Configured(1), TestCluster.Configured(2), TestCluster.Configured(3)]);
+        ServerId[] ids = [.. three.Servers.ToArray().Select(static server => server.Id)];
+        ChecksumSample wrong = new(new(new(2), new(9), 1), State: 7, Format: 1);
+        DivergenceDetector detector = new();
+        detector.Record(ids[0], [wrong with { State = 8, Format = 2 }]);
+        detector.Record(ids[1], [wrong with { State = 8 }]);
+        detector.Record(ids[2], [wrong]);
+        Assert.Null(detector.Evaluate(ids[2], three, isReported: true));
+
+        detector.Record(ids[1], [wrong]);
+        Assert.Equal(new(wrong, default), detector.Evaluate(ids[2], three, isReported: true));
     }
 
     private static ChecksumSample SampleOf(IStateMachine machine) => SampleOf(new SessionMachine(machine));

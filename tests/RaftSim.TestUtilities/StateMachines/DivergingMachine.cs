@@ -10,6 +10,8 @@ public sealed class DivergingMachine(bool hasChecksum) : SimpleStateMachine
 {
     private long _count;
 
+    public long Count => Interlocked.Read(ref _count);
+
     public void Drift(long by = 1_000_000) => Interlocked.Add(ref _count, by);
 
     public override void Apply(in AppliedEntry entry, IBufferWriter<byte> result)

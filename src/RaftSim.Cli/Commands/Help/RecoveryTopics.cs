@@ -16,6 +16,8 @@ internal static partial class RecoveryTopics
         ("replaced-writes", "Replaced writes"),
         ("unusable-data", "Unusable data"),
         ("save-from-copy", "Save from a copy"),
+        ("poison-command", "Poison command"),
+        ("divergence", "Divergence"),
     ];
 
     /// <summary>Returns the lines of the topic with this name; <see langword="null"/> if there is none.</summary>

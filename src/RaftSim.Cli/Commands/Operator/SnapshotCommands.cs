@@ -48,9 +48,39 @@ internal static class SnapshotCommands
         ? OptionFile.PathOf(file, terminal.CurrentDirectory)
         : throw UsageException.Verbatim("This command takes one argument: <filename>");
 
+    /// <summary>Saves an archive from a client's current server to a new file, which appears only when it is complete.</summary>
+    public static async Task SaveToAsync(
+        string file, OperatorClient client, bool isStale, Terminal terminal, CancellationToken cancellation)
+    {
+        // Each save has its own, or one of two that overlap could publish the other's part. Backup scripts delete *.snap.tmp.
+        string tempFile = System.IO.Path.ChangeExtension(file, $"{Guid.NewGuid():N}.snap.tmp");
+        bool isComplete = false;
+        try
+        {
+            await using (FileStream target = PrivateFiles.Create(tempFile))
+            {
+                using TransferProgress progress = new(terminal);
+                SnapshotDownload download = new(target, client.Address, terminal, progress);
+                await client.TransferAsync(
+                    Path + (isStale ? "?stale" : ""), null, "Failed to get snapshot file: ",
+                    response => download.ReceiveAsync(response, cancellation), cancellation);
+            }
+
+            File.Move(tempFile, file, overwrite: false);
+            FileSync.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
+            isComplete = true;
+        }
+        finally
+        {
+            if (!isComplete)
+            {
+                File.Delete(tempFile);
+            }
+        }
+    }
+
     private static async Task<int> SaveAsync(ParseResult parsed, Terminal terminal, CancellationToken cancellation)
     {
-        const string ErrorPrefix = "Failed to get snapshot file: ";
         string[] files = parsed.GetValue(_file) ?? [];
         if (files.Length > 1)
         {
@@ -66,33 +96,7 @@ internal static class SnapshotCommands
 
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.Servers.ChooseServerAsync(cancellation);
-
-        // Each save has its own, or one of two that overlap could publish the other's part. Backup scripts delete *.snap.tmp.
-        string tempFile = System.IO.Path.ChangeExtension(file, $"{Guid.NewGuid():N}.snap.tmp");
-        bool isComplete = false;
-        try
-        {
-            await using (FileStream target = PrivateFiles.Create(tempFile))
-            {
-                using TransferProgress progress = new(ApiOptions.Output(parsed, terminal));
-                SnapshotDownload download = new(target, client.Address, terminal, progress);
-                await client.TransferAsync(
-                    Path + (parsed.GetValue(_stale) ? "?stale" : ""), null, ErrorPrefix,
-                    response => download.ReceiveAsync(response, cancellation), cancellation);
-            }
-
-            File.Move(tempFile, file, overwrite: false);
-            FileSync.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
-            isComplete = true;
-        }
-        finally
-        {
-            if (!isComplete)
-            {
-                File.Delete(tempFile);
-            }
-        }
-
+        await SaveToAsync(file, client, parsed.GetValue(_stale), ApiOptions.Output(parsed, terminal), cancellation);
         terminal.Out.WriteLine($"State file written to {name}");
         return 0;
     }

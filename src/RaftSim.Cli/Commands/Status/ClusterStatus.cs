@@ -19,6 +19,7 @@ internal sealed class ClusterStatus
         {
             ("", _) => StatusVerdict.NoLeader,
             (_, true) => StatusVerdict.Degraded,
+            _ when responses.PendingSkip is not null => StatusVerdict.Degraded,
             _ when responses.OwnReasonKind is "copy" or "refused" or "split" => StatusVerdict.Degraded,
             _ => HasHealthReport ? StatusVerdict.Healthy : StatusVerdict.Unknown,
         };
@@ -62,12 +63,19 @@ internal sealed class ClusterStatus
     /// <summary>How many more voters can fail; null without a health report.</summary>
     public int? FailureTolerance => HasHealthReport && Quorum is { } quorum ? Math.Max(0, WorkingVoters - quorum) : null;
 
-    /// <summary>Why the queried server, or one that it refuses, is outside its cluster.</summary>
+    /// <summary>The servers whose state is reported as different.</summary>
+    public StatusServer[] Diverged => [.. Peers.Where(static server => server.Divergence.Length > 0)];
+
+    /// <summary>
+    /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip, and each divergence.
+    /// </summary>
     public IEnumerable<string> Reasons =>
         Recovered.Select(static server => RecoveryGuard.DescribeRecovered(server.Name, new(server.Label.Address)))
-            .Union(Responses.Reasons.Select(static reason => reason["Message"].Text), StringComparer.Ordinal);
+            .Union(Responses.Reasons.Select(static reason => reason["Message"].Text), StringComparer.Ordinal)
+            .Concat(Responses.PendingSkip is { } skip ? [skip["Message"].Text] : [])
+            .Concat(Diverged.Select(static server => $"{server.Name} has diverged: {server.Divergence}"));
 
-    /// <summary>The remedies for <see cref="Reasons"/>, most urgent first.</summary>
+    /// <summary>The remedies for servers outside their cluster, most urgent first.</summary>
     public IEnumerable<string> Remedies =>
         Recovered.Select(server => DataRemedies.ForTwoClusters(new(Responses.Leader), new(server.Label.Address)))
             .Concat(Responses.Reasons.Select(static reason => reason["Remedy"].Text));
@@ -83,6 +91,8 @@ internal sealed class ClusterStatus
             $"Degraded: {QueriedServer} leads alone, and a server in its --join or --peers refuses it",
         StatusVerdict.Degraded when Responses.OwnReasonKind is "split" || Recovered.Any() =>
             "Degraded: the cluster has split, and the writes of its sides may differ",
+        StatusVerdict.Degraded when Responses.PendingSkip is not null =>
+            "Degraded: servers wait to skip a poison command, and apply nothing meanwhile",
         StatusVerdict.Degraded =>
             Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",

@@ -7,7 +7,7 @@ namespace RaftSim.Cli.Commands.Status;
 /// <param name="Role">leader, voter, non-voter, replica, none outside the Raft configuration, or unknown.</param>
 /// <param name="Health">
 /// healthy; alive or unknown without a health report; otherwise the cause: failed, left, unreachable, no-contact, lagging,
-/// unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
+/// diverged, awaits-skip, unchecked or unhealthy. Outside the Raft configuration: joining, refused or removed.
 /// </param>
 internal sealed record StatusServer(ServerLabel Label, string Role, string Health)
 {
@@ -34,6 +34,9 @@ internal sealed record StatusServer(ServerLabel Label, string Role, string Healt
 
     /// <summary>The time since it last heard from the leader; null if that is not known.</summary>
     public Duration? LastContact { get; init; }
+
+    /// <summary>How its state differs from that of other voters; empty if it does not.</summary>
+    public string Divergence { get; init; } = "";
 
     /// <summary>Whether its log has a recovery that the leader's log lacks.</summary>
     public bool HasLaterRecovery { get; init; }

@@ -85,6 +85,7 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
             NonVoterReason = responses.ExplanationOf(label.Id)["NonVoterReason"].Text,
             Lag = lag is { } entries ? (long)Int128.Clamp(entries, 0, long.MaxValue) : null,
             LastContact = stats?.LastContact,
+            Divergence = health?.Divergence ?? "",
             HasLaterRecovery = leader is { LastTerm: > 0 } && stats is not null
                 && RecoveryTerms.SpansRecovery(new(leader.LastTerm), new(stats.LastTerm)),
         };
@@ -108,6 +109,8 @@ internal sealed class StatusServerClassifier(ClusterResponses responses)
             _ when responses.Leader.Length == 0 && responses.Refuses(server.Label) => "unreachable",
             ("failed", _) => "failed",
             ("leaving" or "left" or "none", _) => "left",
+            (_, not null) when responses.PendingSkip?["Waiting"].Strings.Contains(server.Label.Id) == true => "awaits-skip",
+            _ when server.Divergence.Length > 0 => "diverged",
             (_, true) => "healthy",
             (_, false) when server.LastContact is null || isContactOverdue => "no-contact",
             (_, false) => isLagging ? "lagging" : "unhealthy",

@@ -25,6 +25,11 @@ internal sealed class ClusterAvailability(
             return problem;
         }
 
+        if (servers[candidate].HasDiverged)
+        {
+            return "has diverged";
+        }
+
         IEnumerable<ServerId> reachedByLeader = voters.Where(voter => servers[voter].Responds || servers[voter].IsHealthy);
         if (reachedByLeader.Any(voter => !AreConnected(candidate, voter)))
         {

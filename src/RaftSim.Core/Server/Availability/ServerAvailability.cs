@@ -31,6 +31,9 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     /// <inheritdoc cref="AvailabilityReport.CertificateProblem"/>
     public string CertificateProblem => response?.Reply.Availability?.CertificateProblem ?? "";
 
+    /// <inheritdoc cref="Autopilot.Divergence.IsInMinority"/>
+    public bool HasDiverged => response is { Reply.Stats.Divergence.IsInMinority: true };
+
     public bool Responds => response is not null;
 
     public bool HearsFromLeader =>
@@ -59,13 +62,8 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
         _ => null,
     };
 
-    // A tie between checksums marks every server, and version skew ends only with the upgrade, so waiting resolves neither.
-    private string? ApplyProblem => response?.Reply.Stats.Divergence switch
-    {
-        { IsDetected: true, IsTie: false, IsVersionSkew: false } => "has diverged",
-        _ when !HasApplied => "has not applied the committed entries",
-        _ => null,
-    };
+    // A diverged server counts: it commits and applies like any other, and waiting would not repair it.
+    private string? ApplyProblem => HasApplied ? null : "has not applied the committed entries";
 
     /// <summary>Returns the latency of its round trip to a voter; <see langword="null"/> if none has completed.</summary>
     public Duration? RoundTripTo(ServerId peer) =>

@@ -23,7 +23,17 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
     private IEnumerable<ServerId> Remaining => Raft.Servers.Select(static server => server.Id).Where(Remains);
 
     /// <summary>Returns the verdict.</summary>
-    public StopVerdict Decide() => CheckCertificates(CheckAvailability());
+    public StopVerdict Decide() => MentionDivergence(CheckCertificates(CheckAvailability()));
+
+    // The verdict is about the quorum. But a restart also rebuilds the state, from the snapshot and the log.
+    private StopVerdict MentionDivergence(StopVerdict verdict) =>
+        check.Health?.Servers.Any(static server => server.Stats.Divergence.IsDetected) == true
+            ? verdict with
+            {
+                Reason = $"{verdict.Reason}; the servers' states differ, and a restart can erase the only correct one, so save "
+                    + "them first: raftsim help divergence",
+            }
+            : verdict;
 
     // A round trip uses an open connection, but an election and a restart need new ones.
     private StopVerdict CheckCertificates(StopVerdict verdict)

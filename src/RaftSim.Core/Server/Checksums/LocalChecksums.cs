@@ -7,13 +7,20 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
 {
     private const int IdleRounds = 5;
 
-    public ChecksumReport Latest { get; private set; } = ChecksumReport.Empty;
+    public ChecksumReport Latest { get; private set; } =
+        ChecksumReport.Empty with { Divergence = self.Options.DivergenceBeforeStart };
 
     /// <summary>Forwards the leader's verdict, if any, and refreshes <see cref="Latest"/>.</summary>
     public void Poll(ChecksumVerdict? verdict, MonoTime now)
     {
         ChecksumReport before = Latest;
         Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
+        self.HasDivergedSinceStart = Latest.Divergence.IsInMinority;
+        if (!Latest.Divergence.IsDetected && Latest.SettledThrough < self.Options.DivergenceBeforeStart.Index)
+        {
+            Latest = Latest with { Divergence = self.Options.DivergenceBeforeStart };
+        }
+
         Divergence divergence = Latest.Divergence;
         self.HasDiverged = divergence.IsInMinority;
         bool isSameExceptForIndex = before.Divergence with { Index = divergence.Index } == divergence;

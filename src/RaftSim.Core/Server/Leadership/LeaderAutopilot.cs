@@ -88,7 +88,8 @@ internal sealed class LeaderAutopilot(
     }
 
     /// <summary>Returns the checksum verdict on a server's state; <see langword="null"/> if there is none.</summary>
-    public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(server, self.Raft.Configuration);
+    public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(
+        server, self.Raft.Configuration, isReported: State?.Find(server) is { Stats.Divergence.IsDetected: true });
 
     /// <summary>Compares the leader's own checksums and probes its disk, as a stats request does for followers.</summary>
     public void CheckLocalServer(MonoTime now)

@@ -19,7 +19,8 @@ internal static class DataRemedies
 
     /// <summary>The remedy for a divergence, whichever servers are reported.</summary>
     public const string ForDivergence = "Restart and delete nothing yet: a reported server may have the only correct state. "
-        + $"First save each server's own state with snapshot save -stale. {Manual}#divergence, {Help} divergence";
+        + $"First save each server's own state with raftsim operator snapshot save -stale. {Manual}#divergence, "
+        + $"{Help} divergence";
 
     private const string Manual = "For the steps, see docs/guides/RECOVERY.md";
     private const string Help = "or run: raftsim help";

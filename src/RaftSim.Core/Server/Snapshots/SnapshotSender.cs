@@ -42,7 +42,7 @@ internal sealed class SnapshotSender(
     public void Serve(in Envelope envelope, SnapshotRequest request, MonoTime now)
     {
         // The next leader will offer its own snapshot.
-        if (self.HasDiverged)
+        if (self.HasDivergedSinceStart)
         {
             return;
         }

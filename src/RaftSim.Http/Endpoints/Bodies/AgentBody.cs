@@ -20,11 +20,7 @@ internal static class AgentBody
         json.BeginObject();
         json.Name("Members");
         json.Array(reply.Members, member => WriteMember(json, member));
-        if (reply.PendingSkip is { } skip)
-        {
-            WritePendingSkip(json, skip);
-        }
-
+        PendingSkipBody.Write(json, reply.PendingSkip);
         if (reply.Reasons.Count > 0)
         {
             json.Name("Reasons");
@@ -157,18 +153,6 @@ internal static class AgentBody
         json.Text("Kind", reason.Kind.ToString().ToLowerInvariant());
         json.Text("Message", reason.Message);
         json.Text("Remedy", reason.Remedy);
-        json.EndObject();
-    }
-
-    // Nomad has no such object.
-    private static void WritePendingSkip(NomadJson json, PendingSkip skip)
-    {
-        json.Name("PendingSkip");
-        json.BeginObject();
-        json.Text("Message", skip.Message);
-        json.Text("Remedy", skip.Remedy);
-        json.Name("Waiting");
-        json.Array(skip.Waiting, server => json.Text(server.ToString()));
         json.EndObject();
     }
 

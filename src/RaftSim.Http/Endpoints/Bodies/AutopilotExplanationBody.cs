@@ -1,5 +1,6 @@
 using RaftSim.Autopilot;
 using RaftSim.Http.Go;
+using RaftSim.Server;
 
 namespace RaftSim.Http.Bodies;
 
@@ -11,9 +12,9 @@ internal static class AutopilotExplanationBody
 {
     /// <summary>
     /// Returns the body. Keys are in alphabetical order, servers are ordered by id, events end with the newest, and
-    /// lists are never <c>null</c>. <c>Notes</c> and <c>NonVoterReason</c> are left out if they are empty.
+    /// lists are never <c>null</c>. <c>Notes</c>, <c>NonVoterReason</c> and <c>PendingSkip</c> are left out if they are empty.
     /// </summary>
-    public static byte[] Encode(AutopilotExplanation explanation, bool pretty) => NomadJson.Encode(pretty, json =>
+    public static byte[] Encode(AutopilotExplanation explanation, PendingSkip? skip, bool pretty) => NomadJson.Encode(pretty, json =>
     {
         json.BeginObject();
         List(json, "Events", explanation.Events, Encode);
@@ -25,6 +26,7 @@ internal static class AutopilotExplanationBody
             json.Array(explanation.Notes, note => json.Text(note));
         }
 
+        PendingSkipBody.Write(json, skip);
         json.Text("Problem", explanation.Problem);
         List(json, "Servers", explanation.Servers, Encode);
         Time(json, "StateTime", explanation.StateTime);

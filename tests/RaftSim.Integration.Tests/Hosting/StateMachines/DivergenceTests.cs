@@ -39,5 +39,39 @@ public sealed class DivergenceTests
         await Wait.UntilAsync(() => CheckAsync(wrong), static result => result.Status == HealthStatus.Healthy);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_report_outlasts_a_restart_of_all_servers_until_the_next_comparison(string engine)
+    {
+        using TempDirectory directory = new();
+        ConcurrentDictionary<string, DivergingMachine> machines = new(StringComparer.Ordinal);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, directory.Path, null, name => machines[name] = new(hasChecksum: true), TestBed.KeepDeadServers, engine);
+        LocalServer wrong = cluster.Servers[2];
+        await TestBed.ReplyAsync<CommandReply>(wrong, new ProposeRequest(default));
+        machines[wrong.Name].Drift();
+        await Wait.UntilAsync(() => wrong.Status.Divergence.IsDetected);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
+
+        // Alone, it cannot be compared.
+        await wrong.StartAsync().DefaultTimeout();
+        Assert.True(wrong.Status.Divergence.IsDetected);
+
+        // The drift was not in the log, so the restart has undone it.
+        await Task.WhenAll(cluster.Servers.Take(2).Select(server => server.StartAsync())).DefaultTimeout();
+        await Wait.UntilAsync(() => CheckAsync(wrong), static result => result.Status == HealthStatus.Healthy);
+        await Task.WhenAll(cluster.Servers.Select(server => server.StopAsync())).DefaultTimeout();
+        await wrong.StartAsync().DefaultTimeout();
+        Assert.False(wrong.Status.Divergence.IsDetected);
+    }
+
+    [Fact]
+    public async Task A_corrupt_report_is_ignored()
+    {
+        using TempDirectory directory = new();
+        await File.WriteAllTextAsync(Path.Combine(directory.Path, DivergenceFile.FileName), "\b");
+        Assert.False(new DivergenceFile(directory.Path).Latest.IsDetected);
+    }
+
     private static Task<HealthCheckResult> CheckAsync(LocalServer server) => TestBed.CheckHealthAsync(server.Host!, Wait.Timeout);
 }

@@ -22,8 +22,12 @@ internal sealed class ClusterObservation(ClusterResponses responses)
     /// <summary>The index of the leader's last entry at the latest health check.</summary>
     public ulong LastIndex => _peers.First(one => one.Peer == Leader).Health?.LastIndex ?? 0;
 
-    /// <summary>The first server that the health report does not list as healthy, if any.</summary>
-    public RaftPeer? Unhealthy => _peers.FirstOrDefault(static one => one.Health is not { IsHealthy: true })?.Peer;
+    /// <summary>The first server that the health report lists as neither healthy, nor alive and diverged, if any.</summary>
+    public RaftPeer? Unhealthy => _peers.FirstOrDefault(static one =>
+        one.Health is not ({ IsHealthy: true } or { Status: "alive", Divergence.Length: > 0 }))?.Peer;
+
+    /// <summary>The servers whose state is reported as different.</summary>
+    public RaftPeer[] Diverged => [.. from one in _peers where one.Health is { Divergence.Length: > 0 } select one.Peer];
 
     /// <summary>Returns the Raft peer with the id that a server reported for itself.</summary>
     public RaftPeer PeerOf(AgentInfo self) =>

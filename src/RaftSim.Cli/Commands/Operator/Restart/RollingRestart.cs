@@ -37,6 +37,9 @@ internal sealed class RollingRestart(
     /// <summary>Whether to restart a voter even if the remaining voters are not a majority.</summary>
     public required bool AllowsOutage { get; init; }
 
+    /// <summary>Where the servers' states are saved; <see langword="null"/> if they are not.</summary>
+    public required StateArchives? Archives { get; init; }
+
     /// <summary>The servers that have been restarted or are skipped.</summary>
     public IReadOnlyList<string> Finished => _finished;
 
@@ -49,6 +52,12 @@ internal sealed class RollingRestart(
     public async Task PrintStepsAsync()
     {
         ClusterObservation cluster = await CheckSafeToStopAsync();
+        await RequireStatesKeptAsync(cluster);
+        if (Archives is not null)
+        {
+            Log("cluster", "would save the state of each server");
+        }
+
         foreach (RestartServer server in InOrder(cluster))
         {
             if (SuccessorOf(server, cluster) is { } successor)
@@ -73,13 +82,28 @@ internal sealed class RollingRestart(
         }
 
         int count = Pending.Length;
+        RestartServer? savedFor = null;
         while (Pending.Length > 0)
         {
             cluster = await PrepareNextAsync();
             RestartServer server = InOrder(cluster)[0];
-            await RestartAsync(server, cluster);
+            if (Archives is { } archives && savedFor != server)
+            {
+                // Any restart can cost another server its state, through a leader's snapshot, so the first one waits for all.
+                foreach (RestartServer saved in savedFor is null ? servers : [server])
+                {
+                    Log(saved.Name, $"saved its state to {await archives.SaveAsync(saved, cancellation)}");
+                }
+
+                // A save can take long, so the checks are repeated.
+                savedFor = server;
+                continue;
+            }
+
+            ClusterObservation after = await RestartAsync(server, cluster);
             _finished.Add(server.Name);
             Current = Pending.Length > 0 ? InOrder(cluster)[0].Name : server.Name;
+            await RequireStatesKeptAsync(after);
         }
 
         await terminal.Out.WriteLineAsync(count == 1 ? "1 server was restarted." : $"{count} servers were restarted.");
@@ -90,10 +114,11 @@ internal sealed class RollingRestart(
     // The leader may change at any time, so the order is decided again before each restart.
     private RestartServer[] InOrder(ClusterObservation cluster) => [.. Pending.OrderBy(server => IsLeader(server, cluster))];
 
-    // A server that has been restarted is preferred, because it has the new version.
+    // A diverged server would hand leadership on. One that has been restarted is preferred, because it has the new version.
     private RaftPeer? SuccessorOf(RestartServer server, ClusterObservation cluster) => IsLeader(server, cluster)
         ? cluster.Peers.Where(static peer => peer is { IsVoter: true, IsLeader: false })
-            .OrderByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal))
+            .OrderBy(cluster.Diverged.Contains)
+            .ThenByDescending(peer => _finished.Contains(NameOf(peer), StringComparer.Ordinal))
             .ThenByDescending(peer => _priorities.GetValueOrDefault(peer.Id)).FirstOrDefault()
         : null;
 
@@ -108,6 +133,7 @@ internal sealed class RollingRestart(
         for (int transfers = 0; ; transfers++)
         {
             ClusterObservation cluster = await PollAsync("cluster", CheckSafeToStopAsync, wasHealthy: Current is not null);
+            await RequireStatesKeptAsync(cluster);
             RestartServer server = InOrder(cluster)[0];
             if (SuccessorOf(server, cluster) is not { } successor)
             {
@@ -125,7 +151,35 @@ internal sealed class RollingRestart(
         }
     }
 
-    private async Task RestartAsync(RestartServer server, ClusterObservation before)
+    // A restart rebuilds a server's state from its snapshot and log, which can erase the only correct one. Waiting does not help.
+    private async Task RequireStatesKeptAsync(ClusterObservation cluster)
+    {
+        if (cluster.Diverged is not [var diverged, ..])
+        {
+            return;
+        }
+
+        string cause = $"{NameOf(diverged)} has diverged";
+        if (Archives is null)
+        {
+            throw new UsageException($"{cause}, and a restart can erase the only correct state; follow raftsim help divergence, "
+                + $"which turns off CleanupDeadServers and adds {RollingRestartCommand.SaveDir} DIR");
+        }
+
+        if (cluster.Peers.Count > servers.Count)
+        {
+            throw new UsageException($"{cause}, so the state of every server must be saved; list all of them, and name those "
+                + $"that are not to be restarted in {RollingRestartCommand.Skip}");
+        }
+
+        if ((await servers[0].Api.SettingsAsync(cancellation)).CleanupDeadServers)
+        {
+            throw new UsageException($"{cause}, and a diverged server that is pruned during its restart gets no vote back; "
+                + "first run raftsim operator autopilot set-config -cleanup-dead-servers=false");
+        }
+    }
+
+    private async Task<ClusterObservation> RestartAsync(RestartServer server, ClusterObservation before)
     {
         string startTime = (await server.SelfAsync(cancellation)).StartTime;
         long startedAt = terminal.Time.GetTimestamp();
@@ -137,8 +191,10 @@ internal sealed class RollingRestart(
         double seconds = terminal.Time.GetElapsedTime(startedAt).TotalSeconds;
         string role = after.PeerOf(self!).IsVoter ? "voting" : "without a vote";
         string versions = $"version {self!.Version}, CodeVersion {CodeVersionText.Of(self.CodeVersion)}";
+        string health = after.Diverged.Contains(after.PeerOf(self)) ? "still reported as diverged" : "healthy";
         Log(server.Name, string.Create(
-            CultureInfo.InvariantCulture, $"back after {seconds:0}s with {versions}: healthy, caught up, {role}"));
+            CultureInfo.InvariantCulture, $"back after {seconds:0}s with {versions}: {health}, caught up, {role}"));
+        return after;
 
         async Task<ClusterObservation> CheckRejoinedAsync()
         {

@@ -16,6 +16,9 @@ internal static class RollingRestartCommand
     /// <summary>The option that lists the servers to skip.</summary>
     public const string Skip = "--skip";
 
+    /// <summary>The option that names the directory for <see cref="StateArchives"/>.</summary>
+    public const string SaveDir = "--save-dir";
+
     private const string Description = "Restarts or upgrades the servers one at a time, the leader last.\n\n"
         + "A server is restarted only while all are healthy and the cluster can lose it. The next one waits until it has "
         + "restarted, has caught up and votes again. With access control, this needs a management token.\n\n"
@@ -48,6 +51,11 @@ internal static class RollingRestartCommand
             },
             new Option<bool>(
                 AllowOutage) { Description = "Allows a cluster of one or two voters, whose writes pause meanwhile." },
+            new Option<string?>(SaveDir)
+            {
+                Description = "First saves each server's own state to a new archive in DIR. Required during a divergence.",
+                HelpName = "DIR",
+            },
             new Option<bool>(TlsUpgrade) { Description = "Sends the token unencrypted to listed servers that have no TLS yet." },
         });
         command.SetAction((parsed, _) => RunAsync(parsed, terminal));
@@ -71,6 +79,9 @@ internal static class RollingRestartCommand
             {
                 Timeout = timeout,
                 AllowsOutage = parsed.GetValue<bool>(AllowOutage),
+                Archives = parsed.GetValue<string?>(SaveDir) is { } directory
+                    ? new(OptionFile.PathOf(directory, terminal.CurrentDirectory), terminal)
+                    : null,
             };
             await (parsed.GetValue<bool>("--dry-run") ? run.PrintStepsAsync() : run.RunAsync());
             return 0;

@@ -10,7 +10,7 @@ namespace RaftSim.Cli.Commands.Restart;
 /// </summary>
 /// <param name="client">The client for the address.</param>
 /// <param name="plaintext">A fallback client without TLS, if the server may not have TLS yet.</param>
-internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext)
+internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext)
 {
     /// <summary>The way out for a server that lacks something which a rolling restart needs.</summary>
     public const string OldReleaseAdvice = "If it runs an old release, first upgrade the cluster to 0.12.0 with the raftsim of "
@@ -21,7 +21,10 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     private static readonly TimeSpan _writeTimeout = TimeSpan.FromSeconds(12);
 
     /// <summary>The server's HTTP URL.</summary>
-    public string Address => client.Address.Url;
+    public string Address => client.Address;
+
+    /// <summary>The client for that URL.</summary>
+    public OperatorClient Client => client;
 
     /// <summary>Queries <c>/v1/agent/self</c>.</summary>
     public Task<AgentInfo> SelfAsync(CancellationToken cancellation) =>
@@ -38,6 +41,10 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     /// <summary>Returns the Raft addresses of the server's cluster. This needs no token.</summary>
     public Task<string[]> PeersAsync(CancellationToken cancellation) =>
         ReadAsync(ClusterReader.PeersPath, static peers => peers.Strings, cancellation);
+
+    /// <summary>Returns the autopilot settings.</summary>
+    public Task<AutopilotConfiguration> SettingsAsync(CancellationToken cancellation) =>
+        ReadAsync(AutopilotConfiguration.Path, AutopilotConfiguration.Read, cancellation);
 
     /// <summary>Returns whether a server may stop.</summary>
     public async Task<StopVerdict> CheckStopAsync(string id, CancellationToken cancellation)
@@ -73,7 +80,7 @@ internal sealed class ServerApi(EndpointClient client, EndpointClient? plaintext
     private async Task<ApiResponse> SendAsync(HttpMethod method, string path, CancellationToken cancellation)
     {
         TimeSpan timeout = method == HttpMethod.Get ? _readTimeout : _writeTimeout;
-        ApiResponse response = await client.ExchangeAsync(method, path, null, timeout, cancellation);
+        ApiResponse response = await client.Servers.Current.ExchangeAsync(method, path, null, timeout, cancellation);
         if (response.Status is not ApiResponse.NotSent || plaintext is null)
         {
             return response;

@@ -22,6 +22,8 @@ public sealed partial class RecoveryTopicTests
         { "replaced-writes", DataRemedies.ForReplacedEntries(new("a:1")) },
         { "unusable-data", DataRemedies.ForUnusableData },
         { "save-from-copy", DataRemedies.SaveFromCopy },
+        { "poison-command", DataRemedies.ForPendingSkip("SkipCommands=5-00000000") },
+        { "divergence", DataRemedies.ForDivergence },
     };
 
     [Theory]

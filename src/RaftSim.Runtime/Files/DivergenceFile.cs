@@ -1,0 +1,75 @@
+using Google.Protobuf;
+using RaftSim.Autopilot;
+using RaftSim.Wire;
+
+namespace RaftSim.Runtime;
+
+/// <summary>
+/// Keeps a reported divergence across a restart. The file exists only while the server is reported. If it is lost, the next
+/// comparison reports the server again, so no failure here stops a server.
+/// </summary>
+internal sealed class DivergenceFile
+{
+    public const string FileName = "diverged";
+
+    private readonly string _path;
+
+    /// <summary>Reads the file of a data directory.</summary>
+    public DivergenceFile(string directory)
+    {
+        _path = Path.Combine(directory, FileName);
+        Latest = Read();
+    }
+
+    /// <summary>What was read, or recorded since.</summary>
+    public Divergence Latest { get; private set; }
+
+    /// <summary>Completes when the file has <see cref="Latest"/>.</summary>
+    public Task Written { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Updates the file in the background, because the server's loop must not wait for the disk.</summary>
+    public void Record(Divergence divergence)
+    {
+        if (divergence != Latest)
+        {
+            Latest = divergence;
+            Written = WriteAsync(Written, divergence);
+        }
+    }
+
+    private Divergence Read()
+    {
+        try
+        {
+            return File.Exists(_path)
+                ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(File.ReadAllBytes(_path)))
+                : default;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return default;
+        }
+    }
+
+    private async Task WriteAsync(Task previous, Divergence divergence)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            if (ChecksumMap.To(divergence) is { } message)
+            {
+                string temporary = _path + ".tmp";
+                await File.WriteAllBytesAsync(temporary, message.ToByteArray(), CancellationToken.None).ConfigureAwait(false);
+                File.Move(temporary, _path, overwrite: true);
+            }
+            else
+            {
+                File.Delete(_path);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The log reports a failing disk.
+        }
+    }
+}
