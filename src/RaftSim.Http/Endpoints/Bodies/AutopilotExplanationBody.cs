@@ -12,9 +12,12 @@ internal static class AutopilotExplanationBody
 {
     /// <summary>
     /// Returns the body. Keys are in alphabetical order, servers are ordered by id, events end with the newest, and
-    /// lists are never <c>null</c>. <c>Notes</c>, <c>NonVoterReason</c> and <c>PendingSkip</c> are left out if they are empty.
+    /// lists are never <c>null</c>. <c>Notes</c>, <c>NonVoterReason</c> and <c>PendingSkip</c> are left out if empty.
     /// </summary>
-    public static byte[] Encode(AutopilotExplanation explanation, PendingSkip? skip, bool pretty) => NomadJson.Encode(pretty, json =>
+    public static byte[] Encode(AutopilotExplanation explanation, PendingSkip? skip, bool pretty) =>
+        NomadJson.Encode(pretty, json => Write(json, explanation, skip));
+
+    private static void Write(NomadJson json, AutopilotExplanation explanation, PendingSkip? skip)
     {
         json.BeginObject();
         List(json, "Events", explanation.Events, Encode);
@@ -32,7 +35,7 @@ internal static class AutopilotExplanationBody
         Time(json, "StateTime", explanation.StateTime);
         Time(json, "Time", explanation.Time);
         json.EndObject();
-    });
+    }
 
     private static void Encode(NomadJson json, ServerExplanation server)
     {

@@ -192,7 +192,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
         {
             if (ReadRestarts().ElementAtOrDefault(restarted) is { } name)
             {
-                Assert.All(_apis.Keys, one => Assert.Contains(
+                AssertEach(_apis.Keys, one => Assert.Contains(
                     Directory.GetFiles(Path.Combine(_directory.Path, "saved"), $"{one}.*.snap"),
                     static file => new FileInfo(file).Length > "kept".Length));
                 LocalServer server = _cluster.Servers.Single(one => string.Equals(one.Name, name, StringComparison.Ordinal));
