@@ -65,6 +65,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
             Assert.Contains("s3 has diverged: its state differs", $"{status["Reasons"]}", StringComparison.Ordinal);
         }
 
+        Assert.EndsWith("raftsim help divergence\n", await RunAsync(2, "s1", "status"), StringComparison.Ordinal);
         long expected = _machines[correct].Count;
         Assert.Contains("raftsim help divergence", await RunAsync(0, "s1", "operator safe-to-stop -wait 1m s2"),
             StringComparison.Ordinal);
@@ -128,6 +129,8 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
             Assert.EndsWith("missing: s3", (string?)Assert.Single(status["Reasons"]!.AsArray()), StringComparison.Ordinal);
             Assert.Equal(DataRemedies.ForPendingSkip($"SkipCommands={value}"), (string?)Assert.Single(status["Next"]!.AsArray()));
         }
+
+        Assert.EndsWith("raftsim help poison-command\n", await RunAsync(2, "s1", "status"), StringComparison.Ordinal);
 
         // A token with only operator:read cannot read the members.
         using HttpClient http = new();
