@@ -12,6 +12,8 @@ internal sealed class DivergenceFile
 {
     public const string FileName = "diverged";
 
+    private const byte Format = 1;
+
     private readonly string _path;
 
     /// <summary>Reads the file of a data directory.</summary>
@@ -41,8 +43,8 @@ internal sealed class DivergenceFile
     {
         try
         {
-            return File.Exists(_path)
-                ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(File.ReadAllBytes(_path)))
+            return File.Exists(_path) && File.ReadAllBytes(_path) is [Format, .. var message]
+                ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(message))
                 : default;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -59,7 +61,8 @@ internal sealed class DivergenceFile
             if (ChecksumMap.To(divergence) is { } message)
             {
                 string temporary = _path + ".tmp";
-                await File.WriteAllBytesAsync(temporary, message.ToByteArray(), CancellationToken.None).ConfigureAwait(false);
+                byte[] bytes = [Format, .. message.ToByteArray()];
+                await File.WriteAllBytesAsync(temporary, bytes, CancellationToken.None).ConfigureAwait(false);
                 File.Move(temporary, _path, overwrite: true);
             }
             else

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -66,10 +67,20 @@ public sealed class DivergenceTests
     }
 
     [Fact]
-    public async Task A_corrupt_report_is_ignored()
+    public async Task A_stored_report_of_format_1_is_read()
     {
         using TempDirectory directory = new();
-        await File.WriteAllTextAsync(Path.Combine(directory.Path, DivergenceFile.FileName), "\b");
+        await Archives.ExtractStoredAsync("diverged-1.tar.gz", directory.Path);
+        Assert.Equal(new(new(57), IsTie: true), new DivergenceFile(directory.Path).Latest);
+    }
+
+    [Theory]
+    [InlineData("\u0001\b")]
+    [InlineData("\u0002\b9")]
+    public async Task A_corrupt_report_or_one_of_a_later_format_is_ignored(string content)
+    {
+        using TempDirectory directory = new();
+        await File.WriteAllTextAsync(Path.Combine(directory.Path, DivergenceFile.FileName), content);
         Assert.False(new DivergenceFile(directory.Path).Latest.IsDetected);
     }
 
