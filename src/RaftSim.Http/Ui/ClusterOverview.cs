@@ -56,6 +56,9 @@ internal sealed record ClusterOverview
     /// <summary>The reason why autopilot is blocked for all servers; empty if it is not.</summary>
     public string Problem { get; init; } = "";
 
+    /// <summary>Why the queried server, or one that it refuses, is outside its cluster; the most urgent first.</summary>
+    public IReadOnlyList<ReasonView> Reasons { get; init; } = [];
+
     /// <summary>The servers of the Raft configuration, by name.</summary>
     public IReadOnlyList<ServerOverview> Servers { get; init; } = [];
 
@@ -133,6 +136,9 @@ internal sealed record RemovedServer(string Id, string Name, long Time);
 /// <param name="Mean">Their mean latency; <see langword="null"/> without entries.</param>
 /// <param name="Longest">Their longest latency; <see langword="null"/> without entries.</param>
 internal sealed record CommitsView(double Span, long Count, double? Mean, double? Longest);
+
+/// <summary>A cause and its remedy, in the words of <c>raftsim status</c>.</summary>
+internal sealed record ReasonView(string Kind, string Message, string Remedy);
 
 /// <summary>A redundancy zone.</summary>
 internal sealed record ZoneView(string Name, int FailureTolerance);

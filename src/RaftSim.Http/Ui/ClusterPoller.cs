@@ -145,7 +145,8 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
             _leader.Observe(_agent!, _history, now, _lastPollAt);
         }
 
-        RecordHistory(error.Length > 0, now);
+        // A removed server has no leader, but its cluster may have one.
+        RecordHistory(error.Length > 0 || _agent!.Reasons.Any(static one => one.Kind == MembershipReasonKind.Removed), now);
         ClusterOverview view = new()
         {
             Time = now, Server = Server.Name, Region = Server.Region, Silence = error, NoLeaderSince = _leader.LeaderlessSince,
@@ -175,14 +176,14 @@ internal sealed class ClusterPoller(Lazy<IOperator> lazyServer, TimeProvider tim
         return null;
     }
 
-    private void RecordHistory(bool isUnresponsive, long now)
+    private void RecordHistory(bool isUnknown, long now)
     {
         if (_lastPollAt is { } before && now - before > GapMax)
         {
             _history.Add(new HistoryState(before, HistoryState.Unknown));
         }
 
-        if (isUnresponsive)
+        if (isUnknown)
         {
             _history.Add(new HistoryState(now, HistoryState.Unknown));
         }

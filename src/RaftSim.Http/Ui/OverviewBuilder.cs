@@ -31,6 +31,7 @@ internal static class OverviewBuilder
             Term = (long)status.Term.Value,
             Applied = status.Applied.Value,
             Settings = settings is null ? null : SettingsOf(settings),
+            Reasons = [.. agent.Reasons.Select(static one => new ReasonView(one.Kind.ToString(), one.Message, one.Remedy))],
             Servers =
                 [.. status.Configuration.Servers.ToArray().Select(server => ServerOf(server, agent, report, settings?.Config))
                 .OrderBy(static server => server.Name, StringComparer.Ordinal)],

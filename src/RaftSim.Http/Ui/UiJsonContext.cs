@@ -4,7 +4,8 @@ using RaftSim.Http.Control;
 namespace RaftSim.Http.Ui;
 
 /// <summary>The permissions of the web UI's user. <c>Variables</c> is the root of the variables API, or empty.</summary>
-internal sealed record AccessView(bool NeedsToken, bool MayConfigure, bool MayManage, bool HasLab, string Variables);
+internal sealed record AccessView(
+    bool NeedsToken, bool MayConfigure, bool MayManage, bool MayJoin, bool HasLab, string Variables);
 
 /// <summary>Whether the user may create any variable, and the user's permissions on the requested one.</summary>
 internal sealed record PermissionsView(bool MayCreate, bool MayRead, bool MayWrite, bool MayDestroy);

@@ -98,6 +98,7 @@ internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, Can
             api.RequiresToken,
             MayConfigure: request.Has(AclPermissions.OperatorWrite),
             MayManage: request.Has(AclPermissions.Management),
+            MayJoin: request.Has(AclPermissions.AgentWrite),
             HasLab: request.Context.RequestServices.GetService<EndpointDataSource>()?.Endpoints
                 .Any(static endpoint => endpoint.DisplayName is "/ui/lab") == true,
             Variables: UiVariables.RootOf(request.Context)),

@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, says, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, folder, Looks, says, shot, withPage } from "./support.mjs";
 
 // Starts a cluster of three, hands the address of s1's page to `use`, and stops it.
 async function withLab(use, ...options) {
@@ -61,6 +61,21 @@ test("A killed server is shown as down at once", () => withLab(url => withPage(u
     await start.click();
   }
 }, /status of 500/), "--failure-timeout", "1h"));
+
+test("With two of four voters killed, the page says at once that the quorum is lost", () => withLab(url =>
+  withPage(url, Looks.light, async page => {
+    await says(page, "detail", "4 servers, all healthy");
+    const followers = page.getByRole("row").filter({ hasText: "healthy" }).filter({ hasNot: page.locator(".badge:not(:empty)") });
+    const names = (await followers.locator(".name").allTextContents()).slice(-2);
+    for (const name of names) {
+      await page.getByRole("button", { name: `Kill ${name}` }).click();
+      await page.getByRole("button", { name: `Start ${name}` }).waitFor();
+    }
+    assert.equal(await page.textContent("#headline"), "The quorum is lost");
+    assert.equal(await page.textContent("#advice"), `Bring ${names.join(" or ")} back.`);
+    assert.doesNotMatch(await page.innerText("#table"), /leader|healthy/);
+    await shot(page, "quorum-lost");
+  }, /status of 500/), "--servers", "4", "--failure-timeout", "1h"));
 
 test("Over HTTPS the page accepts a token, is live, and links to the other servers", async () => {
   const file = join(folder, "secure.json");

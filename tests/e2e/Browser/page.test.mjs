@@ -54,7 +54,7 @@ test("The page says whether a server is safe to stop, and why not", () => withCl
     };
     await until(async () => /s2 is safe to stop now\s+2 of 3 voters/.test(await check()));
     await servers[2].stop();
-    assert.match(await check(), /s2 is not safe to stop now/);
+    assert.match(await check(), /s2 is not safe to stop now|The check of s2 failed/);
     await until(async () => (await check()).includes("s3 does not respond"));
   }, /status of (429|500)/), "--cleanup-dead-servers", "false"));
 
@@ -64,6 +64,9 @@ test("Invalid input is reported beside its field and changes nothing", () => wit
     for (const [name, value, rule] of [
       ["LastContactThreshold", "5 minutes", "\"5 minutes\" is not a duration such as 200ms, 10s or 1m30s"],
       ["LastContactThreshold", "0s", "\"0s\" must be more than 0"],
+      ["LastContactThreshold", "0.1ns", "\"0.1ns\" is not a whole number of nanoseconds"],
+      ["ServerStabilizationTime", "0.1ns", "\"0.1ns\" is not a whole number of nanoseconds"],
+      ["ServerStabilizationTime", "3000000h", "\"3000000h\" is longer than 292 years"],
       ["MinQuorum", "-1", "\"-1\" is not a whole number, 0 or more"],
       ["MaxTrailingLogs", "", "Enter a whole number, 0 or more"]]) {
       await page.fill(`#${name}`, value);
@@ -105,10 +108,14 @@ test("Settings are saved, but never overwrite a concurrent change", () => withCl
 
     await page.fill("#MinQuorum", "3");
     await page.waitForSelector("#save:enabled");
-    await fetch(`${server.url}/v1/operator/autopilot/configuration`, { method: "PUT", body: "{\"MinQuorum\":5}" });
+    await page.route("**/configuration?cas=*", async route => {
+      await fetch(`${server.url}/v1/operator/autopilot/configuration`, { method: "PUT", body: "{\"MinQuorum\":5}" });
+      await route.continue();
+    }, { times: 1 });
     await page.click("#save");
     await says(page, "settings-result", "Not saved: the settings were changed elsewhere");
     assert.equal((await settingsOf(server)).MinQuorum, 5);
+    await says(page, "MinQuorum-theirs", "changed elsewhere, to 5.");
     await page.click("#undo");
     await page.waitForFunction(() => document.getElementById("MinQuorum").value === "5");
   });
@@ -174,7 +181,7 @@ test("The page asks for a token, keeps it in the tab only, and hides forbidden a
   await withCluster(1, ([server]) => withPage(`${server.url}/ui/`, Looks.light, async page => {
     await page.fill("#token", "wrong-wrong-wrong-wrong");
     await page.keyboard.press("Enter");
-    await says(page, "token-error", "Permission denied: this token may not read the cluster's state");
+    await says(page, "token-error", "This token is not valid");
     await checkAccess(page);
     await page.fill("#token", "read-read-read-read");
     await page.keyboard.press("Enter");

@@ -99,6 +99,11 @@ export async function picture(page, name) {
   await page.screenshot({ path: join(process.env.PICTURES, `${name}.png`) });
 }
 
+// Writes the whole page to $SHOTS/NAME.png, if that variable is set.
+export async function shot(page, name) {
+  if (process.env.SHOTS) await page.screenshot({ path: join(process.env.SHOTS, `${name}.png`), fullPage: true });
+}
+
 // Free ports of 127.0.0.1. They are below those that the system chooses for port 0, so no other test takes them meanwhile.
 let nextPort = 30_100 + process.pid % 25 * 100;
 async function freePorts(count) {
@@ -117,6 +122,7 @@ async function freePorts(count) {
 
 // Starts servers, each a process of its own, and hands them to `use` when the cluster is healthy. `url` is the HTTP address of a
 // server; `stop` kills its process, and `start` starts it again with its data. The options are those of `raftsim server`.
+// `use` also gets a function that starts one more server, which joins the others.
 export async function withCluster(count, use, ...options) {
   const ports = await freePorts(2 * count), home = await mkdtemp(join(folder, "cluster-"));
   const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`);
@@ -126,7 +132,13 @@ export async function withCluster(count, use, ...options) {
     await Promise.all(servers.map(server => server.start()));
     // 403: it asks for a token.
     await until(async () => [200, 403].includes((await fetch(`${servers[0].url}/v1/operator/autopilot/health`)).status));
-    await use(servers);
+    await use(servers, async () => {
+      const [http, rpc] = await freePorts(2);
+      servers.push(makeServer(`s${servers.length + 1}`, `127.0.0.1:${http}`, home, [
+        "--rpc", `127.0.0.1:${rpc}`, "--join", `127.0.0.1:${ports[1]}`, ...options]));
+      await servers.at(-1).start();
+      return servers.at(-1);
+    });
   } finally {
     await Promise.all(servers.map(server => server.stop()));
   }

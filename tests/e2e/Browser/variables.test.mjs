@@ -173,8 +173,9 @@ test("The page offers only what its token may do with each variable", async () =
     await choose(page, "read");
     await shows(page, "read");
     assert.deepEqual([await offered(), await field(page, "Value").isEditable()], ["", false]);
+    await says(page, "variable-rights", "change or delete it: that needs the permissions variables:write and variables:destroy.");
     await choose(page, "seen");
-    await says(page, "variable-facts", "This token may not read it.");
+    await says(page, "variable-rights", "read or change it: that needs the permissions variables:read and variables:write.");
     assert.equal(await offered(), "Delete…");
     await page.click("#variable-delete");
     await page.click("#question-yes");
@@ -194,6 +195,6 @@ test("The page offers only what its token may do with each variable", async () =
     await page.click("#variable-new");
     await type(page, "other\ta\t1");
     await page.click("#variable-save");
-    await says(page, "variable-result", "Permission denied");
+    await says(page, "variable-result", "Permission denied: this needs the permission variables:write");
   }, /status of 40[39]/), "--acl-file", file);
 });

@@ -13,7 +13,7 @@ function stateOf(servers, { leader = true, ...more } = {}) {
   return {
     Time: 60_000, KnownAt: 60_000, Server: "s1", Region: "global", Id: "id1", Silence: "", Leader: leader ? "id1" : "",
     NoLeaderSince: leader ? null : 0, FailureTolerance: Math.max(0, healthy.length - Math.floor(voters.length / 2) - 1),
-    Servers: all, Gone: [], Settings: { ServerStabilizationTime: "10s" }, ...more,
+    Servers: all, Gone: [], Reasons: [], Settings: { ServerStabilizationTime: "10s" }, ...more,
   };
 }
 
@@ -68,6 +68,10 @@ const Verdicts = [
   [stateOf("VVV", { leader: false, NoLeaderSince: 58_000 }), "Wait a moment", "Electing a leader", "Writes wait"],
   [stateOf("VVV", { KnownAt: 40_000 }), "Wait a moment", "s1 is not reporting the cluster's health", "is from"],
   [stateOf("VVV", { Silence: "s1 is not running" }), "Check another server", "s1 is not running", "Start s1 again"],
+  [stateOf("VVV", { leader: false, Id: "id4", Server: "s4" }), "Check another server", "s4 is not a member", "may have a leader"],
+  [runningOf("VVvv", { Cause: "NotAlive", Answers: false }), "Act now", "The quorum is lost", "Bring s3 or s4 back."],
+  ...[["Copy", "s1 has a running copy"], ["Refused", "Another server refuses s1"], ["Split", "The cluster has split"]].map(
+    ([Kind, title]) => [stateOf("VVV", { Reasons: [{ Kind, Message: "Why", Remedy: "How." }] }), "Act now", title, "Why. How."]),
   [stateOf(""), "Not in use", "s1 is not in a cluster", "with the form below"],
 ];
 
@@ -96,7 +100,8 @@ const Changes = [
 test("The first line and the costs follow from the state", () => withCluster(1, ([server]) =>
   withPage(`${server.url}/ui/`, Looks.light, async page => {
     for (const [state, act, title, part] of Verdicts) {
-      const verdict = await page.evaluate(async now => (await import("./verdict.js")).judge(now, now.Time), state);
+      const verdict = await page.evaluate(async now =>
+        (await import("./verdict.js")).judge((await import("./known.js")).onlyCurrent(now, false), now.Time), state);
       assert.equal(verdict.act, act);
       assert.ok(verdict.title.startsWith(title), verdict.title);
       assert.ok(`${verdict.detail} ${verdict.advice}`.includes(part), `${part}: ${verdict.detail} ${verdict.advice}`);

@@ -46,10 +46,12 @@ export function costOfJoin(now, address) {
   }
   const healthy = healthyOf(voters), before = toleranceOf(voters.length, healthy);
   const after = toleranceOf(voters.length + 1, healthy + 1);
+  const outcome = ` With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}`
+    + `${after === before ? ", as before" : ""}.`;
   return [
     `The server at ${address} joins as a non-voter and receives a copy of all data.`,
-    `Autopilot promotes it once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}. `
-      + `With ${voters.length + 1} voters the cluster ${survives(Math.max(0, after))}${after === before ? ", as before" : ""}.`,
+    `Autopilot promotes it once it has been healthy for ${now.Settings?.ServerStabilizationTime ?? "a while"}.`
+      + (now.IsReported ? outcome : ""),
   ];
 }
 

@@ -4,7 +4,7 @@ import { blame, byId, make, say, show } from "./dom.js";
 import { addItem, allowItems, loadItems, pairsOf, readItems, shownText } from "./items.js";
 import { confirm } from "./question.js";
 import { change } from "./store.js";
-import { clockText, whyNoPath } from "./words.js";
+import { clockText, lacksText, listText, whyNoPath } from "./words.js";
 
 // `path` is empty for a variable that is not saved yet. The fields began as `base`, and the cluster has `current`; both are null
 // for a variable that does not exist. `rights` is null until the variable has been read.
@@ -88,10 +88,18 @@ function factsText({ path, current, rights }) {
   if (!path || !rights) {
     return path ? "Reading…" : "";
   }
-  const hidden = rights.MayRead ? "" : "This token may not read it.";
-  return current
-    ? `Changed at ${clockText(current.ModifyTime / 1e6, Date.now())}, ModifyIndex ${current.ModifyIndex}. ${hidden}`
-    : hidden || "It has been deleted.";
+  return current ? `Changed at ${clockText(current.ModifyTime / 1e6, Date.now())}, ModifyIndex ${current.ModifyIndex}.`
+    : rights.MayRead ? "It has been deleted." : "";
+}
+
+const Rights = [
+  ["MayRead", "read", "variables:read"], ["MayWrite", "change", "variables:write"], ["MayDestroy", "delete", "variables:destroy"],
+];
+
+function rightsText({ path, rights }) {
+  const missing = path && rights ? Rights.filter(([right]) => !rights[right]) : [];
+  return missing.length === 0 ? ""
+    : lacksText(`${listText(missing.map(([, verb]) => verb), "or")} it`, ...missing.map(([, , permission]) => permission));
 }
 
 function update() {
@@ -103,6 +111,7 @@ function update() {
   const hasFields = !path || isEdited() || current?.Items !== undefined, mayWrite = hasFields && rights.MayWrite;
   say(byId("variable-title"), path || "New variable");
   say(byId("variable-facts"), factsText(open));
+  say(byId("variable-rights"), rightsText(open));
   say(byId("variable-lock"), lock ? `Locked, with a TTL of ${lock.TTL}. Only the lock's holder can change or delete it.` : "");
   show(byId("path-field"), !path);
   show(byId("items"), hasFields);

@@ -2,6 +2,8 @@
 
 const TokenKey = "raftsim-token";
 const SilenceMax = 8_000;
+const ReadMax = 15_000;
+const WriteMax = 60_000;
 const PauseMin = 500;
 const PauseMax = 5_000;
 const HiddenPause = 10_000;
@@ -16,18 +18,27 @@ export function setToken(secret) {
   }
 }
 
-/** Asks the API. Answers with whether it went well, and the text. */
-export async function ask(method, path, body, signal) {
+/**
+ * Asks the API. Answers with whether it went well, and with the `text`, which is never empty for a failure. `json` is the value
+ * of a reply in JSON.
+ */
+export async function ask(method, path, body, signal = AbortSignal.timeout(method === "GET" ? ReadMax : WriteMax)) {
   const headers = token() ? { "X-Nomad-Token": token() } : {};
+  const doubt = method === "GET" ? "" : " The action may have succeeded: check before you retry.";
   try {
     const reply = await fetch(path, { method, headers, body, signal, cache: "no-store" });
-    if (reply.ok && (reply.redirected || reply.headers.get("Content-Type")?.startsWith("text/html"))) {
+    const { ok, status } = reply, type = reply.headers.get("Content-Type") ?? "", text = await reply.text();
+    if (ok && (reply.redirected || type.startsWith("text/html"))) {
       // The API sends no pages, but a proxy sends its sign-in page with status 200.
-      return { ok: false, status: reply.status, text: "A proxy responded in place of the server. Reload this page." };
+      return { ok: false, status, text: "A proxy responded in place of the server. Reload this page." };
     }
-    return { ok: reply.ok, status: reply.status, headers: reply.headers, text: await reply.text() };
+    if (!ok && (text.trim() === "" || type.startsWith("text/html"))) {
+      return { ok, status, text: `The server or a proxy responded with status ${status}.${status >= 500 ? doubt : ""}` };
+    }
+    const json = text && type.startsWith("application/json") ? JSON.parse(text) : undefined;
+    return { ok, status, headers: reply.headers, text, json };
   } catch {
-    return { ok: false, status: 0, text: "No response from this server. The action may have succeeded: check before you retry." };
+    return { ok: false, status: 0, text: `No response from this server.${doubt}` };
   }
 }
 
@@ -70,7 +81,7 @@ async function read(isOnce, turn, take) {
     if (reply.status === 401 || reply.status === 403) {
       return { refusal: await reply.text() };
     }
-    if (reply.status === 500) {
+    if (reply.status === 500 || reply.status === 429) {
       return { isLost: true, reason: await reply.text() };
     }
     if (reply.ok && isOnce) {

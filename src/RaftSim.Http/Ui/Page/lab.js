@@ -1,8 +1,8 @@
 // What only `raftsim cluster` has: its servers can be killed, paused and cut off. Elsewhere there is no such path.
 
-import { byId, make, say, show } from "./dom.js";
+import { byId, make, say } from "./dom.js";
 import { ask } from "./feed.js";
-import { majorityOf } from "./verdict.js";
+import { isQuorumLost, majorityOf } from "./verdict.js";
 
 const Actions = {
   running: [["kill", "Kill"], ["pause", "Pause"], ["cut-off", "Cut off"]],
@@ -14,8 +14,10 @@ const Actions = {
 const Refresh = 2_000;
 
 let servers = [];
+let canAdd = false;
 
 export const labOf = () => servers;
+export const canAddServer = () => canAdd;
 
 /** Corrects the leader's report, which calls a halted server healthy until the failure timeout. */
 export function withLabStates(now, time) {
@@ -26,7 +28,8 @@ export function withLabStates(now, time) {
   const isHalted = server => haltOf(server)
     && !(haltOf(server).State === "cut-off" && server.Votes && now.Servers.every(other => other === server || !other.Votes));
   const all = now.Servers.map(server => !isHalted(server) ? server : {
-    ...server, Answers: false, Healthy: false, Cause: "NotAlive", Reason: `it is ${haltOf(server).State.replace("-", " ")}`,
+    ...server, IsHalted: true, Answers: false, Healthy: false, Cause: "NotAlive",
+    Reason: `it is ${haltOf(server).State.replace("-", " ")}`,
     Since: Math.min(sinceOf(haltOf(server)), server.Healthy === false ? server.Since : Infinity),
   });
   const voters = all.filter(server => server.Votes);
@@ -35,6 +38,7 @@ export function withLabStates(now, time) {
   return {
     ...now, Servers: all, FailureTolerance: Math.max(0, Math.min(now.FailureTolerance, spare)),
     ...leader ? { Leader: "", NoLeaderSince: sinceOf(haltOf(leader)) } : {},
+    ...isQuorumLost({ Servers: all }) ? { Leader: "" } : {},
   };
 }
 
@@ -63,7 +67,7 @@ function take(reply, changed) {
       ...server,
       SeenAt: servers.find(one => one.Name === server.Name && one.State === server.State)?.SeenAt ?? performance.now(),
     }));
-    show(byId("add"), lab.CanAdd);
+    canAdd = lab.CanAdd;
     changed();
   }
 }
@@ -75,9 +79,9 @@ async function perform(action, server, changed) {
 }
 
 /** Puts the buttons for a server into its row. They change only when its state does. */
-export function labActions(place, name) {
+export function labActions(place, name, isOffered) {
   const server = servers.find(one => one.Name === name);
-  const state = server?.State ?? "";
+  const state = isOffered && server ? server.State : "";
   if (place.dataset.state === state) {
     return;
   }

@@ -3,7 +3,9 @@
 import { showCommits } from "./commits.js";
 import { costOfJoin } from "./cost.js";
 import { blame, byId, say, show } from "./dom.js";
+import { askForToken } from "./entry.js";
 import { ask, follow, setToken, token } from "./feed.js";
+import { onlyCurrent } from "./known.js";
 import { openLab, withLabStates } from "./lab.js";
 import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
@@ -12,24 +14,27 @@ import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
-import { judge } from "./verdict.js";
-import { clockText, compareNames, spanText, whyNoAddress } from "./words.js";
+import { judge, judgeLost } from "./verdict.js";
+import { clockText, compareNames, lacksText, spanText, whyNoAddress } from "./words.js";
 
-let access = { NeedsToken: false, MayConfigure: false, MayManage: false };
+let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
 let now = null;
 let past = { States: [], Events: [] };
 let isLabOpen = false;
 let isPastNew = false;
 let receivedAt = 0;
-let lostAt = null;
+
+// Since when the server has sent no state, and its error if it has replied; null while the page is live.
+let lost = null;
 
 /** The time by the clock of the server. */
 const time = () => now.Time + performance.now() - receivedAt;
 
+const current = () => onlyCurrent(withLabStates(now, time()), lost !== null);
+
 function take(message) {
   if (message.Access) {
     access = message.Access;
-    access.HasLab &&= access.MayConfigure;
     if (access.HasLab && !isLabOpen) {
       isLabOpen = true;
       openLab(showAll);
@@ -40,7 +45,7 @@ function take(message) {
     now = message.Now;
     [now.Servers, now.Gone].forEach(servers => servers.sort((a, b) => compareNames(a.Name, b.Name)));
     receivedAt = performance.now();
-    lostAt = null;
+    lost = null;
   }
   isPastNew ||= message.Past !== undefined;
   if (message.Now) {
@@ -59,10 +64,13 @@ function showAll() {
   say(byId("engine"), `engine ${now.Engine}`);
   show(byId("engine"), Boolean(now.Engine));
   show(byId("forget"), access.NeedsToken && token() !== "");
-  show(byId("join"), !now.Silence);
-  showSettings(now, access.MayConfigure && !now.Silence);
-  showUpgrade(now);
-  showVariables(now, access);
+  const view = current();
+  show(byId("join"), !view.IsBlind);
+  byId("address").disabled = byId("join-button").disabled = !access.MayJoin;
+  say(byId("join-rights"), access.MayJoin ? "" : lacksText("join servers", "agent:write"));
+  showSettings(view, access.MayConfigure);
+  showUpgrade(view);
+  showVariables(view, access);
   if (isPastNew) {
     isPastNew = false;
     showEvents(past, now.Time, now.Region);
@@ -78,12 +86,8 @@ function tick() {
 }
 
 function showPresent() {
-  const view = withLabStates(now, time());
-  const verdict = lostAt === null ? judge(view, time()) : {
-    tone: "old", act: "Not live", title: `No connection to ${now.Server}`, since: lostAt,
-    detail: `The data below is from ${clockText(now.Time, time())}.`,
-    advice: `Check that ${now.Server} is running, or open the page of another server.`,
-  };
+  const view = current();
+  const verdict = lost ? judgeLost(view, time(), lost) : judge(view, time());
   const since = verdict.since === undefined ? "" : ` for ${spanText(time() - verdict.since)}`;
   byId("verdict").dataset.tone = verdict.tone;
   byId("icon").href = `${verdict.tone}.svg`;
@@ -96,52 +100,34 @@ function showPresent() {
   // Spoken only when it changes: no screen reader should count seconds.
   const from = verdict.since === undefined ? "" : ` since ${clockText(verdict.since, time())}`;
   say(byId("spoken"), `${verdict.act}. ${verdict.title}${from}.`);
-  say(byId("link"), lostAt === null ? "live" : "not live");
-  byId("link").className = lostAt === null ? "link" : "link lost";
-  byId("all").classList.toggle("old", lostAt !== null || now.Silence !== "" || !view.Leader);
-  const isReported = lostAt === null && !now.Silence && view.Leader !== "" && now.KnownAt !== null;
-  say(byId("tolerance"), isReported ? String(view.FailureTolerance) : "–");
-  say(byId("term"), String(now.Term));
-  showServers(view, time(), access, lostAt !== null);
-  showCommits(lostAt === null ? now.Commits : null);
-  showHour(past, time(), lostAt === null ? time() : now.Time);
+  say(byId("link"), lost ? "not live" : "live");
+  byId("link").className = lost ? "link lost" : "link";
+  byId("all").classList.toggle("old", !view.IsReported);
+  say(byId("tolerance"), String(view.FailureTolerance ?? "–"));
+  say(byId("term"), view.IsBlind ? "–" : String(view.Term));
+  showReasons(view, verdict);
+  showServers(view, time(), access);
+  showCommits(view.Commits);
+  showHour(past, time(), lost ? now.Time : time());
   tickEvents(time());
+}
+
+// Those that the verdict does not give.
+function showReasons(view, verdict) {
+  const reasons = view.IsBlind ? [] : view.Reasons.filter(reason => reason.Remedy !== verdict.advice);
+  say(byId("reasons"), reasons.map(reason => `${reason.Message}. ${reason.Remedy}`).join("\n"));
 }
 
 async function run() {
   for (;;) {
     const refusal = await follow(take, reason => {
-      lostAt ??= now ? time() : null;
+      lost = now && { since: lost?.since ?? time(), reason };
       say(byId("link"), reason ? `not live: ${reason}` : "not live");
-      tick();
+      showAll();
     });
+    now = null;
     await askForToken(refusal);
   }
-}
-
-/** Asks for a token until one is given. */
-function askForToken(reason) {
-  show(byId("all"), false);
-  show(byId("parts"), false);
-  show(byId("entry"), true);
-  show(byId("forget"), false);
-  say(byId("link"), "no access");
-  byId("link").className = "link closed";
-  blame(byId("token"), token() ? `${reason}: this token may not read the cluster's state` : "");
-  setToken("");
-  byId("token").value = "";
-  byId("token").focus();
-  return new Promise(resolve => {
-    byId("entry-form").onsubmit = event => {
-      event.preventDefault();
-      const secret = byId("token").value.trim();
-      const isSecret = /^[\x21-\x7e]+$/.test(secret);
-      if (blame(byId("token"), isSecret ? "" : "Enter a token's secret: letters, digits and symbols, without spaces")) {
-        setToken(secret);
-        resolve();
-      }
-    };
-  });
 }
 
 byId("forget").addEventListener("click", () => {
@@ -156,7 +142,7 @@ byId("join-form").addEventListener("submit", event => {
     input.focus();
     return;
   }
-  confirm(`Join ${address}?`, costOfJoin(now, address), "Join", async () => {
+  confirm(`Join ${address}?`, costOfJoin(current(), address), "Join", async () => {
     const reply = await ask("PUT", `../v1/agent/join?address=${encodeURIComponent(address)}`);
     const problem = reply.ok ? JSON.parse(reply.text).error : reply.text;
     input.value = problem ? input.value : "";

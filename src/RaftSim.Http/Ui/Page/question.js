@@ -7,6 +7,12 @@ let act = null;
 /** Shows an answer, which needs no decision. */
 export const inform = (title, text) => confirm(title, [text], "", null);
 
+/** Shows that a request has failed. */
+export function informOfFailure(title, problem) {
+  confirm(title, [], "", null);
+  say(byId("question-error"), problem);
+}
+
 /** Opens the question. `perform` does it and answers with what went wrong; empty if nothing did. */
 export function confirm(title, costs, yes, perform) {
   say(byId("question-title"), title);
@@ -30,12 +36,13 @@ byId("question-yes").addEventListener("click", async event => {
   const problem = await perform();
   say(button, title);
   button.disabled = false;
-  if (perform !== act || !byId("question").open) {
-    return;
-  }
-  if (problem) {
+  const isOpen = perform === act && byId("question").open;
+  if (isOpen && problem) {
     say(byId("question-error"), problem);
-  } else {
+  } else if (isOpen) {
     byId("question").close();
+  } else if (problem) {
+    // The user has not waited for the reply.
+    informOfFailure(`${title}: the request failed`, problem);
   }
 });

@@ -3,11 +3,12 @@
 import { costOfRemoval, costOfTransfer } from "./cost.js";
 import { arrange, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
-import { labActions, labOf, pageOf } from "./lab.js";
+import { isRemoved } from "./known.js";
+import { canAddServer, labActions, labOf, pageOf } from "./lab.js";
 import { inOrder } from "./order.js";
-import { confirm, inform } from "./question.js";
+import { confirm, inform, informOfFailure } from "./question.js";
 import { goneText } from "./verdict.js";
-import { clockText, count, groupsOf, plainText, shortListText, spanText } from "./words.js";
+import { clockText, count, groupsOf, lacksText, plainText, shortListText, spanText } from "./words.js";
 
 const Columns = ["Server", "Health", "Vote", "Zone", "Version", "Log", "Contact", "Actions"];
 const rows = new Map();
@@ -17,8 +18,7 @@ const head = make("div", { role: "row", className: "row head" }, ...Columns.map(
 // With more servers than this, the rows of healthy ones are short.
 const Few = 7;
 
-const isJudged = now => now.Leader !== "" && !now.Silence;
-const isIll = (server, now) => !server.IsOutside && (isJudged(now) ? server.Healthy === false : !server.Answers);
+const isIll = (server, now) => !server.IsOutside && !now.IsBlind && (now.IsReported ? server.Healthy === false : !server.Answers);
 
 function makeRow(id) {
   const cells = Columns.map(column =>
@@ -42,7 +42,7 @@ function makeRow(id) {
 }
 
 function fill(row, server, now, time, access) {
-  const isLeader = server.Id === now.Leader, isKnown = isJudged(now);
+  const isLeader = server.Id === now.Leader, isKnown = now.IsReported;
   row.element.classList.toggle("ill", isIll(server, now));
   say(row.name, server.Name);
   const page = pageOf(server.Name);
@@ -55,17 +55,17 @@ function fill(row, server, now, time, access) {
   say(row.address, server.Address);
   say(row.vote, server.Votes ? "yes" : server.IsReadReplica ? "never" : "no");
   row.vote.classList.toggle("weak", !server.Votes);
-  fillHealth(row, server, now, time, isKnown);
+  fillHealth(row, server, now, time);
   say(row.zone, server.Zone);
   say(row.release, server.Version);
   say(row.code, server.IsOutside ? "" : `CodeVersion ${server.CodeVersion ?? "unknown"}`);
   say(row.log, logText(server, now));
-  say(row.contact, isKnown && !isLeader ? contactText(server) : "");
+  say(row.contact, isLeader ? "" : contactText(server));
   offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && isKnown);
   offer(row.check, server.Answers && isKnown);
   row.check.setAttribute("aria-label", `Safe to stop? ${server.Name}`);
   row.check.onclick = () => checkStop(server, now.Region);
-  offer(row.remove, access.MayManage && isKnown);
+  offer(row.remove, access.MayManage && isKnown && !server.IsOutside);
   row.lead.setAttribute("aria-label", `Make leader: ${server.Name}`);
   row.remove.setAttribute("aria-label", `Remove… ${server.Name}`);
   const lead = `Make ${server.Name} the leader`;
@@ -73,19 +73,22 @@ function fill(row, server, now, time, access) {
     () => send("PUT", `../v1/operator/raft/transfer-leadership?id=${encodeURIComponent(server.Id)}`));
   row.remove.onclick = () => confirm(`Remove ${server.Name}?`, costOfRemoval(now, server), `Remove ${server.Name}`,
     () => send("DELETE", `../v1/operator/raft/peer?id=${encodeURIComponent(server.Id)}`));
-  labActions(row.lab, server.Name);
+  labActions(row.lab, server.Name, access.MayConfigure);
 }
 
 async function checkStop(server, region) {
   const reply = await ask("GET", `../v1/operator/safe-to-stop?server=${encodeURIComponent(server.Id)}`);
-  const verdict = reply.headers?.get("Content-Type")?.startsWith("application/json")
-    ? JSON.parse(reply.text)
-    : { SafeToStop: false, Reason: reply.status === 0 ? "This server does not respond" : reply.text };
-  if (!byId("question").open) {
-    const title = verdict.Verdict === "NoWorse"
+  const verdict = reply.json?.Verdict;
+  if (byId("question").open) {
+    return;
+  }
+  if (verdict) {
+    const title = verdict === "NoWorse"
       ? `Stopping ${server.Name} makes nothing worse`
-      : `${server.Name} is ${verdict.SafeToStop ? "safe" : "not safe"} to stop now`;
-    inform(title, `${plainText(verdict.Reason, region)}.`);
+      : `${server.Name} is ${reply.json.SafeToStop ? "safe" : "not safe"} to stop now`;
+    inform(title, `${plainText(reply.json.Reason, region)}.`);
+  } else {
+    informOfFailure(`The check of ${server.Name} failed`, reply.text);
   }
 }
 
@@ -97,13 +100,13 @@ function offer(button, isOffered) {
 }
 
 // Without a leader nobody judges health: what this server hears is all there is.
-function fillHealth(row, server, now, time, isKnown) {
-  const state = isKnown && server.Healthy !== null ? (server.Healthy ? "healthy" : "unhealthy")
-    : now.Silence ? "unknown" : server.Answers ? "reachable" : "unreachable";
+function fillHealth(row, server, now, time) {
+  const state = server.Healthy !== null ? (server.Healthy ? "healthy" : "unhealthy")
+    : now.IsBlind ? "unknown" : server.Answers ? "reachable" : "unreachable";
   row.state.dataset.state = state;
-  say(row.state, isKnown && server.Since !== null ? `${state} for ${spanText(time - server.Since)}` : state);
-  say(row.reason, isKnown ? plainText(server.Reason, now.Region) : "");
-  say(row.outlook, isKnown && server.Outlook !== "nothing to do" ? `Autopilot: ${plainText(server.Outlook, now.Region)}` : "");
+  say(row.state, server.Since === null ? state : `${state} for ${spanText(time - server.Since)}`);
+  say(row.reason, plainText(server.Reason, now.Region));
+  say(row.outlook, ["", "nothing to do"].includes(server.Outlook) ? "" : `Autopilot: ${plainText(server.Outlook, now.Region)}`);
 }
 
 function logText(server, now) {
@@ -125,15 +128,18 @@ async function send(method, path) {
   return reply.ok ? "" : reply.text;
 }
 
-function asOfText(now, time, isLost) {
-  if (isLost) {
-    return `as of ${clockText(now.Time, time)}`;
-  }
-  if (now.Leader && !now.Silence) {
+function asOfText(now, time) {
+  if (now.IsReported) {
     return "";
   }
-  return now.KnownAt === null ? "no leader has reported yet" : `logs and versions as of ${clockText(now.KnownAt, time)}`;
+  return now.KnownAt === null ? "no leader has reported yet"
+    : `${now.IsBlind ? "votes, " : ""}logs and versions as of ${clockText(now.KnownAt, time)}`;
 }
+
+const rightsText = access => [
+  !access.MayManage && "This token may not transfer leadership or remove servers: that needs a management token.",
+  access.HasLab && !access.MayConfigure && lacksText("add, kill, pause or cut off servers", "operator:write"),
+].filter(Boolean).join("\n");
 
 function zonesText(now) {
   const zones = groupsOf(now.Zones, zone => zone.FailureTolerance).map(group =>
@@ -144,11 +150,11 @@ function zonesText(now) {
 }
 
 /** Shows all servers: first the failing ones, then those that the lab has stopped and the cluster has removed. */
-export function showServers(now, time, access, isLost) {
+export function showServers(now, time, access) {
   const table = byId("table");
   const outside = labOf().filter(server => !now.Servers.some(member => member.Name === server.Name)).map(server => ({
     Id: server.Name, Name: server.Name, Address: "", Votes: false, Answers: false, Healthy: null, Since: null, Reason: "",
-    Outlook: "not in the cluster", Zone: "", Version: "", Contact: null, LastIndex: null, IsOutside: true,
+    Outlook: "", Zone: "", Version: "", Contact: null, LastIndex: null, IsOutside: true,
     IsHalted: server.State !== "running" }));
   const all = inOrder([...now.Servers, ...outside], server => isIll(server, now) ? 0 : server.IsHalted ? 1 : 2);
   for (const id of rows.keys()) {
@@ -161,12 +167,11 @@ export function showServers(now, time, access, isLost) {
       rows.set(server.Id, makeRow(server.Id));
     }
     const row = rows.get(server.Id);
-    fill(row, server, now, time, server.IsOutside ? { MayManage: false } : access);
-    if (server.IsOutside) {
+    fill(row, server, now, time, access);
+    if (server.IsOutside ? !now.IsBlind : isRemoved(now) && server.Id === now.Id) {
       say(row.vote, "");
-      say(row.state, "not in the cluster");
+      say(row.state, server.IsOutside ? "not in the cluster" : "removed");
       row.state.dataset.state = "unknown";
-      say(row.outlook, "");
     }
   });
   arrange(table, [head, ...all.map(server => rows.get(server.Id).element)]);
@@ -174,7 +179,9 @@ export function showServers(now, time, access, isLost) {
   table.classList.toggle("lab-acts", labOf().length > 0);
   table.classList.toggle("zones", all.some(server => server.Zone));
   table.classList.toggle("acts", access.MayManage || labOf().length > 0);
-  say(byId("as-of"), asOfText(now, time, isLost));
+  say(byId("as-of"), asOfText(now, time));
+  say(byId("servers-rights"), rightsText(access));
+  show(byId("add"), access.MayConfigure && canAddServer());
   say(byId("gone"), goneText(now, time));
   say(byId("zones"), zonesText(now));
   say(byId("problem"), now.Problem);

@@ -1,163 +1,191 @@
-// The settings of autopilot. A change is written only if nobody else has changed them since they were read.
+// The settings of autopilot. Each field follows the cluster until the user edits it. If the cluster's value then changes too, the
+// user must choose between the two. A write succeeds only if the settings are as the page has shown them.
 
 import { costOfSettings } from "./cost.js";
 import { blame, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { confirm } from "./question.js";
-import { whyNoDuration, whyNoNumber } from "./words.js";
+import { lacksText, nanosecondsOf, whyNoDuration, whyNoNumber } from "./words.js";
+
+// `whyNot` validates what was entered. For valid entries, `value` is the same for all spellings, and `json` is sent.
+const duration = mayBeZero => ({ whyNot: text => whyNoDuration(text, mayBeZero), value: nanosecondsOf, json: JSON.stringify });
+const Switch = { whyNot: () => "", value: Boolean, json: String };
+
+// JavaScript's numbers would round a large one.
+const Count = { whyNot: whyNoNumber, value: BigInt, json: text => String(BigInt(text)) };
 
 const Fields = [
-  ["ServerStabilizationTime", "Time a server must be healthy before promotion", text => whyNoDuration(text, true)],
-  ["LastContactThreshold", "Maximum time without leader contact", text => whyNoDuration(text, false)],
-  ["MaxTrailingLogs", "Maximum log entries behind the leader", whyNoNumber],
-  ["MinQuorum", "Minimum voters left by cleanup", whyNoNumber],
-  ["CleanupDeadServers", "Remove dead servers"],
-  ["EnableRedundancyZones", "One voter for each redundancy zone"],
-  ["DisableUpgradeMigration", "Do not move the votes to servers of a newer version"],
-  ["EnableCustomUpgrades", "Use custom upgrade versions"],
-];
-
-// After a change of one's own, until the server tells its index.
-const Unknown = -1;
+  ["ServerStabilizationTime", "Time a server must be healthy before promotion", duration(true)],
+  ["LastContactThreshold", "Maximum time without leader contact", duration(false)],
+  ["MaxTrailingLogs", "Maximum log entries behind the leader", Count],
+  ["MinQuorum", "Minimum voters left by cleanup", Count],
+  ["CleanupDeadServers", "Remove dead servers", Switch],
+  ["EnableRedundancyZones", "One voter for each redundancy zone", Switch],
+  ["DisableUpgradeMigration", "Do not move the votes to servers of a newer version", Switch],
+  ["EnableCustomUpgrades", "Use custom upgrade versions", Switch],
+].map(([name, title, kind]) => ({ name, title, kind }));
 
 let cluster = null;
+
+// The cluster's settings. After a save, they have no ModifyIndex until the server tells it.
 let known = null;
-let base = null;
 
-// What is being saved. The live state can show it before the server's reply does.
+// For each field, the cluster's value that the user has last seen or decided against.
+let base = {};
+
+// What was sent last. The live state can show it before the server's reply does.
 let written = null;
+let isSaving = false;
 
-const valueOf = (settings, name) => typeof settings[name] === "boolean" ? settings[name] : String(settings[name]);
-const isSame = (settings, other) => other !== null && Fields.every(([name]) => valueOf(settings, name) === valueOf(other, name));
-const readInput = input => input.type === "checkbox" ? input.checked : input.value.trim();
-const readAll = () => Object.fromEntries(Fields.map(([name]) => [name, readInput(byId(name))]));
-const isEdited = () => base !== null && Fields.some(([name]) => readInput(byId(name)) !== valueOf(base, name));
+const entered = ({ name, kind }) => kind === Switch ? byId(name).checked : byId(name).value.trim();
+const isSame = ({ kind }, one, other) =>
+  one === other || (!kind.whyNot(one) && !kind.whyNot(other) && kind.value(one) === kind.value(other));
+const isEdited = field => !isSame(field, entered(field), known[field.name]);
+const isInConflict = field => isEdited(field) && !isSame(field, base[field.name], known[field.name]);
+const valueText = value => value === true ? "on" : value === false ? "off" : value;
 
-function build(form) {
-  for (const [name, title, rule] of Fields) {
-    const label = make("label", { htmlFor: name }, `${title} `, make("code", { textContent: name }));
-    const error = make("p", { id: `${name}-error`, className: "error" });
-    const type = rule ? "text" : "checkbox";
-    const input = make("input", { id: name, type, autocomplete: "off", "aria-describedby": error.id });
-    form.append(make("div", { className: rule ? "field" : "field check" }, ...rule ? [label, input] : [input, label], error));
-    input.addEventListener("input", () => {
-      blame(input, "");
-      tell("");
-      update();
-    });
-    input.addEventListener("change", () => rule && blame(input, rule(readInput(input))));
-  }
-  const save = make("button", { id: "save", type: "submit", className: "main", textContent: "Save" });
-  const undo = make("button", { id: "undo", type: "button", textContent: "Undo" });
-  const result = make("p", { id: "settings-result", className: "result", role: "status" });
-  form.append(result, make("div", { className: "bar" }, save, undo));
-  undo.addEventListener("click", () => {
-    load(known);
+function makeField(field) {
+  const { name, title, kind } = field, isSwitch = kind === Switch;
+  const label = make("label", { htmlFor: name }, `${title} `, make("code", { textContent: name }));
+  const input = make("input", {
+    id: name, type: isSwitch ? "checkbox" : "text", autocomplete: "off", "aria-describedby": `${name}-error ${name}-theirs` });
+  const choice = (id, textContent, resolve) => make("button", { id: `${name}-${id}`, type: "button", textContent, onclick: () => {
+    resolve(field);
+    input.focus();
+    tell("");
+  } });
+  input.addEventListener("input", () => {
+    blame(input, "");
     tell("");
   });
+  input.addEventListener("change", () => blame(input, kind.whyNot(entered(field))));
+  return make("div", { className: isSwitch ? "field check" : "field" }, ...isSwitch ? [input, label] : [label, input],
+    make("p", { id: `${name}-error`, className: "error" }),
+    make("div", { id: `${name}-conflict`, className: "conflict" }, make("p", { id: `${name}-theirs`, role: "alert" }),
+      choice("keep", "Keep my value", accept), choice("take", "Use that value", load)));
+}
+
+function build(form) {
+  const undo = () => {
+    Fields.forEach(load);
+    tell("");
+  };
+  form.append(...Fields.map(makeField), make("p", { id: "settings-result", className: "result", role: "status" }),
+    make("div", { id: "settings-buttons", className: "bar" },
+      make("button", { id: "save", type: "submit", className: "main", textContent: "Save" }),
+      make("button", { id: "undo", type: "button", textContent: "Undo", onclick: undo })));
   form.addEventListener("submit", event => {
     event.preventDefault();
     submit();
   });
 }
 
-function load(settings) {
-  base = settings;
-  for (const [name] of Fields) {
-    const input = byId(name), value = valueOf(settings, name);
-    if (input.type === "checkbox") {
-      input.checked = value;
-    } else {
-      input.value = value;
+const accept = ({ name }) => base[name] = known[name];
+
+function load(field) {
+  accept(field);
+  byId(field.name)[field.kind === Switch ? "checked" : "value"] = known[field.name];
+  blame(byId(field.name), "");
+}
+
+// Takes the settings as the cluster has them now.
+function take(settings) {
+  const untouched = Fields.filter(field => known === null || !isEdited(field)), isFirst = known === null;
+  known = settings;
+  for (const field of Fields) {
+    const isOwn = written !== null && isSame(field, written[field.name], known[field.name]);
+    if (isFirst || (isEdited(field) && untouched.includes(field) && !isOwn)) {
+      load(field);
+    } else if (isOwn || !isEdited(field)) {
+      accept(field);
     }
-    blame(input, "");
   }
-  update();
 }
 
 function update() {
-  const edited = isEdited();
-  byId("save").disabled = !edited || base.ModifyIndex === Unknown;
-  byId("undo").disabled = !edited;
+  for (const field of Fields) {
+    const text = isInConflict(field) ? `This setting was changed elsewhere, to ${valueText(known[field.name])}.` : "";
+    show(byId(`${field.name}-conflict`), text !== "");
+    say(byId(`${field.name}-theirs`), text);
+  }
+  byId("undo").disabled = !Fields.some(isEdited);
+  byId("save").disabled = byId("undo").disabled || isSaving || known.ModifyIndex === undefined;
 }
 
-const tell = (text, isError = false) => {
+function tell(text, isError = false) {
   say(byId("settings-result"), text);
   byId("settings-result").classList.toggle("error", isError);
-};
+  update();
+}
 
 function submit() {
-  const wrong = Fields.filter(([name, , rule]) => rule && !blame(byId(name), rule(readInput(byId(name)))));
-  if (wrong.length > 0) {
-    byId(wrong[0][0]).focus();
+  const [wrong] = Fields.filter(field => !blame(byId(field.name), field.kind.whyNot(entered(field))));
+  const disputed = Fields.find(isInConflict);
+  if (wrong) {
+    byId(wrong.name).focus();
     return;
   }
-  const costs = costOfSettings(cluster, base, readAll());
+  if (disputed) {
+    tell(`Not saved: first choose a value for ${disputed.name}.`, true);
+    byId(disputed.name).focus();
+    return;
+  }
+
+  // The index is taken now, so that a change during the question is not overwritten.
+  const values = Object.fromEntries(Fields.map(field => [field.name, entered(field)])), index = known.ModifyIndex;
+  const costs = costOfSettings(cluster, known, values);
   if (costs.length === 0) {
-    write();
+    write(values, index);
   } else {
     // The form shows how it went.
     confirm("Save the settings?", costs, "Save", async () => {
       byId("question").close();
-      await write();
+      await write(values, index);
     });
   }
 }
 
-async function write() {
-  // Numbers are written as they were typed: JavaScript would round large ones.
-  const members = Fields.map(([name, , rule]) => {
-    const value = readInput(byId(name));
-    return `${JSON.stringify(name)}:${rule === whyNoNumber || !rule ? value : JSON.stringify(value)}`;
-  });
-  byId("save").disabled = true;
+async function write(values, index) {
+  const members = Fields.map(({ name, kind }) => `"${name}":${kind.json(values[name])}`);
+  written = values;
+  isSaving = true;
   tell("Saving…");
-  written = readAll();
-  const reply = await ask("PUT", `../v1/operator/autopilot/configuration?cas=${base.ModifyIndex}`, `{${members.join(",")}}`);
-  if (reply.ok && reply.text.trim() === "true") {
-    base = isSame(known, written) ? known : { ...written, ModifyIndex: Unknown };
-    tell("Saved.");
-  } else if (reply.ok) {
-    tell("Not saved: the settings were changed elsewhere. Undo shows the current values.", true);
-  } else {
-    // The server names the field, or the value.
-    const problem = reply.text.replace("Error parsing autopilot config: ", "");
-    const named = Fields.find(([name, , rule]) => rule && (reply.text.includes(`.${name} `)
-      || reply.text.includes(JSON.stringify(readInput(byId(name))))));
-    if (named) {
-      blame(byId(named[0]), problem);
-      byId(named[0]).focus();
+  const reply = await ask("PUT", `../v1/operator/autopilot/configuration?cas=${index}`, `{${members.join(",")}}`);
+  isSaving = false;
+  if (reply.json === true) {
+    const latest = known;
+    base = { ...values };
+    known = values;
+    if (latest.ModifyIndex !== index) {
+      take(latest);
     }
-    tell(named ? "Not saved." : `Not saved: ${problem}`, true);
+    tell("Saved.");
+  } else if (reply.json === false) {
+    tell("Not saved: the settings were changed elsewhere in the meantime. Check them, and save again.", true);
+  } else {
+    tell(`${reply.status === 0 || reply.status >= 500 ? "The request failed" : "Not saved"}: ${reply.text}`, true);
   }
   written = null;
-  update();
 }
 
 /** Shows the settings. What somebody is editing stays as it is. */
 export function showSettings(now, mayChange) {
   const form = byId("settings"), settings = now.Settings;
+  const isNew = settings?.ModifyIndex !== cluster?.Settings?.ModifyIndex;
   cluster = now;
-  if (form.childElementCount === 0) {
-    build(form);
-  }
   show(form.closest("section"), settings !== null);
   if (settings === null) {
     return;
   }
-  const isNew = settings.ModifyIndex !== known?.ModifyIndex;
-  known = settings;
-  if (isNew && (isSame(settings, base) || isSame(settings, written))) {
-    base = settings;
-    update();
-  } else if (isNew && !isEdited()) {
-    load(settings);
-  } else if (isNew) {
-    tell("The settings were changed elsewhere. Undo shows the current values.", true);
+  if (form.childElementCount === 0) {
+    build(form);
   }
-  for (const [name, , rule] of Fields) {
-    byId(name)[rule ? "readOnly" : "disabled"] = !mayChange;
+  if (isNew) {
+    take(settings);
   }
-  show(byId("save"), mayChange);
-  show(byId("undo"), mayChange);
+  update();
+  Fields.forEach(({ name }) => byId(name).disabled = !mayChange);
+  show(byId("settings-buttons"), mayChange);
+  say(byId("settings-notice"), !mayChange ? lacksText("change the settings", "operator:write")
+    : now.IsBlind ? "These values may be outdated." : "");
 }

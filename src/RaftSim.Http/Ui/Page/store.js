@@ -10,11 +10,11 @@ export const setRoot = path => root = path;
 // A server redirects a path with an empty part to another path.
 const urlOf = path => `${root}var/${path.replace(/(?<=^|\/)\//g, "%2F")}`;
 
-async function send(method, url, { body, signal, expected }) {
+async function send(method, url, { body, signal, expected, needs }) {
   const reply = await ask(method, url, body, signal);
   if (!reply.ok && reply.status !== expected) {
-    const text = reply.status === 0 && method === "GET" ? "No response from this server." : reply.text;
-    throw new Error(text.replace(/^RPC Error:: \d+,/, "").trim().split("\n")[0] || `The server replied with ${reply.status}.`);
+    const text = reply.text.replace(/^RPC Error:: \d+,/, "").trim().split("\n")[0];
+    throw new Error(reply.status === 403 && needs ? `${text}: this needs the permission ${needs} for the path.` : text);
   }
   return reply;
 }
@@ -49,7 +49,8 @@ export async function read(path, known, mayRead, options) {
  */
 export async function change(path, index, items) {
   const reply = await send(items ? "PUT" : "DELETE", `${urlOf(path)}?cas=${index}`,
-    { body: items ? JSON.stringify({ Items: items }) : undefined, expected: 409 });
+    { body: items ? JSON.stringify({ Items: items }) : undefined, expected: 409,
+      needs: items ? "variables:write" : "variables:destroy" });
   const shown = reply.text ? JSON.parse(reply.text) : null;
   if (reply.ok) {
     return { variable: shown };

@@ -3,8 +3,9 @@
 
 import { arrange, byId, make, say, show } from "./dom.js";
 import { onChange, opened, openVariable, takeVariable } from "./editor.js";
+import { token } from "./feed.js";
 import { list, read, rightsOf, setRoot } from "./store.js";
-import { clockText } from "./words.js";
+import { clockText, lacksText } from "./words.js";
 
 const PageSize = 10;
 const Patience = 8_000;
@@ -25,7 +26,8 @@ const prefix = () => byId("prefix").value.trim();
 /** Shows the section if the server has variables, and follows their changes. */
 export function showVariables(now, access) {
   [byId("variables"), byId("to-variables")].forEach(element => show(element, Boolean(access.Variables)));
-  const state = JSON.stringify([now.Id, now.Applied, now.Leader, access]);
+  say(byId("variables-stale"), now.Leader ? "" : "may be outdated: no leader is known");
+  const state = JSON.stringify([now.Id, now.Applied, now.Leader, access, token()]);
   if (access.Variables && state !== seen && reading === null) {
     setRoot(access.Variables);
     [seen, isStale, isRestricted] = [state, !now.Leader, !access.MayManage];
@@ -45,7 +47,6 @@ async function refresh() {
   }
   reading = null;
   say(byId("variables-error"), result.error ? `Cannot read the variables: ${result.error.message}` : "");
-  say(byId("variables-stale"), options.isStale ? "may be outdated: there is no leader" : "");
   if (result.error) {
     seen = "";
   } else if (result.page.variables.length === 0 && tokens.length > 1) {
@@ -82,9 +83,10 @@ function showPage(page, rights) {
   }
   arrange(byId("paths"), [...rows.values()].map(row => row.element));
   say(byId("no-paths"), rows.size > 0 ? "" : `No variables${prefix() ? " with this prefix" : ""}`
-    + `${isRestricted ? " that this token may list" : ""}.`);
+    + `${isRestricted ? " that this token may list (variables:list)" : ""}.`);
   next = page.next;
   show(byId("variable-new"), rights.MayCreate);
+  say(byId("variables-rights"), rights.MayCreate ? "" : lacksText("create variables", "variables:write"));
   show(byId("pages"), tokens.length > 1 || next !== null);
   say(byId("page-number"), `page ${tokens.length}`);
   byId("page-back").setAttribute("aria-disabled", tokens.length === 1);

@@ -6,9 +6,6 @@ import { clockText, count, listText, plainText, spansText } from "./words.js";
 // An election takes about a second: no reason to alert an operator.
 const ElectionMax = 5_000;
 
-// The leader looks at the cluster every two seconds.
-const WordMax = 10_000;
-
 // The default of LastContactThreshold. A server that has heard from the leader within it is not slow.
 export const UsualContact = 200;
 
@@ -22,21 +19,40 @@ const verb = (servers, one, many) => servers.length === 1 ? one : many;
 const subjectOf = servers =>
   `${servers.length > Few ? `${servers.length} servers` : names(servers)} ${verb(servers, "is", "are")}`;
 
+// `IsHalted` comes from the lab.
+const isDown = server => server.IsHalted || (server.Cause === "NotAlive" && !server.Answers);
+
+/** Whether too many voters are known to be down, even if the leader has not stepped down yet. */
+export const isQuorumLost = now => votersOf(now).filter(server => !isDown(server)).length < majorityOf(votersOf(now).length);
+
+// The reasons for which a server's view of its cluster is misleading, even if all in it looks healthy.
+const Outsiders = {
+  Copy: ["bad", "Act now", name => `${name} has a running copy, and their writes may differ`],
+  Removed: ["old", "Check another server", name => `${name} was removed from its cluster`],
+  Refused: ["bad", "Act now", name => `Another server refuses ${name}`],
+  Split: ["bad", "Act now", () => "The cluster has split, and the writes of its sides may differ"],
+};
+
 /**
+ * Judges the state that `onlyCurrent` returns.
  * `tone` is good, warn, bad or old; `act` says whether to do something; `title`, `detail` and `advice` say what and why.
  * `since` is the time that the title ends with.
  */
 export function judge(now, time) {
-  const voters = votersOf(now);
+  const voters = votersOf(now), own = now.Reasons.find(reason => reason.Kind in Outsiders);
 
   // In a lab another server answers for one that was killed.
   const witness = now.Servers.find(server => server.Id === now.Id)?.Name ?? now.Server;
   if (now.Silence) {
     return {
       tone: "old", act: "Check another server", title: `${now.Server} is not running`,
-      detail: "The other servers may still be running. The data below is its last known state.",
+      detail: "The other servers may still be running. Their health is unknown here.",
       advice: `Start ${now.Server} again, or open the page of another server.`,
     };
+  }
+  if (own) {
+    const [tone, act, title] = Outsiders[own.Kind];
+    return { tone, act, title: title(witness), detail: `${own.Message}.`, advice: own.Remedy };
   }
   if (voters.length === 0) {
     return {
@@ -44,8 +60,32 @@ export function judge(now, time) {
       detail: "It is waiting to be admitted.", advice: "Join it to a cluster with the form below.",
     };
   }
+  if (!now.Leader && !now.Servers.some(server => server.Id === now.Id)) {
+    return {
+      tone: "old", act: "Check another server", title: `${witness} is not a member of its cluster`,
+      detail: "The cluster may have a leader, which this server does not hear.",
+      advice: `Open the page of another server, or join ${witness} with the form below.`,
+    };
+  }
+  if (isQuorumLost(now)) {
+    const down = voters.filter(isDown), needed = majorityOf(voters.length), left = voters.length - down.length;
+    return {
+      tone: "bad", act: "Act now", title: "The quorum is lost",
+      detail: `${subjectOf(down)} down or cut off, and the cluster needs ${needed} of its ${count(voters.length, "voter")}. `
+        + "Nothing can be written.",
+      advice: `Bring ${missingText(down.map(server => server.Name), needed - left)} back.`,
+    };
+  }
   return now.Leader ? judgeLed(now, time, voters) : judgeLeaderless(now, time, voters, witness);
 }
+
+/** The verdict while the server sends no state. `reason` is its error, if it has replied. */
+export const judgeLost = (now, time, { since, reason }) => ({
+  tone: "old", act: "Not live", title: `No ${reason ? "data from" : "connection to"} ${now.Server}`, since,
+  detail: `${reason ? `It replies: ${reason}. ` : ""}The cluster's health is unknown. `
+    + `The data below is from ${clockText(now.Time, time)}.`,
+  advice: `${reason ? "Open" : `Check that ${now.Server} is running, or open`} the page of another server.`,
+});
 
 function judgeLeaderless(now, time, voters, witness) {
   const heard = voters.filter(server => server.Answers), silent = voters.filter(server => !server.Answers);
@@ -76,12 +116,12 @@ const missingText = (silent, missing) => silent.length > Few + 1 ? `${missing} o
 
 function judgeLed(now, time, voters) {
   const leader = now.Servers.find(server => server.Id === now.Leader)?.Name ?? "the leader";
-  if (now.KnownAt === null || now.Time - now.KnownAt > WordMax) {
+  if (!now.IsReported) {
     return {
       tone: "warn", act: "Wait a moment", title: `${leader} is not reporting the cluster's health`,
       detail: now.KnownAt === null
         ? "It has just become the leader."
-        : `The data below is from ${clockText(now.KnownAt, time)}.`,
+        : `Its last report is from ${clockText(now.KnownAt, time)}.`,
       advice: "",
     };
   }

@@ -55,11 +55,22 @@ export function groupsOf(items, keyOf) {
 /** A text from autopilot without the region, which all names share. */
 export const plainText = (text, region) => text.replaceAll(`.${region}`, "");
 
-const Milliseconds = { ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+/** Says what the token may not do, and which permissions it lacks for that. */
+export const lacksText = (action, ...permissions) =>
+  `This token may not ${action}: that needs the permission${permissions.length > 1 ? "s" : ""} ${listText(permissions)}.`;
+
+const Nanoseconds = { ns: 1, us: 1e3, µs: 1e3, μs: 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3_600e9 };
+
+/** The exact length of a valid duration as Go writes it; null if it has a fraction of a nanosecond. */
+export function nanosecondsOf(text) {
+  const parts = [...text.matchAll(/(?=[\d.])(\d*)\.?(\d*)([^\d.]+)/g)].map(([, whole, fraction, unit]) =>
+    [BigInt(whole + fraction) * BigInt(Nanoseconds[unit]), 10n ** BigInt(fraction.length)]);
+  return parts.some(([scaled, scale]) => scaled % scale !== 0n) ? null
+    : parts.reduce((sum, [scaled, scale]) => sum + scaled / scale, 0n);
+}
 
 /** The length of a valid duration as Go writes it. */
-export const millisecondsOf = text => [...text.matchAll(/([\d.]+)([^\d.]+)/g)]
-  .reduce((sum, [, number, unit]) => sum + Number(number) * Milliseconds[unit], 0);
+export const millisecondsOf = text => Number(nanosecondsOf(text)) / 1e6;
 
 /** What is wrong with a duration as Go writes it; empty if nothing is. */
 export function whyNoDuration(text, mayBeZero) {
@@ -70,7 +81,14 @@ export function whyNoDuration(text, mayBeZero) {
   if (!isDuration) {
     return `"${text}" is not a duration such as 200ms, 10s or 1m30s`;
   }
-  return mayBeZero || /[1-9]/.test(text) ? "" : `"${text}" must be more than 0`;
+  const length = nanosecondsOf(text);
+  if (length === null) {
+    return `"${text}" is not a whole number of nanoseconds`;
+  }
+  if (length >= 2n ** 63n) {
+    return `"${text}" is longer than 292 years`;
+  }
+  return mayBeZero || length > 0n ? "" : `"${text}" must be more than 0`;
 }
 
 /** What is wrong with a whole number; empty if nothing is. */
