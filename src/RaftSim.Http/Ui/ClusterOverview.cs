@@ -56,7 +56,9 @@ internal sealed record ClusterOverview
     /// <summary>The reason why autopilot is blocked for all servers; empty if it is not.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>Why the queried server, or one that it refuses, is outside its cluster; the most urgent first.</summary>
+    /// <summary>
+    /// Why the queried server, or one that it refuses, is outside its cluster; then a pending skip and a divergence.
+    /// </summary>
     public IReadOnlyList<ReasonView> Reasons { get; init; } = [];
 
     /// <summary>The servers of the Raft configuration, by name.</summary>
@@ -104,6 +106,12 @@ internal sealed record ServerOverview
 
     /// <summary>The reason as the name of a <see cref="HealthVerdict"/>; empty if no leader has reported on it.</summary>
     public string Cause { get; init; } = "";
+
+    /// <summary>How its state differs from that of other voters; empty if the leader has reported no difference.</summary>
+    public string Divergence { get; init; } = "";
+
+    /// <summary>Whether it waits for the other servers to agree on a skip.</summary>
+    public bool AwaitsSkip { get; init; }
 
     /// <summary>Autopilot's planned action for it.</summary>
     public string Outlook { get; init; } = "";

@@ -31,11 +31,11 @@ internal static class OverviewBuilder
             Term = (long)status.Term.Value,
             Applied = status.Applied.Value,
             Settings = settings is null ? null : SettingsOf(settings),
-            Reasons = [.. agent.Reasons.Select(static one => new ReasonView(one.Kind.ToString(), one.Message, one.Remedy))],
             Servers =
                 [.. status.Configuration.Servers.ToArray().Select(server => ServerOf(server, agent, report, settings?.Config))
                 .OrderBy(static server => server.Name, StringComparer.Ordinal)],
         };
+        view = view with { Reasons = [.. ReasonsOf(agent, view.Servers)] };
         return report is null ? view : view with
         {
             KnownAt = report.ReceivedAt,
@@ -57,6 +57,26 @@ internal static class OverviewBuilder
             commits.MaxLatency.Nanos / 1e6),
     };
 
+    private static IEnumerable<ReasonView> ReasonsOf(AgentReply agent, IReadOnlyList<ServerOverview> servers)
+    {
+        foreach (MembershipReason reason in agent.Reasons)
+        {
+            yield return new(reason.Kind.ToString(), reason.Message, reason.Remedy);
+        }
+
+        if (agent.PendingSkip is { } skip)
+        {
+            yield return new("Skip", skip.Message, skip.Remedy);
+        }
+
+        string[] differences =
+            [.. servers.Where(static one => one.Divergence.Length > 0).Select(static one => $"{one.Name}: {one.Divergence}")];
+        if (differences.Length > 0)
+        {
+            yield return new("Divergence", string.Join(". ", differences), DataRemedies.ForDivergence);
+        }
+    }
+
     private static ServerOverview ServerOf(
         ConfiguredServer server, AgentReply agent, LeaderReport? report, AutopilotConfig? settings)
     {
@@ -71,6 +91,7 @@ internal static class OverviewBuilder
             Address = server.Address.ToString(),
             Votes = server.Suffrage == Suffrage.Voter,
             Answers = member?.Status == NodeStatus.Alive,
+            AwaitsSkip = agent.PendingSkip?.Waiting.Contains(id) == true,
             Version = member?.Version ?? "",
             CodeVersion = member?.CodeVersion,
         };
@@ -80,6 +101,7 @@ internal static class OverviewBuilder
             {
                 Zone = settings is null ? "" : ServerTraits.ZoneOf(state.Server, settings),
                 Cause = settings is null ? "" : CauseOf(state, report!.State, settings),
+                Divergence = state.Stats.Divergence is { IsDetected: true } divergence ? divergence.Text : "",
                 IsReadReplica = ServerTraits.IsReadReplica(state.Server),
                 Version = settings is null ? state.Server.Version : ServerTraits.VersionTextOf(state.Server, settings),
 

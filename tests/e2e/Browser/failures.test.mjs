@@ -11,13 +11,14 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
   const s3 = await join();
   await t.test("A removed server gives its reason, and no verdict on the cluster", () =>
     withPage(`${s3.url}/ui/`, Looks.light, async page => {
-      await says(page, "detail", "3 servers, all healthy");
+      await until(async () => (await states(page)).filter(state => state.startsWith("healthy")).length === 3);
       const { Id } = (await (await fetch(`${s3.url}/ui/state`)).json()).Now;
       await until(async () => (await fetch(`${s1.url}/v1/operator/raft/peer?id=${Id}`, { method: "DELETE" })).ok);
       await says(page, "headline", "s3 was removed from its cluster");
       assert.equal(await page.textContent("#act"), "Check another server");
       assert.match(await page.textContent("#advice"), /To add the server, restart it with/);
       assert.doesNotMatch(await page.innerText("#table"), /leader|healthy|reachable/);
+      assert.doesNotMatch(await page.innerText("#verdict"), /without a leader/);
       await shot(page, "removed-server");
     }, /status of 500/));
 
@@ -54,7 +55,7 @@ test("A failed request is shown as a failure", t => withCluster(1, async ([serve
       await page.route("**/safe-to-stop?*", fail, { times: 1 });
       await button(page, "Safe to stop? s1").click();
       await page.waitForSelector("#question[open]");
-      assert.equal(await page.textContent("#question-title"), "The check of s1 failed");
+      assert.equal(await page.textContent("#question-title"), "Could not check whether s1 is safe to stop");
       await says(page, "question-error", text);
       await shot(page, "safe-to-stop-failed");
       await page.keyboard.press("Escape");

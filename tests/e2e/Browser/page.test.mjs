@@ -54,7 +54,7 @@ test("The page says whether a server is safe to stop, and why not", () => withCl
     };
     await until(async () => /s2 is safe to stop now\s+2 of 3 voters/.test(await check()));
     await servers[2].stop();
-    assert.match(await check(), /s2 is not safe to stop now|The check of s2 failed/);
+    assert.match(await check(), /s2 is not safe to stop now|Could not check/);
     await until(async () => (await check()).includes("s3 does not respond"));
   }, /status of (429|500)/), "--cleanup-dead-servers", "false"));
 

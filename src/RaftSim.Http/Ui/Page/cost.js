@@ -8,10 +8,14 @@ const healthyOf = voters => voters.filter(server => server.Healthy !== false).le
 const toleranceOf = (voters, healthy) => healthy - majorityOf(voters);
 const survives = tolerance => tolerance === 0 ? "survives no further failure" : `survives ${count(tolerance, "more failure")}`;
 
+/** The remedies that come before the stop or removal of any server, because it may have the only correct state. */
+export const precautionsOf = now =>
+  now.Reasons.filter(reason => ["Skip", "Divergence"].includes(reason.Kind)).map(reason => reason.Remedy);
+
 export function costOfRemoval(now, server) {
   const voters = votersOf(now), left = voters.filter(other => other.Id !== server.Id);
   const before = toleranceOf(voters.length, healthyOf(voters)), after = toleranceOf(left.length, healthyOf(left));
-  const costs = [];
+  const costs = precautionsOf(now);
   if (!server.Votes) {
     costs.push(`${server.Name} is not a voter: removing it does not change the failure tolerance.`);
   } else if (left.length === 0) {

@@ -17,7 +17,9 @@ export function onlyCurrent(now, isLost) {
   }
   return {
     ...now, IsBlind, IsReported: false, Leader, FailureTolerance: null, Commits: null, Problem: "", Zones: [], Upgrade: null,
+    Reasons: now.Reasons.filter(reason => IsBlind ? reason.Kind === "Removed" : reason.Kind !== "Divergence"),
     Servers: now.Servers.map(server => ({
-      ...server, Healthy: null, Since: null, Reason: "", Cause: "", Outlook: "", Contact: null })),
+      ...server, Healthy: null, Since: null, Reason: "", Cause: "", Outlook: "", Contact: null, Divergence: "",
+      AwaitsSkip: server.AwaitsSkip && !IsBlind })),
   };
 }

@@ -5,7 +5,7 @@ import { costOfJoin } from "./cost.js";
 import { blame, byId, say, show } from "./dom.js";
 import { askForToken } from "./entry.js";
 import { ask, follow, setToken, token } from "./feed.js";
-import { onlyCurrent } from "./known.js";
+import { isRemoved, onlyCurrent } from "./known.js";
 import { openLab, withLabStates } from "./lab.js";
 import { steadily } from "./order.js";
 import { showEvents, showHour, tickEvents } from "./past.js";
@@ -15,7 +15,7 @@ import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
 import { judge, judgeLost } from "./verdict.js";
-import { clockText, compareNames, lacksText, spanText, whyNoAddress } from "./words.js";
+import { clockText, compareNames, lacksText, plainText, spanText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
 let now = null;
@@ -108,6 +108,7 @@ function showPresent() {
   showReasons(view, verdict);
   showServers(view, time(), access);
   showCommits(view.Commits);
+  show(byId("hour"), !isRemoved(view));
   showHour(past, time(), lost ? now.Time : time());
   tickEvents(time());
 }
@@ -115,7 +116,7 @@ function showPresent() {
 // Those that the verdict does not give.
 function showReasons(view, verdict) {
   const reasons = view.IsBlind ? [] : view.Reasons.filter(reason => reason.Remedy !== verdict.advice);
-  say(byId("reasons"), reasons.map(reason => `${reason.Message}. ${reason.Remedy}`).join("\n"));
+  say(byId("reasons"), reasons.map(reason => `${plainText(reason.Message, view.Region)}. ${reason.Remedy}`).join("\n"));
 }
 
 async function run() {

@@ -5,11 +5,11 @@ import { byId, make, say, show } from "./dom.js";
 let act = null;
 
 /** Shows an answer, which needs no decision. */
-export const inform = (title, text) => confirm(title, [text], "", null);
+export const inform = (title, texts) => confirm(title, texts, "", null);
 
 /** Shows that a request has failed. */
 export function informOfFailure(title, problem) {
-  confirm(title, [], "", null);
+  inform(title, []);
   say(byId("question-error"), problem);
 }
 

@@ -1,6 +1,6 @@
 // The list of servers. Rows stay the same elements, so that focus and selection survive each update.
 
-import { costOfRemoval, costOfTransfer } from "./cost.js";
+import { costOfRemoval, costOfTransfer, precautionsOf } from "./cost.js";
 import { arrange, byId, make, say, show } from "./dom.js";
 import { ask } from "./feed.js";
 import { isRemoved } from "./known.js";
@@ -18,7 +18,10 @@ const head = make("div", { role: "row", className: "row head" }, ...Columns.map(
 // With more servers than this, the rows of healthy ones are short.
 const Few = 7;
 
-const isIll = (server, now) => !server.IsOutside && !now.IsBlind && (now.IsReported ? server.Healthy === false : !server.Answers);
+// The same words as in `raftsim status`.
+const troubleOf = server => server.Divergence ? "diverged" : server.AwaitsSkip && server.Answers ? "awaits-skip" : "";
+const isIll = (server, now) => !server.IsOutside && !now.IsBlind
+  && (troubleOf(server) !== "" || (now.IsReported ? server.Healthy === false : !server.Answers));
 
 function makeRow(id) {
   const cells = Columns.map(column =>
@@ -64,7 +67,7 @@ function fill(row, server, now, time, access) {
   offer(row.lead, access.MayManage && !isLeader && server.Votes && server.Answers && isKnown);
   offer(row.check, server.Answers && isKnown);
   row.check.setAttribute("aria-label", `Safe to stop? ${server.Name}`);
-  row.check.onclick = () => checkStop(server, now.Region);
+  row.check.onclick = () => checkStop(server, now);
   offer(row.remove, access.MayManage && isKnown && !server.IsOutside);
   row.lead.setAttribute("aria-label", `Make leader: ${server.Name}`);
   row.remove.setAttribute("aria-label", `Remove… ${server.Name}`);
@@ -76,7 +79,7 @@ function fill(row, server, now, time, access) {
   labActions(row.lab, server.Name, access.MayConfigure);
 }
 
-async function checkStop(server, region) {
+async function checkStop(server, now) {
   const reply = await ask("GET", `../v1/operator/safe-to-stop?server=${encodeURIComponent(server.Id)}`);
   const verdict = reply.json?.Verdict;
   if (byId("question").open) {
@@ -86,9 +89,9 @@ async function checkStop(server, region) {
     const title = verdict === "NoWorse"
       ? `Stopping ${server.Name} makes nothing worse`
       : `${server.Name} is ${reply.json.SafeToStop ? "safe" : "not safe"} to stop now`;
-    inform(title, `${plainText(reply.json.Reason, region)}.`);
+    inform(title, [`${plainText(reply.json.Reason, now.Region)}.`, ...precautionsOf(now)]);
   } else {
-    informOfFailure(`The check of ${server.Name} failed`, reply.text);
+    informOfFailure(`Could not check whether ${server.Name} is safe to stop`, reply.text);
   }
 }
 
@@ -101,6 +104,13 @@ function offer(button, isOffered) {
 
 // Without a leader nobody judges health: what this server hears is all there is.
 function fillHealth(row, server, now, time) {
+  if (troubleOf(server)) {
+    row.state.dataset.state = "unhealthy";
+    say(row.state, troubleOf(server));
+    say(row.reason, plainText(server.Divergence, now.Region));
+    say(row.outlook, "");
+    return;
+  }
   const state = server.Healthy !== null ? (server.Healthy ? "healthy" : "unhealthy")
     : now.IsBlind ? "unknown" : server.Answers ? "reachable" : "unreachable";
   row.state.dataset.state = state;

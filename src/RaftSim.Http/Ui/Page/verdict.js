@@ -25,12 +25,13 @@ const isDown = server => server.IsHalted || (server.Cause === "NotAlive" && !ser
 /** Whether too many voters are known to be down, even if the leader has not stepped down yet. */
 export const isQuorumLost = now => votersOf(now).filter(server => !isDown(server)).length < majorityOf(votersOf(now).length);
 
-// The reasons for which a server's view of its cluster is misleading, even if all in it looks healthy.
-const Outsiders = {
-  Copy: ["bad", "Act now", name => `${name} has a running copy, and their writes may differ`],
-  Removed: ["old", "Check another server", name => `${name} was removed from its cluster`],
-  Refused: ["bad", "Act now", name => `Another server refuses ${name}`],
-  Split: ["bad", "Act now", () => "The cluster has split, and the writes of its sides may differ"],
+// The title for each kind of reason that outweighs the servers' health. The server sends the cause and the remedy.
+const Alarms = {
+  Copy: name => `${name} has a running copy, and their writes may differ`,
+  Refused: name => `Another server refuses ${name}`,
+  Split: () => "The cluster has split, and the writes of its sides may differ",
+  Skip: () => "The skip of a poison command is pending",
+  Divergence: () => "The servers' states have diverged",
 };
 
 /**
@@ -39,7 +40,8 @@ const Outsiders = {
  * `since` is the time that the title ends with.
  */
 export function judge(now, time) {
-  const voters = votersOf(now), own = now.Reasons.find(reason => reason.Kind in Outsiders);
+  const voters = votersOf(now), removal = now.Reasons.find(reason => reason.Kind === "Removed");
+  const alarm = now.Reasons.find(reason => reason.Kind in Alarms);
 
   // In a lab another server answers for one that was killed.
   const witness = now.Servers.find(server => server.Id === now.Id)?.Name ?? now.Server;
@@ -50,9 +52,18 @@ export function judge(now, time) {
       advice: `Start ${now.Server} again, or open the page of another server.`,
     };
   }
-  if (own) {
-    const [tone, act, title] = Outsiders[own.Kind];
-    return { tone, act, title: title(witness), detail: `${own.Message}.`, advice: own.Remedy };
+  if (removal) {
+    return {
+      tone: "old", act: "Check another server", title: `${witness} was removed from its cluster`,
+      detail: "It still runs, but hears nothing of the cluster, which may be healthy.", advice: removal.Remedy,
+    };
+  }
+  if (alarm) {
+    return {
+      tone: "bad", act: "Act now", title: Alarms[alarm.Kind](witness),
+      detail: `${plainText(alarm.Message, now.Region)}.${now.Leader ? "" : ` ${witness} knows no leader.`}`,
+      advice: alarm.Remedy,
+    };
   }
   if (voters.length === 0) {
     return {
@@ -170,9 +181,6 @@ function causeOf(server) {
   if (server.Cause === "LastContactTooOld") {
     return server.Contact <= UsualContact ? "threshold" : "slow";
   }
-  if (server.Cause === "StateDiffers") {
-    return "differs";
-  }
   if (server.Cause === "TooFarBehind") {
     return "behind";
   }
@@ -186,7 +194,6 @@ const Advice = {
   slow: who => `Check the network between the leader and ${who}, and the load on these machines.`,
   behind: (who, settings) => `Let ${who} catch up. If that does not happen, check the disk and the network, `
     + `or raise MaxTrailingLogs from ${settings?.MaxTrailingLogs}.`,
-  differs: who => `The majority may be wrong: back up ${who} with a stale snapshot before you repair any server.`,
   other: who => `If this continues, check the log of ${who}.`,
 };
 
