@@ -69,8 +69,8 @@ internal static class OverviewBuilder
             yield return new("Skip", skip.Message, skip.Remedy);
         }
 
-        string[] differences =
-            [.. servers.Where(static one => one.Divergence.Length > 0).Select(static one => $"{one.Name}: {one.Divergence}")];
+        string[] differences = [.. servers.Where(static one => one.Divergence.Length > 0)
+            .Select(static one => $"{one.Name} has diverged: {one.Divergence}")];
         if (differences.Length > 0)
         {
             yield return new("Divergence", string.Join(". ", differences), DataRemedies.ForDivergence);

@@ -38,6 +38,42 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
   }, /net::ERR_|status of 500/));
 }));
 
+// `raftsim server` has no state machine that diverges or throws. UiStateEndpointTests has what such servers send.
+test("The page names a bad deploy, and gives only the server's advice", t => withCluster(1, async ([server]) => {
+  const read = async () => (await fetch(`${server.url}/ui/state`)).json();
+  await until(async () => (await read()).Now.Servers[0]?.Healthy);
+  const state = await read(), [real] = state.Now.Servers;
+  const part = (name, Kind, [second, third], more, use) => t.test(name, () => withPage("about:blank", Looks.light, async page => {
+    const Servers = [real, { ...real, Id: "2", Name: "s2", ...second }, { ...real, Id: "3", Name: "s3", ...third }];
+    const Reasons = [{ Kind, Message: "The cause", Remedy: "The first step." }];
+    await page.addInitScript(() => Object.defineProperty(document, "hidden", { value: true }));
+    const json = { ...state, Now: { ...state.Now, Servers, Reasons, ...more } };
+    await page.route("**/ui/state", route => route.fulfill({ json }));
+    await page.goto(`${server.url}/ui/`);
+    await says(page, "detail", "The cause.");
+    assert.equal(await page.textContent("#act"), "Act now");
+    assert.equal(await page.textContent("#advice"), "The first step.");
+    await use(page);
+  }, /status of 429/));
+
+  await part("A divergence", "Divergence", [{}, { Healthy: false, Divergence: "its state differs" }], {}, async page => {
+    assert.equal(await page.textContent("#headline"), "The servers' states have diverged");
+    assert.match(await page.innerText(".row.ill"), /s3[^]*diverged\s+its state differs/);
+    for (const name of ["Remove… s3", "Safe to stop? s1"]) {
+      await button(page, name).click();
+      await page.getByRole("dialog").getByText("The first step.").waitFor();
+      await page.keyboard.press("Escape");
+    }
+  });
+
+  for (const [name, more] of [["with", {}], ["without", { Leader: "", NoLeaderSince: 0 }]]) {
+    await part(`A pending skip ${name} a leader`, "Skip", [{ AwaitsSkip: true }, {}], more, async page => {
+      assert.equal(await page.textContent("#headline"), "Servers wait to skip a poison command");
+      assert.match(await page.innerText(".row.ill"), /s2[^]*awaits-skip/);
+    });
+  }
+}));
+
 const Failures = [
   [route => route.abort(), "No response from this server."],
   [route => route.fulfill({ status: 502 }), "responded with status 502."],

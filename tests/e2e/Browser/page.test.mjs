@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
-import { checkAccess, checkWidth, folder, Looks, picture, says, until, withCluster, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, folder, Looks, picture, says, shot, until, withCluster, withPage } from "./support.mjs";
 
 const settingsOf = async server => (await fetch(`${server.url}/v1/operator/autopilot/configuration`)).json();
 const open = (server, look, use) => withPage(`${server.url}/ui/`, look, async page => {
@@ -74,6 +74,7 @@ test("Invalid input is reported beside its field and changes nothing", () => wit
       assert.equal(await page.textContent(`#${name}-error`), rule);
       assert.equal(await page.getAttribute(`#${name}`, "aria-invalid"), "true");
       await checkAccess(page);
+      await shot(page, `settings-invalid-${name}`);
       await page.click("#undo");
     }
 
@@ -183,6 +184,7 @@ test("The page asks for a token, keeps it in the tab only, and hides forbidden a
     await page.keyboard.press("Enter");
     await says(page, "token-error", "This token is not valid");
     await checkAccess(page);
+    await shot(page, "token-mistyped");
     await page.fill("#token", "read-read-read-read");
     await page.keyboard.press("Enter");
     await says(page, "headline", "is the only voter");

@@ -30,7 +30,7 @@ const Alarms = {
   Copy: name => `${name} has a running copy, and their writes may differ`,
   Refused: name => `Another server refuses ${name}`,
   Split: () => "The cluster has split, and the writes of its sides may differ",
-  Skip: () => "The skip of a poison command is pending",
+  Skip: () => "Servers wait to skip a poison command",
   Divergence: () => "The servers' states have diverged",
 };
 

@@ -25,7 +25,7 @@ internal sealed class PageStream(HttpResponseMessage response, StreamReader read
     public Task<JsonNode> NextAsync(string kind) => ReadAsync(kind).FirstAsync().AsTask().DefaultTimeout(kind);
 
     /// <summary>Reads until the current state meets a condition; fails when the stream ends.</summary>
-    public Task UntilAsync(Func<JsonNode, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+    public Task<JsonNode> UntilAsync(Func<JsonNode, bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
         ReadAsync("Now").FirstAsync(holds).AsTask().DefaultTimeout(what);
 
     /// <summary>Reads until the server ends the stream.</summary>

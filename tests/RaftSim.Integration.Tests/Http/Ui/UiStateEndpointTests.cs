@@ -31,6 +31,43 @@ public sealed class UiStateEndpointTests
         Assert.Equal(engine, (string?)(await ReadAsync(api))["Now"]!["Engine"]);
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_page_receives_a_divergence(string engine)
+    {
+        DivergingMachine wrong = new(hasChecksum: true);
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: name => name is "s3" ? wrong : new DivergingMachine(hasChecksum: true), engine: engine);
+        wrong.Drift();
+        await TestBed.ReplyAsync<CommandReply>(cluster.Servers[0], new ProposeRequest(default));
+
+        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], "Divergence", "differs from that of the majority");
+        Assert.Equal(DataRemedies.ForDivergence, (string?)now["Reasons"]![0]!["Remedy"]);
+        Assert.Equal([false, false, true], now["Servers"]!.AsArray().Select(static one => (string?)one!["Divergence"] is not ""));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_page_receives_a_pending_skip(string engine)
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            3, directory.Path, null, _ => new SumMachine(failsAt: 13), TestBed.KeepDeadServers, engine);
+        await cluster.Servers[0].RequestAsync(SumMachine.Add(13)).DefaultTimeout();
+        Exception failure = await Assert.ThrowsAsync<ServerFailedException>(() => cluster.Completion.DefaultTimeout());
+        await Task.WhenAll(cluster.Servers.Select(static server => server.StopAsync())).DefaultTimeout();
+        string skip = failure.Message.Split("SkipCommands=")[1];
+        foreach (LocalServer server in cluster.Servers.Take(2))
+        {
+            server.SkipCommands = skip;
+            await server.StartAsync().DefaultTimeout();
+        }
+
+        JsonNode now = await WaitForReasonAsync(cluster.Servers[0], "Skip", " wait to skip");
+        Assert.Equal(DataRemedies.ForPendingSkip($"SkipCommands={skip}"), (string?)now["Reasons"]![0]!["Remedy"]);
+        Assert.Equal([true, true, false], now["Servers"]!.AsArray().Select(static one => (bool)one!["AwaitsSkip"]!));
+    }
+
     [Fact]
     public async Task A_lost_leader_is_reported_with_its_time()
     {
@@ -200,6 +237,14 @@ public sealed class UiStateEndpointTests
         Reply reply = await api.SendAsync("GET", "/ui/state");
         Assert.Equal((200, "application/json"), (reply.Status, reply.ContentType));
         return JsonNode.Parse(reply.Text)!;
+    }
+
+    private static async Task<JsonNode> WaitForReasonAsync(LocalServer server, string kind, string text)
+    {
+        await using ApiServer api = await ApiServer.StartAsync(server, _ => { }, RunningTime.Clock);
+        await using PageStream page = await PageStream.OpenAsync(api);
+        return await page.UntilAsync(now => now["Reasons"]!.AsArray() is [{ } reason]
+            && (string?)reason["Kind"] == kind && ((string)reason["Message"]!).Contains(text, StringComparison.Ordinal));
     }
 
     private sealed class SwitchedOperator : IOperator
