@@ -74,6 +74,7 @@ test("With two of four voters killed, the page says at once that the quorum is l
     assert.equal(await page.textContent("#headline"), "The quorum is lost");
     assert.equal(await page.textContent("#advice"), `Bring ${names.join(" or ")} back.`);
     assert.doesNotMatch(await page.innerText("#table"), /leader|healthy/);
+    await says(page, "hour-text", "without a leader");
     await shot(page, "quorum-lost");
   }, /status of 500/), "--servers", "4", "--failure-timeout", "1h"));
 

@@ -55,7 +55,7 @@ test("The page says whether a server is safe to stop, and why not", () => withCl
     await until(async () => /s2 is safe to stop now\s+2 of 3 voters/.test(await check()));
     await servers[2].stop();
     assert.match(await check(), /s2 is not safe to stop now|Could not check/);
-    await until(async () => (await check()).includes("s3 does not respond"));
+    await until(async () => /s2 is not safe to stop now[^]*s3 does not respond/.test(await check()));
   }, /status of (429|500)/), "--cleanup-dead-servers", "false"));
 
 test("Invalid input is reported beside its field and changes nothing", () => withCluster(3, async servers => {

@@ -2,15 +2,17 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkAccess, checkWidth, Looks, says, shot, withCluster, withPage } from "./support.mjs";
+import { checkAccess, checkWidth, Looks, says, shot, until, withCluster, withPage } from "./support.mjs";
 
 test("The settings form reports real conflicts, and only those", t => withCluster(1, async ([server]) => {
   const url = `${server.url}/v1/operator/autopilot/configuration`, read = async () => (await fetch(url)).json();
   const change = async values => fetch(url, { method: "PUT", body: JSON.stringify({ ...await read(), ...values }) });
-  const part = (name, look, use) => t.test(name, () => withPage(`${server.url}/ui/`, look, async page => {
-    await page.waitForSelector("#MinQuorum");
-    await use(page);
-  }));
+  const part = (name, look, use) => t.test(name, async () => {
+    // A new page gets the server's last poll, which may precede the previous part's save.
+    const { ModifyIndex } = await read();
+    await until(async () => (await (await fetch(`${server.url}/ui/state`)).json()).Now.Settings?.ModifyIndex === ModifyIndex);
+    await withPage(`${server.url}/ui/`, look, use);
+  });
   const shows = (page, name, value) =>
     page.waitForFunction(([id, text]) => document.getElementById(id).value === text, [name, value]);
 

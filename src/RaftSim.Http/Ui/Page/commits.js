@@ -15,5 +15,5 @@ export function showCommits(commits) {
   say(byId("commit-longest"), latencyText(commits?.Longest ?? null));
   say(byId("commit-help"), commits
     ? `Log entries of the last ${spanText(commits.Span)}, timed by the leader until a majority has stored them.`
-    : "There is no current report from a leader.");
+    : "No current statistics of commits are known.");
 }

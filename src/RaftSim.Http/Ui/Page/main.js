@@ -14,7 +14,7 @@ import { showServers } from "./servers.js";
 import { showSettings } from "./settings.js";
 import { showUpgrade } from "./upgrade.js";
 import { showVariables } from "./variables.js";
-import { judge, judgeLost } from "./verdict.js";
+import { isQuorumLost, judge, judgeLost } from "./verdict.js";
 import { clockText, compareNames, lacksText, plainText, spanText, whyNoAddress } from "./words.js";
 
 let access = { NeedsToken: false, MayConfigure: false, MayManage: false, MayJoin: false };
@@ -109,7 +109,10 @@ function showPresent() {
   showServers(view, time(), access);
   showCommits(view.Commits);
   show(byId("hour"), !isRemoved(view));
-  showHour(past, time(), lost ? now.Time : time());
+
+  // The server's history lags behind the lab.
+  const states = !view.IsBlind && isQuorumLost(view) ? [...past.States, { Since: now.Time, State: "leaderless" }] : past.States;
+  showHour(states, time(), lost ? now.Time : time());
   tickEvents(time());
 }
 

@@ -49,8 +49,8 @@ function agoText(span) {
 }
 
 /** Draws the last hour, or as much of it as the server has seen, over the whole width. */
-export function showHour(past, now, seen) {
-  const spans = spansOf(past.States, now, seen), most = Math.max(1, ...spans.map(span => span.tolerance));
+export function showHour(states, now, seen) {
+  const spans = spansOf(states, now, seen), most = Math.max(1, ...spans.map(span => span.tolerance));
   const strip = byId("strip"), length = Math.max(1, now - (spans[0]?.from ?? now));
   while (strip.childElementCount < spans.length) {
     strip.append(document.createElementNS("http://www.w3.org/2000/svg", "rect"));

@@ -23,7 +23,10 @@ const subjectOf = servers =>
 const isDown = server => server.IsHalted || (server.Cause === "NotAlive" && !server.Answers);
 
 /** Whether too many voters are known to be down, even if the leader has not stepped down yet. */
-export const isQuorumLost = now => votersOf(now).filter(server => !isDown(server)).length < majorityOf(votersOf(now).length);
+export function isQuorumLost(now) {
+  const voters = votersOf(now), down = voters.filter(isDown).length;
+  return down > 0 && voters.length - down < majorityOf(voters.length);
+}
 
 // The title for each kind of reason that outweighs the servers' health. The server sends the cause and the remedy.
 const Alarms = {
