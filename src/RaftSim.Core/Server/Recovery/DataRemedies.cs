@@ -18,7 +18,8 @@ internal static class DataRemedies
         $"and save its writes from a copy of its data directory. {Manual}#save-from-a-copy, {Help} save-from-copy";
 
     /// <summary>The remedy for a divergence, whichever servers are reported.</summary>
-    public const string ForDivergence = "Restart and delete nothing yet: a reported server may have the only correct state. "
+    public const string ForDivergence =
+        "Do not restart or wipe any server yet: a reported one may have the only correct state. "
         + $"First save each server's own state with raftsim operator snapshot save -stale. {Manual}#divergence, "
         + $"{Help} divergence";
 
