@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Builder;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Grpc;
-using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 using RaftSim.Variables;

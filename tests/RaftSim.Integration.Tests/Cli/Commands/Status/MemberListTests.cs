@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Builder;
 using RaftSim.Cli.Commands.Restart;
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Integration.Tests.Http;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
