@@ -40,9 +40,10 @@ internal sealed class LeaderAutopilot(
 
     /// <summary>
     /// Whether autopilot makes no changes. A leader whose state has diverged could remove the correct servers, and promote
-    /// replicas of its own state instead.
+    /// replicas of its own state instead. Before a skip, it could remove a server that has acknowledged the command.
     /// </summary>
-    public bool IsPassive => IsPaused || Divergence.IsDetected || State?.Find(self.Id) is { Stats.Divergence.IsDetected: true };
+    public bool IsPassive =>
+        IsPaused || IsSkipPending || Divergence.IsDetected || State?.Find(self.Id) is { Stats.Divergence.IsDetected: true };
 
     /// <summary>The latest state, unless autopilot makes no changes.</summary>
     public AutopilotState? ActiveState => self.Options.ReconciliationEnabled && !IsPassive ? State : null;
@@ -53,6 +54,8 @@ internal sealed class LeaderAutopilot(
             ? SettingConflicts.Of(settings, current, self.Options.HeartbeatInterval, self.Raft.ContactIntervalMax)
                 .Concat(SettingConflicts.OfReadReplicas(current, self.Options.ReconciliationEnabled))
             : [];
+
+    private bool IsSkipPending => self.Skips.NeedsAgreement(self.Raft.Status.LastIndex);
 
     private Divergence Divergence => reports.Checksums.Latest.Divergence;
 
@@ -176,6 +179,11 @@ internal sealed class LeaderAutopilot(
         if (Divergence.IsDetected)
         {
             problems.Add("autopilot makes no changes while the leader's state diverges");
+        }
+
+        if (IsSkipPending)
+        {
+            problems.Add("autopilot makes no changes until all servers agree to the skip");
         }
 
         problems.AddRange(ConflictingSettings);

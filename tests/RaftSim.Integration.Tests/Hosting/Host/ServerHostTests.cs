@@ -133,8 +133,9 @@ public sealed class ServerHostTests
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
             () => server.Completion.DefaultTimeout());
         Assert.Matches(
-            "^the state machine failed at index [0-9]+: cannot add 13; if this stops every server, skip the command by starting "
-                + "all of them with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
+            "^the state machine failed at index [0-9]+: cannot add 13; for the steps, run raftsim help poison-command; if this "
+                + "stops every server, skip the command by starting all of them "
+                + "with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
             failure.Message);
     }
 

@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 namespace RaftSim.Simulation.Tests.Scripts;
 
 /// <summary>
-/// Follows the cases of docs/guides/SERVICES.md, "Poison commands", with the settings that errors name.
+/// Follows the cases of docs/guides/RECOVERY.md, "Poison command", with the settings that errors name.
 /// </summary>
 public sealed class SkipScriptTests
 {
@@ -55,6 +55,25 @@ public sealed class SkipScriptTests
         Assert.True(NonEmpty(cluster.Servers).All(server => CountSkips(cluster, server) == 1), "a skip is not reported once");
         string both = StopAll(cluster, CountingMachine.Fatal);
         Assert.True(both.StartsWith($"{setting},", StringComparison.Ordinal), $"the error names {both}, without {setting}");
+    }
+
+    // The missing server may have applied the command, and acknowledged it.
+    [Theory]
+    [Seeds]
+    public void Only_an_operator_removes_a_server_that_has_not_agreed(ulong seed)
+    {
+        TimedCluster cluster = new(seed);
+        cluster.Form(static usual => usual with { InitialAutopilot = usual.InitialAutopilot with { CleanupDeadServers = true } });
+        string missing = cluster.World.Node(cluster.Follower).Id.Value;
+        cluster.Write();
+        string setting = StopAll(cluster, CountingMachine.Fatal);
+        int[] started = [Leader, cluster.Other];
+        Array.ForEach(started, server => cluster.Restart(server, setting));
+
+        ForbidSkip(cluster, Duration.Seconds(120), "autopilot has removed the server whose consent is missing");
+
+        cluster.ReplyTo<DoneReply>(cluster.Send(Leader, new RemoveServerRequest(missing, null) { OnlyFailed = true }), Soon);
+        cluster.Await(() => started.All(server => CountSkips(cluster, server) == 1), Soon, "the command is not skipped");
     }
 
     // All servers agree, but the follower gets nothing after the command. Returns the setting.
