@@ -106,18 +106,30 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
     // The leader's explanation lacks a pending skip, which the queried server knows of itself.
     private static async Task<ApiResult> ExplainAsync(ApiRequest request)
     {
-        ServerReply? agent = request.Denial is null
-            ? await request.Server.RequestAsync(new GetAgentRequest(), request.Context.RequestAborted).ConfigureAwait(false)
+        if (!ReadOptions.TryRead(request.Query, out _, out string error))
+        {
+            return ApiResult.Error(StatusCodes.Status400BadRequest, error);
+        }
+
+        if (Rejection(request) is { } rejected)
+        {
+            return rejected;
+        }
+
+        CancellationToken aborted = request.Context.RequestAborted;
+        GetAutopilotExplanationRequest explain = new();
+        ServerReply reply = await request.Server.RequestAsync(explain, aborted).ConfigureAwait(false);
+        PendingSkip? skip = reply is AutopilotExplanationReply
+            ? (await request.Server.RequestAsync(new GetAgentRequest(), aborted).ConfigureAwait(false) as AgentReply)?.PendingSkip
             : null;
-        PendingSkip? skip = (agent as AgentReply)?.PendingSkip;
-        return await ReadAsync<AutopilotExplanationReply>(
-            request,
-            _ => new GetAutopilotExplanationRequest(),
-            reply => ApiResult.Json(AutopilotExplanationBody.Encode(reply.Explanation, skip, request.IsPretty)),
+        return ToResponse<AutopilotExplanationReply>(
+            explain,
+            reply,
+            found => ApiResult.Json(AutopilotExplanationBody.Encode(found.Explanation, skip, request.IsPretty)),
 
             // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
             failure => ErrorPrefix.ExplainsNoLeader(failure)
-                ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null).ConfigureAwait(false);
+                ? ApiResult.Error(StatusCodes.Status500InternalServerError, failure.Text) : null);
     }
 
     /// <summary>
