@@ -125,8 +125,9 @@ internal sealed class OperatorClient(ClusterClientOptions options) : IDisposable
         // With status 500, only the server's word counts: its reason for refusing an archive may well be an "EOF".
         UsageException ToException(ApiResponse failure)
         {
-            bool isUnknown =
-                failure.Status is 500 ? failure.BodyContains(ServerErrorText.OutcomeUnknown) : failure.IsInconclusive;
+            bool isUnknown = failure.Status is 500 or 404
+                ? failure.IsForeign || failure.BodyContains(ServerErrorText.OutcomeUnknown)
+                : failure.IsInconclusive;
             ApiResponse outcome = failure with { IsOutcomeUnknown = archive is not null && isUnknown };
             return UsageException.Verbatim(errorPrefix + outcome.OutcomeMessage);
         }

@@ -37,6 +37,15 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     /// <summary>Whether the TLS handshake failed.</summary>
     public bool IsTlsFailure { get; init; }
 
+    /// <summary>Whether the response has none of the <see cref="ResponseForms"/>, so that it is not the cluster's.</summary>
+    public bool IsForeign { get; init; }
+
+    /// <summary>Whether <see cref="Outages"/> makes the failure transient, whatever its status and text.</summary>
+    public bool IsOutage { get; init; }
+
+    /// <summary>Whether the cluster, and not a proxy, has denied the token a permission.</summary>
+    public bool IsDenied => Status is 403 && !IsForeign;
+
     /// <summary>The server that has responded.</summary>
     public string Address { get; init; } = "";
 
@@ -51,6 +60,7 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
 
     /// <summary>Whether the request was definitely not executed, and may succeed later or on another server.</summary>
     public bool IsSafeToRetry => Status is NotSent or 408 || (Status is 429 && !HasResult)
+        || (Status is 401 or 403 && IsOutage)
         || (Status is 500 or 503 && BodyContains(ServerErrorText.NotExecuted) && !BodyContains(ServerErrorText.OutcomeUnknown));
 
     /// <summary>Whether the request must wait for an upgrade. That may take days, so the caller decides when to retry.</summary>
@@ -58,7 +68,8 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
 
     /// <summary>Whether the failure is transient: a retry may succeed soon or on another server.</summary>
     public bool IsTransient => !AwaitsUpgrade
-        && (IsSafeToRetry || Status is NoResponse or > 501 || (Status is 500 && BodyContains(ServerErrorText.Interrupted)));
+        && (IsSafeToRetry || IsOutage || Status is NoResponse or > 501
+            || (Status is 500 && BodyContains(ServerErrorText.Interrupted)));
 
     /// <summary>Whether the response leaves open if the request was executed.</summary>
     public bool IsInconclusive => Status is Unrecognized || (IsTransient && !IsSafeToRetry);
@@ -95,8 +106,8 @@ internal sealed record ApiResponse(int Status, string Problem, string Body = "",
     public ClusterException ToException() => this switch
     {
         { IsOutcomeUnknown: true } => new(ClusterErrorKind.OutcomeUnknown, OutcomeMessage),
-        { IsTransient: true } or { AwaitsUpgrade: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
         { Status: 401 or 403 } => new(ClusterErrorKind.Denied, ErrorMessage),
+        { IsTransient: true } or { AwaitsUpgrade: true } => new(ClusterErrorKind.Unavailable, ErrorMessage),
         _ => new(ClusterErrorKind.Refused, ErrorMessage.Replace(ServerErrorText.BadRequestPrefix, "", StringComparison.Ordinal)),
     };
 }

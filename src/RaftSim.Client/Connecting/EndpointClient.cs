@@ -68,11 +68,11 @@ internal sealed class EndpointClient : IDisposable
 
     /// <summary>
     /// Sends a request with a timeout, and returns the response or the failure. After a transient failure, the next request uses
-    /// a new connection.
+    /// a new connection. <paramref name="hasAnswered"/> is for <see cref="Outages.Includes"/>.
     /// </summary>
     public async Task<ApiResponse> ExchangeAsync(
         HttpMethod method, string path, string? body, TimeSpan attemptTimeout, CancellationToken cancellation,
-        RequestClass requestClass = RequestClass.Ordinary)
+        RequestClass requestClass = RequestClass.Ordinary, bool hasAnswered = false)
     {
         using CancellationTokenSource timeout = new(attemptTimeout, _options.Time);
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
@@ -100,6 +100,11 @@ internal sealed class EndpointClient : IDisposable
             result = ToResponse(e);
         }
 
+        if (Outages.Includes(method, path, result, hasAnswered))
+        {
+            result = result with { IsOutage = true };
+        }
+
         if (result.IsTransient)
         {
             _handler.Reconnect(generation);
@@ -125,14 +130,22 @@ internal sealed class EndpointClient : IDisposable
         // A redirect can turn a write into a read, whose response may have the same form.
         bool hasSameMethod = (response.RequestMessage?.Method ?? method) == method;
         bool claimsSuccess = response.IsSuccessStatusCode || result.HasResult;
-        if (!claimsSuccess || (hasSameMethod && ResponseForms.Matches(method, path, result)))
+        if (!claimsSuccess)
+        {
+            return ResponseForms.MatchesError(path, result) ? result : result with { IsForeign = true };
+        }
+
+        if (hasSameMethod && ResponseForms.Matches(method, path, result))
         {
             return result;
         }
 
+        // If the end of the connection delimits the body, only its syntax shows that the connection broke.
+        bool isTruncated = result is { Status: 200, Json.Kind: JsonValueKind.Undefined, Body: ['{' or '[', ..] };
         string found = result switch
         {
             _ when !hasSameMethod => "a redirect",
+            _ when isTruncated => "truncated JSON",
             { Body: "" } => "an empty response",
             { Json.Kind: JsonValueKind.Undefined } => "a response that is not JSON",
             _ => "JSON of another form",
@@ -140,7 +153,8 @@ internal sealed class EndpointClient : IDisposable
         string problem = $"{Address.Url} did not respond like a RaftSim server: it sent {found}";
         return new(ApiResponse.Unrecognized, problem, "", response.Headers)
         {
-            Address = Address.Url, Hint = "; check the address, and any proxy in between",
+            Address = Address.Url, Hint = "; check the address, and any proxy in between", IsForeign = true,
+            IsOutage = isTruncated,
         };
     }
 
@@ -150,7 +164,7 @@ internal sealed class EndpointClient : IDisposable
         bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
             or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
 
-        // A refused redirect keeps its status, so that it is not retried.
+        // A refused redirect keeps its status, so that it does not count as a broken connection.
         int status = isUnsent ? ApiResponse.NotSent : (int?)failure.StatusCode ?? ApiResponse.NoResponse;
         string problem = Address.Url + failure.InnerException switch
         {
@@ -162,7 +176,10 @@ internal sealed class EndpointClient : IDisposable
             _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}",
         };
         bool isTlsFailure = failure.InnerException is AuthenticationException;
-        return new(status, problem) { IsTlsFailure = isTlsFailure, Hint = isTlsFailure ? "" : AddressHint };
+        return new(status, problem)
+        {
+            IsTlsFailure = isTlsFailure, IsForeign = status > 0, Hint = isTlsFailure ? "" : AddressHint,
+        };
     }
 
     /// <summary>

@@ -14,8 +14,8 @@ namespace RaftSim.Grpc;
 /// <param name="configured">The addresses that the user has specified.</param>
 internal sealed class RedirectHandler(HttpMessageHandler inner, Uri[] configured) : DelegatingHandler(inner)
 {
-    // The default of SocketsHttpHandler.
-    private const int RedirectsMax = 50;
+    // As in Nomad's client. A loop of redirects has no pauses, and each retry runs through it again.
+    private const int RedirectsMax = 10;
 
     /// <summary>Whether even a request without a body may go only to a configured address.</summary>
     public bool IsRestricted { get; set; }

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace RaftSim.Client;
 
 /// <summary>
-/// The form of each endpoint's successful response, as far as Nomad and all releases of RaftSim agree on it. A status proves
-/// nothing alone, because a proxy sends its sign-in page with status 200.
+/// The form of each endpoint's responses, as far as Nomad and all releases of RaftSim agree on it. A status proves nothing
+/// alone, because a proxy sends its sign-in page with status 200, and has its own 404.
 /// </summary>
 internal static class ResponseForms
 {
@@ -51,6 +51,22 @@ internal static class ResponseForms
             _ => false,
         };
     }
+
+    /// <summary>Whether a failure has the form of the cluster's errors, which are plain text, or JSON for a conflict.</summary>
+    public static bool MatchesError(string path, ApiResponse response) => (response.Status, response.Body.TrimStart()) switch
+    {
+        // The request itself is at fault, whoever says so.
+        (400 or 413 or 414 or 431, _) => true,
+        (< 400, _) or (_, ['<', ..]) or (500, "" or ['{', ..]) => false,
+
+        // A server without the endpoint sends this, but so do proxies without a route.
+        (404, "") => !IsAboutVariables(path),
+        (404, _) => response.BodyContains(ServerErrorText.NotFound),
+        _ => true,
+    };
+
+    /// <summary>Whether a request is for a variable, or for the list of variables.</summary>
+    public static bool IsAboutVariables(string path) => path.StartsWith("/v1/var", StringComparison.Ordinal);
 
     private static bool IsVariable(JsonFields json) => IsString(json["Path"]) && json["ModifyIndex"].Kind is JsonValueKind.Number;
 

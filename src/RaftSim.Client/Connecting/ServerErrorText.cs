@@ -23,18 +23,28 @@ internal static class ServerErrorText
     /// <summary>Nomad's prefix for a bad request, which means nothing to a user.</summary>
     public const string BadRequestPrefix = "RPC Error:: 400,";
 
+    /// <summary>Nomad's prefix for any error of a request that an agent has forwarded.</summary>
+    public const string Forwarded = "rpc error";
+
+    /// <summary>The errors that are the leader's decision, although they were <see cref="Forwarded"/>.</summary>
+    public static string[] Rejections { get; } = ["RPC Error:: 4", LockNotFound];
+
+    /// <summary>The errors with status 404.</summary>
+    public static string[] NotFound { get; } =
+        [VariableNotFound, LockNotFound, "ACL token not found", "ACL policy not found", "Invalid method"];
+
     /// <summary>The errors with status 500 or 503 whose request was not executed, unless they say "outcome unknown".</summary>
     public static string[] NotExecuted { get; } =
     [
         "No cluster leader", "Not ready to serve", "the query timed out", NotRunning, "failed to get conn",
         "keyring has not been initialized", "too many large request bodies", "leadership is being transferred",
-        "the server is shutting down",
+        "the server is shutting down", "no servers", "No path to region",
     ];
 
     /// <summary>The other transient errors with status 500. The first is RaftSim's, the others Nomad's.</summary>
     public static string[] Interrupted { get; } =
     [
         OutcomeUnknown, "shutting down", "leadership", "not the leader", "EOF", "shutdown", "stream closed",
-        "connection reset", "broken pipe", "timeout", "timed out",
+        "connection reset", "broken pipe", "timeout", "timed out", "deadline", "closed network connection",
     ];
 }

@@ -9,6 +9,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
     private readonly TimeProvider _time = client.Servers.Options.Time;
     private readonly long _start = client.Servers.Options.Time.GetTimestamp();
     private Action? _onContended = options.OnContended;
+    private bool _hasReportedOutage;
 
     private TimeSpan Elapsed => _time.GetElapsedTime(_start);
 
@@ -61,7 +62,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
             // The blocking query returns when the holder releases the lock. A token without read permission can only poll.
             TimeSpan wait = RetryPolicy.Min(RetryPolicy.Max(timeout - Elapsed, TimeSpan.Zero), options.Backoff);
             Task<ApiResponse?> change = Task.FromResult<ApiResponse?>(null);
-            if (lastRead?.Status is 403)
+            if (lastRead is { IsDenied: true })
             {
                 await Task.Delay(wait, _time, cancellation).ConfigureAwait(false);
             }
@@ -70,9 +71,8 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
                 change = client.BlockingQueries.WaitAsync(path, lastRead.Index, wait, cancellation);
             }
 
-            lastRead = await client.ReadAfterAsync(path, change, lastRead is not null, () => RetriesFor(timeout), cancellation)
-                .ConfigureAwait(false);
-            VarData? stored = lastRead.Status is 403 ? null : VarClient.ParseVariable(lastRead);
+            lastRead = await client.ReadAfterAsync(path, change, () => RetriesFor(timeout), cancellation).ConfigureAwait(false);
+            VarData? stored = lastRead.IsDenied ? null : VarClient.ParseVariable(lastRead);
 
             // Only a management token sees that a variable is locked.
             LockClaim claim = new(client, path, options);
@@ -104,6 +104,7 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
             }
             else if (MayRetry(response, timeout))
             {
+                ReportOutage(response);
                 lastRead = null;
                 await client.Servers.BackoffAsync(cancellation).ConfigureAwait(false);
             }
@@ -130,9 +131,19 @@ internal sealed class LockAcquisition(VarClient client, LockQueues queues, strin
         return response.Status is 200 || (isRetryable && Elapsed < retryTime);
     }
 
+    // A proxy may pass the reads, which then log nothing, and fail every write.
+    private void ReportOutage(ApiResponse response)
+    {
+        if (response.IsOutage && !_hasReportedOutage)
+        {
+            _hasReportedOutage = true;
+            client.Servers.Options.Log?.Invoke($"Waiting for the cluster: {response.ErrorMessage}");
+        }
+    }
+
     private void WarnIfUnreadable(ApiResponse read)
     {
-        if (read.Status is 403 && options.Items is null)
+        if (read.IsDenied && options.Items is null)
         {
             client.Servers.Options.Log?.Invoke(
                 $"warning: the token may not read \"{path}\"; on Nomad, and on RaftSim before 0.4.0, the lock removes its items");

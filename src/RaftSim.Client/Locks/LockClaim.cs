@@ -52,7 +52,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
     /// <summary>Whether a response indicates that this ID does not hold the lock.</summary>
     public static bool IsLockLost(ApiResponse response) =>
-        response.Status is not 200
+        response is { Status: not 200, IsForeign: false }
         && (response.Status is VarClient.Conflict || response.BodyContains(ServerErrorText.LockNotFound));
 
     /// <summary>Returns the time until the given fraction of the TTL has elapsed.</summary>
@@ -224,12 +224,12 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
                 .SendAsync(
                     HttpMethod.Get, path, "", null, retries with { TotalTimeout = left, HardLimit = Remaining(1) }, cancellation)
                 .ConfigureAwait(false);
-            if (read.Status is not (200 or 403 or 404))
+            if (read.IsForeign || read.Status is not (200 or 403 or 404))
             {
                 return response;
             }
 
-            stored = read.Status is 403 ? null : VarClient.ParseVariable(read);
+            stored = read.IsDenied ? null : VarClient.ParseVariable(read);
         }
     }
 

@@ -39,12 +39,12 @@ internal sealed class BlockingQueries(ServerPool servers)
         }
 
         // A server or a proxy that ignores the wait parameter must not cause a busy loop.
-        bool hasFailed = response is null or { IsTransient: true } or { Status: >= 500 };
+        bool hasFailed = response is null or { IsTransient: true };
         if (response is null)
         {
             await Task.Delay(RetryPolicy.Min(wait, _pollInterval), servers.Options.Time, cancellation).ConfigureAwait(false);
         }
-        else if ((hasFailed || response.Index == index) && servers.Options.Time.GetElapsedTime(response.SentAt) < wait)
+        else if ((hasFailed || response.Index <= index) && servers.Options.Time.GetElapsedTime(response.SentAt) < wait)
         {
             await servers.BackoffAsync(cancellation).ConfigureAwait(false);
         }

@@ -39,10 +39,11 @@ public sealed class LockReplyTests
     public async Task A_foreign_reply_grants_no_lock(string reply)
     {
         await using ScriptedServer server = await StartAsync(Missing, reply, Success, Missing, Success, reply, Success);
-        using ClusterClient client = new(new ClusterClientOptions { Address = server.Url });
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, RetryTime = default });
+        Task AcquireAsync() => client.TryLockAsync("a", options: _terms);
 
-        ClusterException atAcquisition = await Assert.ThrowsAsync<ClusterException>(() => client.LockAsync("a", _terms));
-        ClusterException atRenewal = await Assert.ThrowsAsync<ClusterException>(() => client.LockAsync("a", _terms));
+        ClusterException atAcquisition = await Assert.ThrowsAsync<ClusterException>(AcquireAsync);
+        ClusterException atRenewal = await Assert.ThrowsAsync<ClusterException>(AcquireAsync);
 
         Assert.Contains("did not respond like a RaftSim server", atAcquisition.Message, StringComparison.Ordinal);
         Assert.Equal(atAcquisition.Message, atRenewal.Message);
@@ -55,7 +56,7 @@ public sealed class LockReplyTests
     {
         List<string> log = [];
         await using ScriptedServer server = await StartAsync(Missing, Success, Success, Success, reply, reply);
-        using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Log = log.Add });
+        using ClusterClient client = new(new ClusterClientOptions { Address = server.Url, Log = log.Add, RetryTime = default });
 
         await using (VariableLock held = await client.LockAsync("a", _terms))
         {

@@ -50,7 +50,7 @@ internal sealed class ServerApi(OperatorClient client, EndpointClient? plaintext
     public async Task<StopVerdict> CheckStopAsync(string id, CancellationToken cancellation)
     {
         ApiResponse response = await SendAsync(HttpMethod.Get, SafeToStopEndpoint.PathFor(id), cancellation);
-        return SafeToStopEndpoint.Read(response) ?? throw (response.Status is 404
+        return SafeToStopEndpoint.Read(response) ?? throw (response is { Status: 404, IsForeign: false }
             ? new UsageException($"{Address} has no safe-to-stop check. {OldReleaseAdvice}")
             : ToException(response));
     }

@@ -18,7 +18,7 @@ public sealed class VarRetryTests
     [InlineData("put a k=v", 1, "outcome unknown: Unexpected response code: 403", Unknown, "403 Permission denied")]
     [InlineData("purge -check-index 9 a", 0, "Successfully purged", Unknown, "409 {}", Missing)]
     [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "200 " + Stored)]
-    [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "404 page not found")]
+    [InlineData("purge -check-index 9 a", 1, "outcome unknown", Unknown, "409 {}", "404 page not found", "200 " + Stored)]
     [InlineData("put -force -out none a k=v", 0, "with modify index 9", "500 No cluster leader", "200 " + Stored)]
     [InlineData("purge a", 0, "Successfully purged", "500 No cluster leader", "204 ")]
     [InlineData("lock -max-retry 1 a true", 1, "No cluster leader", "500 No cluster leader", "500 No cluster leader")]
