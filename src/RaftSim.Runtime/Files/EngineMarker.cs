@@ -101,7 +101,8 @@ internal static class EngineMarker
             using (FileStream file = PrivateFiles.Create(tempPath))
             {
                 file.Write(header);
-                file.Flush(flushToDisk: true);
+                file.Flush();
+                FileSync.Sync(file.SafeFileHandle, tempPath);
             }
 
             FileMove.Move(tempPath, path);

@@ -11,6 +11,7 @@ namespace RaftSim.Runtime;
 internal static partial class FileSync
 {
     private const int InterruptedErrno = 4;
+    private const int AccessDeniedErrno = 13;
     private const int FullFsyncCommand = 51; // macOS: F_FULLFSYNC; its fsync leaves the data in the drive's cache.
     private const int LinuxCloseOnExec = 0x80000;
     private const int MacCloseOnExec = 0x1000000;
@@ -53,6 +54,22 @@ internal static partial class FileSync
 
         using SafeFileHandle handle = new(descriptor, ownsHandle: true);
         FsyncOrThrow(handle, directory, isDirectory: true);
+    }
+
+    /// <summary>
+    /// Like <see cref="SyncDirectory"/>, but accepts a directory that can never be synced: on many network file systems, or
+    /// without the permission to read it. Not for a data directory.
+    /// </summary>
+    internal static void SyncDirectoryIfSupported(string directory)
+    {
+        try
+        {
+            SyncDirectory(directory);
+        }
+        catch (IOException e) when (IsUnsupported(e.HResult) || e.HResult is AccessDeniedErrno)
+        {
+            // The file system alone decides when the entries become durable.
+        }
     }
 
     /// <summary>

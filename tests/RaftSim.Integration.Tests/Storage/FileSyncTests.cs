@@ -51,6 +51,17 @@ public sealed class FileSyncTests
         Assert.EndsWith("(errno 22): /data", fault.Message, StringComparison.Ordinal);
     }
 
+    // Like many network file systems, Linux's procfs cannot sync directories.
+    [FactOn(Systems.Linux)]
+    public void Only_a_directory_that_can_never_be_synced_is_accepted()
+    {
+        Assert.Throws<IOException>(() => FileSync.SyncDirectory("/proc"));
+
+        FileSync.SyncDirectoryIfSupported("/proc");
+
+        Assert.Throws<IOException>(() => FileSync.SyncDirectoryIfSupported("/proc/missing"));
+    }
+
     [Fact]
     public void Every_error_of_the_lock_is_reported()
     {

@@ -67,7 +67,7 @@ internal static class SnapshotCommands
             }
 
             File.Move(tempFile, file, overwrite: false);
-            FileSync.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
+            FileSync.SyncDirectoryIfSupported(System.IO.Path.GetDirectoryName(file)!);
             isComplete = true;
         }
         finally
