@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
@@ -15,15 +16,15 @@ namespace RaftSim.Cli.Hosting;
 /// </summary>
 internal static class MetricsExport
 {
-    private const string GeneralPrefix = "OTEL_EXPORTER_OTLP_";
-    private const string MetricsPrefix = GeneralPrefix + "METRICS_";
+    private const string GeneralPrefix = OtelVariables.GeneralPrefix;
+    private const string MetricsPrefix = OtelVariables.MetricsPrefix;
     private const string Endpoint = "ENDPOINT";
     private const string Exporter = "OTEL_METRICS_EXPORTER";
     private const string UrlRule = "must be a URL such as http://collector:4317";
 
     /// <summary>
     /// Starts the export if <c>--otlp</c> or the OpenTelemetry environment variables enable it. Disposing the result stops it.
-    /// Throws <see cref="UsageException"/> if the collector endpoint is not a URL.
+    /// Throws <see cref="UsageException"/> if the endpoint, the headers or the TLS files are unusable.
     /// </summary>
     public static IDisposable? Start(SettingValues values, Terminal terminal)
     {
@@ -31,21 +32,39 @@ internal static class MetricsExport
         Dictionary<string, string?> variables = terminal.Environment
             .Where(static one => one.Key.StartsWith("OTEL_", StringComparison.Ordinal) && one.Value.Length > 0)
             .ToDictionary(static one => one.Key, static string? (one) => one.Value, StringComparer.Ordinal);
-        if (values.TextOrNull(KnownSettings.Otlp) is { } endpoint)
+        string? endpoint = values.TextOrNull(KnownSettings.Otlp);
+        if (endpoint is not null)
         {
             variables[GeneralPrefix + Endpoint] = IsUrl(endpoint) ? endpoint : throw values.Invalid(KnownSettings.Otlp, UrlRule);
             variables.Remove(MetricsPrefix + Endpoint);
         }
-        else if (!IsEnabled(variables, terminal))
+
+        if (OtelVariables.IsDisabled(variables, terminal) || (endpoint is null && !IsEnabled(variables, terminal)))
         {
             return null;
         }
 
         string name = variables.ContainsKey(MetricsPrefix + Endpoint) ? MetricsPrefix + Endpoint : GeneralPrefix + Endpoint;
-        return variables.GetValueOrDefault(name) is { } url && !IsUrl(url)
-            ? throw new UsageException($"{name} {GoText.Quote(url)}: {UrlRule}")
-            : Export(variables, terminal);
+        if (variables.GetValueOrDefault(name) is { } url && !IsUrl(url))
+        {
+            throw new UsageException($"{name} {GoText.Quote(url)}: {UrlRule}");
+        }
+
+        OtelVariables.Check(variables, terminal);
+        string[] files = [.. variables.Keys.Where(IsTlsFile).Order(StringComparer.Ordinal)];
+        try
+        {
+            return Export(variables, terminal);
+        }
+        catch (Exception e) when (files.Length > 0
+            && e is IOException or UnauthorizedAccessException or InvalidOperationException or CryptographicException)
+        {
+            throw new UsageException($"{string.Join(", ", files)}: must name usable PEM files: {e.Message}", e);
+        }
     }
+
+    private static bool IsTlsFile(string name) => name.StartsWith(GeneralPrefix, StringComparison.Ordinal)
+        && name.Split('_')[^1] is "CERTIFICATE" or "KEY";
 
     private static bool IsEnabled(Dictionary<string, string?> variables, Terminal terminal)
     {
@@ -73,12 +92,6 @@ internal static class MetricsExport
         }
 
         string protocol = variables.GetValueOrDefault(GeneralPrefix + "PROTOCOL")?.ToLowerInvariant() ?? "grpc";
-        if (protocol is not ("grpc" or "http/protobuf"))
-        {
-            terminal.Error.WriteLine(
-                $"warning: the OTLP protocol {GoText.Quote(protocol)} is ignored: must be grpc or http/protobuf");
-        }
-
         variables[MetricsPrefix + "PROTOCOL"] = protocol;
         variables[GeneralPrefix + "PROTOCOL"] = protocol;
         IConfiguration environment = new ConfigurationBuilder().AddInMemoryCollection(variables).Build();
@@ -96,7 +109,7 @@ internal static class MetricsExport
                 }
             })
             .Build();
-        return new(provider, protocol is "http/protobuf" ? protocol : "grpc", terminal);
+        return new(provider, protocol, terminal);
     }
 
     private static bool IsUrl(string text) =>

@@ -132,6 +132,54 @@ public sealed class MetricsExportTests : IDisposable
         Assert.Equal($"error: {setting} \"{url}\": must be a URL such as http://collector:4317", line);
     }
 
+    [Theory]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "a=1,,b=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_METRICS_HEADERS", "api key=secret")]
+    [InlineData("OTEL_EXPORTER_OTLP_METRICS_HEADERS", "a=secret%0Ab")]
+    [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE", "missing.pem")]
+    [InlineData("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE", "missing.pem")]
+    public async Task Unusable_credentials_are_reported(string name, string value)
+    {
+        Dictionary<string, string> environment = new(StringComparer.Ordinal)
+        {
+            [Endpoint] = $"https://127.0.0.1:{ChildServer.FreePorts(1)[0]}",
+            [name] = value,
+        };
+
+        string line = await InProcess.FailAsync(_directory.Path, environment, "cluster", "--ephemeral", "--base-port", "0");
+
+        Assert.StartsWith($"error: {name}: must ", line, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", line, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("false")]
+    [InlineData("TRUE")]
+    public async Task Each_malformed_value_gets_a_warning_unless_the_export_is_disabled(string disabled)
+    {
+        await using Collector collector = await Collector.StartAsync(isGrpc: true);
+        Dictionary<string, string> malformed = new(StringComparer.Ordinal)
+        {
+            ["OTEL_EXPORTER_OTLP_COMPRESSION"] = "zip",
+            ["OTEL_EXPORTER_OTLP_METRICS_TEMPORALITY_PREFERENCE"] = "7",
+            [Protocol] = "http/json",
+            ["OTEL_EXPORTER_OTLP_TIMEOUT"] = "-5",
+            ["OTEL_METRIC_EXPORT_TIMEOUT"] = "10s",
+            ["OTEL_RESOURCE_ATTRIBUTES"] = "team",
+        };
+        bool exports = disabled is "false";
+
+        string errors = await RunBrieflyAsync(
+            new(malformed) { ["OTEL_SDK_DISABLED"] = disabled, [Endpoint] = exports ? collector.Url : "collector" },
+            exports ? collector : null);
+
+        Assert.Equal(
+            exports ? malformed.Select(static one => $"warning: {one.Key} \"{one.Value}\"") : [],
+            errors.Split('\n').Where(static line => line.Contains("OTEL_", StringComparison.Ordinal))
+                .Select(static line => line.Split(" is ignored: must be ")[0]));
+    }
+
     // Starts a server, waits for an export if one is expected, and stops it, which would export the metrics a last time.
     // Returns the error output.
     private async Task<string> RunBrieflyAsync(Dictionary<string, string> environment, Collector? expecting)
