@@ -14,6 +14,8 @@ namespace RaftSim.Grpc;
 /// </summary>
 public sealed class RemoteServer : IOperator, IAsyncDisposable
 {
+    private const int ReplyBytesMax = 2 * Limits.MessageBytesMax;
+
     // A server that does not respond for this long is considered unreachable.
     private static readonly TimeSpan _pingInterval = TimeSpan.FromSeconds(5);
 
@@ -134,7 +136,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         HttpClient client = new(redirects) { Timeout = Timeout.InfiniteTimeSpan };
         return GrpcChannel.ForAddress(uri, new GrpcChannelOptions
         {
-            HttpClient = client, DisposeHttpClient = true, MaxReceiveMessageSize = 2 * Limits.MessageBytesMax,
+            HttpClient = client, DisposeHttpClient = true, MaxReceiveMessageSize = ReplyBytesMax,
         });
     }
 
@@ -162,7 +164,8 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             return request switch
             {
                 Server.WatchRequest watch => WaitMap.FromMessage(
-                    await client.WatchAsync(new() { After = watch.After.Value }, options).ConfigureAwait(false)),
+                    await client.WatchAsync(new() { After = watch.After.Value, MaxReplyBytes = ReplyBytesMax }, options)
+                        .ConfigureAwait(false)),
                 Server.WaitForIndexRequest wait => WaitMap.FromMessage(
                     await client.WaitForIndexAsync(new() { Index = wait.Index.Value }, options).ConfigureAwait(false)),
                 _ => throw new NotSupportedException($"{request.GetType().Name} has no call"),

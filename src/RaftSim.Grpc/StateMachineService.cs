@@ -23,7 +23,10 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         HandleAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
 
     public Task<Protocol.WatchReply> WatchAsync(Protocol.WatchRequest request, ServerCallContext context) =>
-        WaitAsync(new Server.WatchRequest(new(request.After)) { NeedsLeader = true }, WaitMap.ToMessage, context);
+        WaitAsync(
+            new Server.WatchRequest(new(request.After)) { NeedsLeader = true },
+            reply => WaitMap.ToMessage(reply, request.MaxReplyBytes),
+            context);
 
     public Task<WaitForIndexReply> WaitForIndexAsync(Protocol.WaitForIndexRequest request, ServerCallContext context) =>
         WaitAsync(

@@ -7,19 +7,33 @@ namespace RaftSim.Grpc;
 /// <summary>Converts the replies of <c>watches.proto</c>.</summary>
 internal static class WaitMap
 {
-    public static Protocol.WatchReply ToMessage(WatchReply reply) => new()
+    // What gRPC libraries receive by default.
+    private const uint ReplyBytesDefault = 4 << 20;
+
+    // Upper bounds for the encoding of a reply without its batches, and for the tag and length of a batch.
+    private const int ReplyOverheadBytes = 11;
+    private const int BatchOverheadBytes = 6;
+
+    /// <summary>Converts the batches that fit a client's limit. If not even the first does, its events are lost.</summary>
+    public static Protocol.WatchReply ToMessage(WatchReply reply, uint maxReplyBytes)
     {
-        Through = reply.Through.Value,
-        Lost = reply.IsLost,
-        Batches =
+        Protocol.WatchReply message = new() { Through = reply.Through.Value, Lost = reply.IsLost };
+        long bytesLeft = (long)(maxReplyBytes == 0 ? ReplyBytesDefault : maxReplyBytes) - ReplyOverheadBytes;
+        foreach (Protocol.EventBatch batch in reply.Batches.Select(ToMessage))
         {
-            reply.Batches.Select(static batch => new Protocol.EventBatch
+            bytesLeft -= batch.CalculateSize() + BatchOverheadBytes;
+            if (bytesLeft < 0)
             {
-                Index = batch.Index.Value,
-                Events = { batch.Events.Select(UnsafeByteOperations.UnsafeWrap) },
-            }),
-        },
-    };
+                message.Lost = message.Batches.Count == 0;
+                message.Through = message.Lost ? batch.Index : message.Batches[^1].Index;
+                break;
+            }
+
+            message.Batches.Add(batch);
+        }
+
+        return message;
+    }
 
     public static WatchReply FromMessage(Protocol.WatchReply message) =>
         new(new(message.Through), [.. message.Batches.Select(FromMessage)]) { IsLost = message.Lost };
@@ -33,13 +47,14 @@ internal static class WaitMap
     {
         StatusCode.PermissionDenied or StatusCode.ResourceExhausted => ProtocolMap.FromRejection(status),
         StatusCode.FailedPrecondition => new(ServerErrorKind.Refused, status.Detail),
-        StatusCode.Unimplemented =>
-            new(ServerErrorKind.Refused, $"{server} runs a version that cannot watch or wait over gRPC: upgrade it first"),
         _ => Unreachable(server, status.DebugException?.GetBaseException().Message ?? status.Detail),
     };
 
     public static ErrorReply Unreachable(string server, string reason) =>
         new(ServerErrorKind.Refused, $"{server} cannot be reached: {reason}") { Reason = ReasonCode.Unavailable };
+
+    private static Protocol.EventBatch ToMessage(EventBatch batch) =>
+        new() { Index = batch.Index.Value, Events = { batch.Events.Select(UnsafeByteOperations.UnsafeWrap) } };
 
     private static EventBatch FromMessage(Protocol.EventBatch batch) =>
         new(new(batch.Index), [.. batch.Events.Select(static data => data.Memory)]);

@@ -106,15 +106,42 @@ public sealed class RemoteWatchTests
     }
 
     [Fact]
-    public async Task An_older_server_is_named()
+    public async Task The_404_of_a_proxy_is_transient()
     {
         await using WebApplication app =
             BareWebHost.CreateBuilder(new FakeOperator(), "127.0.0.1:0", HttpProtocols.Http2).Build();
         await app.StartAsync();
         await using RemoteServer remote = new(app.Urls.Single());
         RaftRequestException failure = await FailureOfAsync(ReadAsync(new(remote), new(1), 1));
-        Assert.Equal(RaftRequestError.Refused, failure.Error);
-        Assert.Equal($"{remote.Name} runs a version that cannot watch or wait over gRPC: upgrade it first", failure.Message);
+        Assert.Equal(RaftRequestError.Unavailable, failure.Error);
+        Assert.Contains("404", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_reply_fits_the_limit_of_its_client()
+    {
+        await using ServerHost host = TestBed.Single(new EventMachine());
+        await host.StartAsync().DefaultTimeout();
+        await using GrpcPort port = await GrpcPort.StartAsync(host);
+        using GrpcChannel channel = GrpcChannel.ForAddress(port.Url);
+        RaftSim.Grpc.Protocol.Watches.WatchesClient generated = new(channel);
+        RaftClient raft = new(port.Remote);
+        List<ulong> indexes = [];
+        foreach (int events in (int[])[1, 8, 9])
+        {
+            indexes.Add((await raft.ApplyWithIndexAsync(EventMachine.PublishCommand(events, bytes: 500_000))).Index.Value);
+        }
+
+        Assert.Equal((indexes[0], 1, false), await WatchAsync(indexes[0] - 1));
+        Assert.Equal((indexes[1], 1, false), await WatchAsync(indexes[0]));
+        Assert.Equal((indexes[2], 0, true), await WatchAsync(indexes[1]));
+        Assert.Equal([$"{new LogIndex(indexes[2])}: 0 1 2 3 4 5 6 7 8"], await ReadAsync(raft, new(indexes[1]), 1));
+
+        async Task<(ulong Through, int Batches, bool IsLost)> WatchAsync(ulong after)
+        {
+            RaftSim.Grpc.Protocol.WatchReply reply = await generated.WatchAsync(new() { After = after });
+            return (reply.Through, reply.Batches.Count, reply.Lost);
+        }
     }
 
     private static Task<string[]> ReadAsync(RaftClient raft, LogIndex after, int count) =>
