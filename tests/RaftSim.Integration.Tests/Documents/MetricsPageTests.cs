@@ -22,8 +22,9 @@ public sealed partial class MetricsPageTests
         | a terminal | Run `dotnet-counters monitor --name raftsim --counters RaftSim`. |
         | your own program | Call `AddMeter("RaftSim")` where you configure OpenTelemetry's metrics. |
 
-        A malformed `OTEL_…` variable for the endpoint, the headers or a TLS file stops the start with an error. Any other malformed
-        value for metrics is ignored with a warning. With `OTEL_SDK_DISABLED=true`, nothing is exported, and the others are not read.
+        A malformed `OTEL_…` variable for the endpoint, the headers or a TLS file stops the start with an error. Any other
+        malformed value for metrics is ignored with a warning. With `OTEL_SDK_DISABLED=true`, nothing is exported, and the
+        other variables are not read.
 
         `MetricsPageTests` generates this page. To change the page, change the code. Then run `MetricsTests` and
         `MetricsPageTests`, in that order, with `RAFTSIM_UPDATE_GOLDEN=1`.
