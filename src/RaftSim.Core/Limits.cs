@@ -36,6 +36,9 @@ public static class Limits
     /// <summary>Maximum size of all ACL records of a cluster together, names and values: 8 MiB.</summary>
     internal const int RecordBytesMax = 8 << 20;
 
+    /// <summary>Maximum size of the manifest in an archive: the ACL records, their encoding, and the configuration.</summary>
+    internal const int ArchivedManifestBytesMax = 2 * RecordBytesMax;
+
     /// <summary>Maximum size of a server's id in UTF-8, in bytes.</summary>
     internal const int ServerIdBytesMax = 256;
 

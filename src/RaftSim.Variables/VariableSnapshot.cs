@@ -12,6 +12,12 @@ internal sealed record SnapshotHeader(int Format, ulong Index, int Count);
 /// <summary>Saves and loads a table as lines of JSON: a header, and then the variables. It buffers one line at a time.</summary>
 internal static class VariableSnapshot
 {
+    /// <summary>
+    /// The limit of a line, which no valid variable reaches. In JSON, a byte of a key or value takes at most six, and an item
+    /// six more. Only one key can be empty, so the items take about twelve times their size. The rest takes less than 8 KiB.
+    /// </summary>
+    public const int LineBytesMax = 16 * VariableRules.ItemBytesMax;
+
     private const int Format = 1;
     private const byte LineEnd = (byte)'\n';
 
@@ -56,13 +62,13 @@ internal static class VariableSnapshot
         {
             for (int end = bytes.IndexOf(LineEnd); end >= 0; end = bytes.IndexOf(LineEnd))
             {
-                _line.Write(bytes[..end]);
+                Append(bytes[..end]);
                 Add(_line.WrittenMemory);
                 _line.ResetWrittenCount();
                 bytes = bytes[(end + 1)..];
             }
 
-            _line.Write(bytes);
+            Append(bytes);
         }
 
         public void Verify()
@@ -76,6 +82,17 @@ internal static class VariableSnapshot
         public void Commit() => commit(_table with { Index = _header!.Index });
 
         public void Dispose() { }
+
+        private void Append(ReadOnlySpan<byte> bytes)
+        {
+            if (bytes.Length > LineBytesMax - _line.WrittenCount)
+            {
+                throw new InvalidDataException(
+                    $"the saved variables are corrupt: a line must be at most {LineBytesMax >> 20} MiB");
+            }
+
+            _line.Write(bytes);
+        }
 
         private void Add(ReadOnlyMemory<byte> line)
         {

@@ -26,11 +26,14 @@ internal sealed class StateValidator : IDisposable
     public StateValidator()
     {
         _machine = new SessionMachine(_counter);
-        _restore = new ReplicatedState().BeginRestore(_machine);
+        _restore = new ReplicatedState().BeginRestore(_machine, isArchive: true);
     }
 
     /// <summary>The number of bytes so far.</summary>
     public long Length { get; private set; }
+
+    /// <summary>The number of tokens and policies so far.</summary>
+    public int Records => _restore.Manifest?.Records.Count ?? 0;
 
     /// <summary>The first <see cref="SnapshotArchive.HeaderBytes"/>; empty if there are fewer.</summary>
     public ReadOnlySpan<byte> Header => _prefix.AsSpan(0, Length < SnapshotArchive.HeaderBytes ? 0 : SnapshotArchive.HeaderBytes);

@@ -35,6 +35,10 @@ internal static class SnapshotArchive
     private const int StateVersion = 1;
     private const int ChunkBytes = 256 << 10;
 
+    // During a restore, a manifest is in the log, in a growing buffer and in its records, each of which is several objects.
+    private const int ManifestCopies = 4;
+    private const int RecordHeapBytes = 400;
+
     // Beyond this size, another thread computes the checksum while the next chunk is read.
     private const int InlineHashBytesMax = 16 << 20;
 
@@ -66,7 +70,7 @@ internal static class SnapshotArchive
 
     /// <summary>
     /// Reads and validates a whole archive. Throws <see cref="InvalidDataException"/> with the reason if it is invalid, and
-    /// <see cref="IOException"/> if disk space is insufficient.
+    /// <see cref="IOException"/> if disk space or memory is insufficient.
     /// </summary>
     /// <param name="archive">The archive.</param>
     /// <param name="copy">Receives a verbatim, still compressed copy of the archive.</param>
@@ -103,7 +107,9 @@ internal static class SnapshotArchive
             throw new InvalidDataException("it is not an archive, or it is corrupt", e);
         }
 
-        return meta with { Contents = state.Complete() };
+        ArchiveContents contents = state.Complete();
+        RequireMemory(server, contents.ClusterBytes, state.Records);
+        return meta with { Contents = contents };
     }
 
     /// <summary>Returns the decompressed tar stream of an archive. Disposing it leaves the archive open.</summary>
@@ -156,6 +162,18 @@ internal static class SnapshotArchive
         if (server is not null && RestoreSpace.Check(server.Name, stateBytes, freeBytes) is { } problem)
         {
             throw new IOException(problem);
+        }
+    }
+
+    // A server that runs out of memory while it decodes a manifest stops, and does so again when it replays its log.
+    private static void RequireMemory(IOperator? server, long manifestBytes, int records)
+    {
+        long needed = (ManifestCopies * manifestBytes) + ((long)RecordHeapBytes * records);
+        long limit = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        if (server is not null && needed > limit / 2)
+        {
+            throw new IOException($"its tokens and policies need about {needed >> 20} MiB, which is more than half of the heap "
+                + $"limit of {limit >> 20} MiB on {server.Name}: give the servers more memory");
         }
     }
 

@@ -11,12 +11,17 @@ internal sealed class ReplicatedRestore : ISnapshotSink
 {
     private readonly ClusterState _cluster;
     private readonly ISnapshotSink _inner;
-    private readonly SnapshotPrefix _prefix = new();
+    private readonly SnapshotPrefix _prefix;
+    private readonly bool _isArchive;
 
-    internal ReplicatedRestore(ClusterState cluster, ISnapshotSink inner)
+    internal ReplicatedRestore(ClusterState cluster, ISnapshotSink inner, bool isArchive)
     {
         _cluster = cluster;
         _inner = inner;
+        _isArchive = isArchive;
+        _prefix = isArchive
+            ? new($"manifest, whose limit is {Limits.ArchivedManifestBytesMax >> 20} MiB,", Limits.ArchivedManifestBytesMax)
+            : new();
     }
 
     /// <summary>
@@ -35,7 +40,7 @@ internal sealed class ReplicatedRestore : ISnapshotSink
 
         if (Manifest is null && _prefix.IsComplete)
         {
-            Manifest = SnapshotMap.Decode(_prefix.Bytes);
+            Manifest = SnapshotMap.Decode(_prefix.Bytes, _isArchive);
         }
 
         if (!bytes.IsEmpty)
