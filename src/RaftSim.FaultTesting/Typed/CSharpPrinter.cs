@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using static System.FormattableString;
@@ -21,9 +22,12 @@ internal sealed class CSharpPrinter
     public static CSharpPrinter Report { get; } = new("");
 
     public static bool IsPrintable(char character) =>
-        character == ' ' || !(char.IsControl(character) || char.IsWhiteSpace(character));
+        character == ' '
+        || !(char.IsControl(character) || char.IsWhiteSpace(character)
+            || char.GetUnicodeCategory(character) is UnicodeCategory.Format);
 
-    public static string Quote(string text) => $"\"{string.Concat(text.Select(static one => Escape(one, '"')))}\"";
+    public static string Quote(string text) =>
+        $"\"{string.Concat(text.Select((one, at) => IsInPair(text, at) ? $"{one}" : Escape(one, '"')))}\"";
 
     /// <summary>Throws <see cref="NotSupportedException"/> if no simple expression creates the value.</summary>
     public string Print(object? value, int depth = 0) => value switch
@@ -56,6 +60,10 @@ internal sealed class CSharpPrinter
     private static bool IsSet(object value) =>
         HasDefaultConstructor(value) && value.GetType().GetInterface(typeof(ISet<>).Name) is not null;
 
+    private static bool IsInPair(string text, int at) =>
+        char.IsSurrogatePair(text, at) || (at > 0 && char.IsSurrogatePair(text, at - 1));
+
+    // A source file cannot hold half of a surrogate pair.
     private static string Escape(char character, char quote)
     {
         if (character == quote || character == '\\')
@@ -63,7 +71,7 @@ internal sealed class CSharpPrinter
             return $"\\{character}";
         }
 
-        return IsPrintable(character) ? $"{character}" : Invariant($"\\u{(int)character:x4}");
+        return IsPrintable(character) && !char.IsSurrogate(character) ? $"{character}" : Invariant($"\\u{(int)character:x4}");
     }
 
     private static string NameOf(Type type)
