@@ -8,9 +8,9 @@ namespace RaftSim.Cli.Advisor;
 internal sealed class ScenarioSource
 {
     private readonly string _source;
-    private readonly List<string> _lines;
-    private readonly int _fileLineCount;
-    private readonly List<(string Option, string Value)> _options = [];
+    private readonly string _text;
+    private readonly HashSet<string> _replaced = new(StringComparer.OrdinalIgnoreCase);
+    private readonly List<(string Option, string Value, string Line)> _options = [];
 
     /// <summary>Starts from a scenario's source text.</summary>
     /// <param name="source">The origin of the text, for error messages.</param>
@@ -18,8 +18,7 @@ internal sealed class ScenarioSource
     public ScenarioSource(string source, string text)
     {
         _source = source;
-        _lines = [.. text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n')];
-        _fileLineCount = _lines.Count;
+        _text = text;
     }
 
     /// <summary>A one-line description: the first comment of the text, or else its lines; then the options.</summary>
@@ -27,13 +26,21 @@ internal sealed class ScenarioSource
     {
         get
         {
-            string first = _lines.Find(static line => line.Trim().Length > 0)?.Trim() ?? "";
+            string first = Lines.FirstOrDefault(static line => line.Trim().Length > 0)?.Trim() ?? "";
             string comment = first.StartsWith('#') ? first.TrimStart('#').Trim() : "";
-            string lines = string.Join("; ", _lines.Skip(comment.Length > 0 ? _fileLineCount : 0)
+            string lines = string.Join("; ", (comment.Length > 0 ? OptionLines : Lines)
                 .Select(static line => line.Split('#')[0].Trim()).Where(static line => line.Length > 0));
             return Join(comment, lines);
         }
     }
+
+    // A replaced line stays as an empty one, so that the others keep their numbers.
+    private IEnumerable<string> FileLines =>
+        ScenarioLine.LinesOf(_text).Select(line => _replaced.Count > 0 && _replaced.Contains(FirstWordOf(line)) ? "" : line);
+
+    private IEnumerable<string> OptionLines => _options.Select(static option => option.Line);
+
+    private IEnumerable<string> Lines => FileLines.Concat(OptionLines);
 
     /// <summary>Joins two parts of a title, either of which may be empty.</summary>
     public static string Join(string title, string more) =>
@@ -56,31 +63,27 @@ internal sealed class ScenarioSource
             throw new UsageException($"{option} {value}: must be one line, without #");
         }
 
-        for (int i = 0; replaces is not null && i < _fileLineCount; i++)
+        if (replaces is not null)
         {
-            string first = _lines[i].Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries).FirstOrDefault() ?? "";
-            if (string.Equals(first, replaces, StringComparison.OrdinalIgnoreCase))
-            {
-                _lines[i] = "";
-            }
+            _replaced.Add(replaces);
         }
 
-        _lines.Add(line);
-        _options.Add((option, value));
+        _options.Add((option, value, line));
     }
 
     /// <summary>Parses the scenario. An error names the position in the text, or the option.</summary>
     /// <param name="cluster">The target cluster; null to use the one in the text.</param>
     public SimScenario Read(SimScenario? cluster)
     {
-        if (SimScenario.TryRead(string.Join('\n', _lines), cluster, out SimScenario scenario, out ScenarioMistake? error))
+        if (SimScenario.TryRead(Lines, cluster, out SimScenario scenario, out ScenarioMistake? error))
         {
             return scenario;
         }
 
-        if (error!.Line > _fileLineCount)
+        int fileLineCount = FileLines.Count();
+        if (error!.Line > fileLineCount)
         {
-            (string option, string value) = _options[error.Line - _fileLineCount - 1];
+            (string option, string value, _) = _options[error.Line - fileLineCount - 1];
             throw new UsageException($"{option} {value}: {Explain(error)}");
         }
 
@@ -91,6 +94,9 @@ internal sealed class ScenarioSource
     public static string Describe(ScenarioMistake error) => ParseErrors.Suggest(error.Word, error.Choices) is { } suggestion
         ? $"{error.Place}: \"{error.Word}\": did you mean \"{suggestion}\"?"
         : error.ToString();
+
+    private static string FirstWordOf(string line) =>
+        line.Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries).FirstOrDefault() ?? "";
 
     private static string Explain(ScenarioMistake error) =>
         ParseErrors.Suggest(error.Word, error.Choices) is { } suggestion ? $"did you mean \"{suggestion}\"?" : error.Rule;

@@ -27,7 +27,7 @@ internal sealed record TimedLine(Duration At, string Text)
     public static Duration Clamp(Duration time) => new(Math.Clamp(time.Nanos, 0, SimWorld.DurationMax.Nanos * 2));
 
     /// <summary>Tokenizes any line of the scenario language.</summary>
-    public static string[] Tokenize(string text) => ScenarioLine.ReadAll(text).Single().Words;
+    public static string[] Tokenize(string text) => ScenarioLine.ReadAll([text]).Single().Words;
 
     /// <summary>Returns the line as the parser accepts it.</summary>
     public override string ToString() => $"at {At} {Text}";

@@ -62,6 +62,11 @@ internal sealed class WhatIfRunner(Terminal terminal)
             {
                 // A cancelled run has no report.
             }
+            catch (OutOfMemoryException)
+            {
+                cancellation.Cancel();
+                throw;
+            }
         }
     }
 

@@ -217,6 +217,11 @@ internal sealed class SeedRangeRunner(SimulationRequest request, TextWriter? has
             {
                 AddResult(RunSeed?.Invoke(worker, seed) ?? worker.Run(request, seed));
             }
+            catch (OutOfMemoryException)
+            {
+                Stop();
+                throw;
+            }
             catch (Exception e)
             {
                 // This is a defect of the simulator or of a checker. It cannot be examined without the seed.

@@ -109,15 +109,16 @@ internal sealed class EventPrinter(Terminal terminal)
     private void Print(DateTimeOffset at, string server, string message, string style)
     {
         string time = at.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
-        string text = message.ReplaceLineEndings(" ");
+        string name = PlainText.EscapeCell(server);
+        string text = PlainText.EscapeCell(message.ReplaceLineEndings(" "));
         if (terminal.Display is { } display)
         {
             display.MarkupLine(
-                $"[grey]{time}[/]  [bold]{Markup.Escape(server)}[/]  [{style}]{Markup.Escape(text)}[/]");
+                $"[grey]{time}[/]  [bold]{Markup.Escape(name)}[/]  [{style}]{Markup.Escape(text)}[/]");
         }
         else
         {
-            terminal.Out.WriteLine($"{time}  {server}  {text}");
+            terminal.Out.WriteLine($"{time}  {name}  {text}");
         }
     }
 

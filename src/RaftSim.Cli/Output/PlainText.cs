@@ -42,8 +42,11 @@ internal static class PlainText
     /// <summary>Escapes a string for a single line, such as a table cell. Line breaks and tabs are escaped, too.</summary>
     public static string EscapeCell(string text) => Escape(text, keepsLines: false);
 
-    private static bool NeedsEscaping(char character) =>
-        char.IsControl(character) || character is (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
+    /// <summary>Writes a text that contains names or messages as one line, which they cannot end.</summary>
+    public static void WriteOneLine(this TextWriter output, string text) => output.WriteLine(EscapeCell(text));
+
+    private static bool NeedsEscaping(char character) => char.IsControl(character)
+        || character is '\u061c' or '\u200e' or '\u200f' or (>= '\u2028' and <= '\u202e') or (>= '\u2066' and <= '\u2069');
 
     private static string Escape(string text, bool keepsLines)
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using RaftSim.Cli.Processes;
 
 namespace RaftSim.Cli;
 
@@ -27,7 +28,7 @@ internal static class OptionFile
             return use(PathOf(file, directory));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException
-            or JsonException or CryptographicException)
+            or JsonException or CryptographicException or OutOfMemoryException)
         {
             throw new UsageException($"{option} {file}: {CauseOf(e)}", e);
         }
@@ -40,7 +41,12 @@ internal static class OptionFile
     {
         if (e is not JsonException { LineNumber: { } line, BytePositionInLine: { } column } json)
         {
-            return e is DecoderFallbackException ? InputText.Rule : e.Message;
+            return e switch
+            {
+                DecoderFallbackException => InputText.Rule,
+                OutOfMemoryException => HeapExhaustion.Message,
+                _ => e.Message,
+            };
         }
 
         string cause = e.Message.StartsWith("The JSON value could not be converted", StringComparison.Ordinal)

@@ -38,11 +38,14 @@ internal sealed class EndpointClient : IDisposable
         _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
         SourcedValue? token = options.Resolve(NomadEnvironment.Token);
         _redirects = new(_handler, [new(_baseUrl), .. configured]) { IsRestricted = token is not null };
-        _http = new(_redirects) { Timeout = Timeout.InfiniteTimeSpan };
+        _http = new(_redirects) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = BodyBytesMax };
         SetCredentials(token, address.Credentials ?? options.HttpAuth);
 
         static string Parameter(string name, string? value) => value is null ? "" : $"&{name}={Uri.EscapeDataString(value)}";
     }
+
+    /// <summary>The limit of a response's body. As text and then as objects, a body takes several times its size.</summary>
+    public static long BodyBytesMax => Math.Min(1 << 30, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4);
 
     public ApiAddress Address { get; }
 
@@ -161,6 +164,12 @@ internal sealed class EndpointClient : IDisposable
     /// <summary>Converts a transport failure.</summary>
     public ApiResponse ToResponse(HttpRequestException failure)
     {
+        if (failure.HttpRequestError is HttpRequestError.ConfigurationLimitExceeded)
+        {
+            return new(ApiResponse.Unrecognized, $"the response from {Address.Url} is too large: its body must be at most "
+                + $"{BodyBytesMax >> 20} MiB, which is a quarter of the heap limit, up to 1 GiB");
+        }
+
         bool isUnsent = failure.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError
             or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError;
 

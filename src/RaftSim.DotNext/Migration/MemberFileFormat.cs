@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using RaftSim.Runtime;
 
 namespace RaftSim.DotNext;
 
@@ -17,13 +18,12 @@ internal static class MemberFileFormat
     /// <summary>Reads a file of either format; <see langword="null"/> if it is missing or corrupt.</summary>
     public static (MemberList List, long Version, bool HasChecksum)? Read(string file)
     {
-        if (new FileInfo(file) is not { Exists: true, Length: > sizeof(long) + TrailerBytes and <= BytesMax })
+        if (!File.Exists(file) || SizeLimitedInput.TryRead(file, BytesMax) is not { Length: > sizeof(long) + TrailerBytes } bytes)
         {
             return null;
         }
 
         // Format 1 ends with a name and its length, which never look like the trailer.
-        byte[] bytes = File.ReadAllBytes(file);
         bool hasChecksum = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(^TrailerBytes)) == Number;
         if (hasChecksum && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(^sizeof(uint))) != ChecksumOf(bytes))
         {

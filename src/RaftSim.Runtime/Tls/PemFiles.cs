@@ -22,7 +22,7 @@ internal static partial class PemFiles
     /// Returns the text with each boundary on a line of its own. Otherwise .NET would silently skip certificates in files that
     /// were concatenated, if one lacks its last line end or starts with a byte order mark.
     /// </summary>
-    public static string ReadText(string path) => Boundary.Replace(SizeLimitedFile.ReadAllText(path, Encoding.UTF8), "\n$0\n");
+    public static string ReadText(string path) => Boundary.Replace(SizeLimitedInput.ReadAllText(path, Encoding.UTF8), "\n$0\n");
 
     /// <summary>Returns the certificates in the order of the file, at least one.</summary>
     public static X509Certificate2Collection Certificates(string path)

@@ -74,7 +74,8 @@ internal sealed class UserCheckerGuard(IChecker checker) : IChecker
         {
             call();
         }
-        catch (Exception exception) when (exception is not (ViolationException or SimulationFailedException))
+        catch (Exception exception)
+            when (exception is not (ViolationException or SimulationFailedException or OutOfMemoryException))
         {
             throw new ViolationException(Name, $"the checker itself threw {exception}");
         }

@@ -79,7 +79,7 @@ internal sealed class CorruptionCheck(SimWorld world) : IChecker
 
             return Preserves(inspection.State, before) ? null : "the tool shows another log than the server has";
         }
-        catch (Exception exception) when (exception is not OperationCanceledException)
+        catch (Exception exception) when (exception is not (OperationCanceledException or OutOfMemoryException))
         {
             return $"reading threw {exception}";
         }

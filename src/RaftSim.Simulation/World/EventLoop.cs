@@ -114,7 +114,8 @@ internal sealed class EventLoop(SimWorld world)
         {
             server.Node!.Handle(inputs, server.TimeAt(world.Timeline.Now));
         }
-        catch (Exception exception) when (exception is not (ViolationException or SimulationFailedException))
+        catch (Exception exception)
+            when (exception is not (ViolationException or SimulationFailedException or OutOfMemoryException))
         {
             throw ToViolation(server, exception);
         }
@@ -179,7 +180,7 @@ internal sealed class EventLoop(SimWorld world)
         {
             action();
         }
-        catch (Exception exception) when (exception is not ViolationException)
+        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {
             throw ToViolation(server, exception);
         }
@@ -286,7 +287,7 @@ internal sealed class EventLoop(SimWorld world)
                 ? world.StateDirectories.ExecuteOnDisk(server, machine)
                 : server.Apply.Execute();
         }
-        catch (Exception exception) when (exception is not ViolationException)
+        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {
             throw ToViolation(server, exception);
         }

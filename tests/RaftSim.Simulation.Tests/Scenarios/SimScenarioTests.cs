@@ -179,6 +179,8 @@ public sealed class SimScenarioTests
     [InlineData("faults flood", 8, "'flood' is not a fault: use all, none, or some of drop, ")]
     [InlineData("calm seas", 6, "'seas' is not a trait: use some of messages distance pace clocks ")]
     [InlineData("requests every 0s", 16, "must be a time above 0, such as 50ms")]
+    [InlineData("requests every 1ns", 16, "must be a time above 0, such as 50ms, and at least 10")]
+    [InlineData("requests every 10us", 16, "must make at most 2000000 requests")]
     [InlineData("for ever", 5, "must be a time above 0 and up to 8760h, such as 90s or 10m")]
     [InlineData("planned 0s", 9, "must be a time above 0 and up to 8760h, such as 90s or 10m")]
     [InlineData("only you", 6, "a decision must be one of: strike FAULT N at TIME; message FAULT FROM TO N; ")]

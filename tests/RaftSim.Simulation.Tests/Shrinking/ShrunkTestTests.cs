@@ -51,6 +51,13 @@ public sealed class ShrunkTestTests
     }
 
     [Fact]
+    public void A_tab_in_a_command_stays_a_tab()
+    {
+        SimScenario scenario = SimScenario.Parse("at 1s propose s0 \"a\tb\"\nfor 2s\n");
+        Assert.Contains("\"a\tb\"", new ShrunkRun(scenario, scenario.Run(), [], null).ToTest(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Quotes_in_a_scenario_do_not_end_its_literal()
     {
         SimScenario scenario = SimScenario.Parse("at 1s propose s0 a\"\"\"\"b\nfor 2s\n");

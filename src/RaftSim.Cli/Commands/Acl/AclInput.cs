@@ -1,3 +1,5 @@
+using RaftSim.Runtime;
+
 namespace RaftSim.Cli.Commands.Acl;
 
 /// <summary>Reads a policy or a secret from a file or standard input.</summary>
@@ -11,12 +13,10 @@ internal static class AclInput
     {
         try
         {
-            byte[] bytes = file is "-"
-                ? InputBytes.ReadStandardInput(terminal)
+            byte[]? bytes = file is "-"
+                ? InputText.TryReadBytes(terminal)
                 : ReadFile(OptionFile.PathOf(file, terminal.CurrentDirectory));
-            return bytes.Length <= InputBytes.LengthMax
-                ? InputText.Decode(bytes)
-                : throw new IOException("must be at most 1 MiB");
+            return InputText.Decode(bytes ?? throw new IOException(SizeLimitedInput.RuleOf(InputText.RequestBytesMax)));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
@@ -27,6 +27,6 @@ internal static class AclInput
         }
     }
 
-    private static byte[] ReadFile(string path) =>
-        Directory.Exists(path) ? throw new IOException("must be a file, not a directory") : InputBytes.ReadFile(path);
+    private static byte[]? ReadFile(string path) =>
+        Directory.Exists(path) ? throw new IOException("must be a file, not a directory") : InputText.TryReadBytes(path);
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands.Acl;
 
@@ -76,7 +77,7 @@ internal static class PolicyCommands
             ["Description"] = call.Parsed.GetValue<string?>("--description") ?? "",
             ["Rules"] = AclInput.Read(call.Parsed.GetRequiredValue<string>("file"), call.Terminal, "Failed to read file: "),
         });
-        call.Terminal.Out.WriteLine($"Successfully wrote \"{name}\" ACL policy!");
+        call.Terminal.Out.WriteOneLine($"Successfully wrote \"{name}\" ACL policy!");
     }
 
     private static async Task ListAsync(AclCall call) => AclText.List(
@@ -113,6 +114,6 @@ internal static class PolicyCommands
     {
         const string ErrorPrefix = "Error deleting ACL policy: ";
         await call.SendAsync(HttpMethod.Delete, PathOf(GetName(call), ErrorPrefix), ErrorPrefix);
-        call.Terminal.Out.WriteLine($"Successfully deleted {GetName(call)} policy!");
+        call.Terminal.Out.WriteOneLine($"Successfully deleted {GetName(call)} policy!");
     }
 }

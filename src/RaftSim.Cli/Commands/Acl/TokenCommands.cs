@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands.Acl;
 
@@ -194,6 +195,6 @@ internal static class TokenCommands
     {
         const string ErrorPrefix = "Error deleting token: ";
         await call.SendAsync(HttpMethod.Delete, GetPath(call, ErrorPrefix), ErrorPrefix);
-        call.Terminal.Out.WriteLine($"Token {GetAccessor(call)} successfully deleted");
+        call.Terminal.Out.WriteOneLine($"Token {GetAccessor(call)} successfully deleted");
     }
 }

@@ -49,7 +49,7 @@ internal static class ClusterCommand
         {
             await using DisplayWriter lines = new(display);
             display.MarkupLine($"Web UI: [bold]{run.Addresses[0].Http}/ui/[/]");
-            lines.WriteLine($"Data: {run.DataDir ?? "in memory"}");
+            lines.WriteOneLine($"Data: {run.DataDir ?? "in memory"}");
             lines.WriteLine($"Engine: {run.Engine}");
             if (hints.Export is { } variables)
             {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
 using RaftSim.Client;
 using RaftSim.Http.Go;
 
@@ -80,7 +81,7 @@ internal static class AutopilotConfigCommands
         JsonNode config = await client.RequestJsonAsync(HttpMethod.Get, Path, null, ErrorPrefix, cancellation);
         foreach (Field field in _fields)
         {
-            terminal.Out.WriteLine($"{field.Name} = {config[field.Name]}");
+            terminal.Out.WriteOneLine($"{field.Name} = {config[field.Name]}");
         }
 
         return 0;

@@ -68,9 +68,9 @@ internal static class AutopilotHealthCommand
         }
 
         IEnumerable<string> voters = (health["Voters"] as JsonArray ?? []).Select(static id => PlainText.EscapeCell($"{id}"));
-        terminal.Out.WriteLine($"Healthy: {health["Healthy"]}");
-        terminal.Out.WriteLine($"FailureTolerance: {health["FailureTolerance"]}");
-        terminal.Out.WriteLine(PlainText.EscapeCell($"Leader: {health["Leader"]}"));
+        terminal.Out.WriteOneLine($"Healthy: {health["Healthy"]}");
+        terminal.Out.WriteOneLine($"FailureTolerance: {health["FailureTolerance"]}");
+        terminal.Out.WriteOneLine($"Leader: {health["Leader"]}");
         terminal.Out.WriteLine($"Voters:  \n\t{string.Join('\n', voters)}");
         terminal.Out.WriteLine("Servers: ");
         TextTable.Print(ApiOptions.Output(parsed, terminal), _columns,

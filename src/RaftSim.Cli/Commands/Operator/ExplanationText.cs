@@ -21,12 +21,12 @@ internal static class ExplanationText
 
         if (view.Problem.Length > 0)
         {
-            output.WriteLine($"Problem: {view.Problem}.");
+            output.WriteOneLine($"Problem: {view.Problem}.");
         }
 
         foreach (string note in view.Notes ?? [])
         {
-            output.WriteLine($"Note: {note}");
+            output.WriteOneLine($"Note: {note}");
         }
 
         output.WriteLine();

@@ -81,7 +81,7 @@ internal static class RaftPeerCommands
 
         string id = server?.Id ?? target;
         await client.RequestAsync(HttpMethod.Delete, RaftConfiguration.PathOfPeer(id), null, ErrorPrefix, cancellation);
-        terminal.Out.WriteLine($"Removed peer with id \"{id}\"{NameSuffix(id, target, server)}");
+        terminal.Out.WriteOneLine($"Removed peer with id \"{id}\"{NameSuffix(id, target, server)}");
         return 0;
     }
 
@@ -111,7 +111,7 @@ internal static class RaftPeerCommands
         await client.RequestAsync(
             HttpMethod.Put, $"/v1/operator/raft/transfer-leadership?{idKind}={Uri.EscapeDataString(value)}", null, ErrorPrefix,
             cancellation);
-        terminal.Out.WriteLine($"Transferred leadership to peer with {idKind} \"{value}\"{NameSuffix(value, target, server)}");
+        terminal.Out.WriteOneLine($"Transferred leadership to peer with {idKind} \"{value}\"{NameSuffix(value, target, server)}");
         return 0;
     }
 

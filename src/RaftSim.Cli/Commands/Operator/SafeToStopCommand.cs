@@ -67,7 +67,7 @@ internal static class SafeToStopCommand
             StopVerdictKind.Warning => $"Warning: writes may fail without {names}",
             _ => $"Stopping {names} makes nothing worse",
         };
-        terminal.Out.WriteLine(PlainText.EscapeCell($"{summary}: {verdict.Reason}"));
+        terminal.Out.WriteOneLine($"{summary}: {verdict.Reason}");
         return 0;
     }
 

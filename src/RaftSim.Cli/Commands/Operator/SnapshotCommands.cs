@@ -97,7 +97,7 @@ internal static class SnapshotCommands
         using OperatorClient client = ApiOptions.Connect(parsed, terminal);
         await client.Servers.ChooseServerAsync(cancellation);
         await SaveToAsync(file, client, parsed.GetValue(_stale), ApiOptions.Output(parsed, terminal), cancellation);
-        terminal.Out.WriteLine($"State file written to {name}");
+        terminal.Out.WriteOneLine($"State file written to {name}");
         return 0;
     }
 

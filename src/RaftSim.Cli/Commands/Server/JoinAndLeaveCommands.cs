@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands;
@@ -59,11 +60,11 @@ internal static class JoinAndLeaveCommands
             throw UsageException.Verbatim(ErrorPrefix + error);
         }
 
-        terminal.Out.WriteLine($"Joined {response["num_joined"]} servers successfully");
+        terminal.Out.WriteOneLine($"Joined {response["num_joined"]} servers successfully");
         string warning = $"{response["warning"]}";
         if (warning.Length > 0)
         {
-            terminal.Error.WriteLine($"Warning: {warning}");
+            terminal.Error.WriteOneLine($"Warning: {warning}");
         }
 
         return 0;

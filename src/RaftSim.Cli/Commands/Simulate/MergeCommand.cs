@@ -78,7 +78,7 @@ internal static class MergeCommand
 
     private static CampaignRecord Read(string file, Terminal terminal)
     {
-        string text = OptionFile.WithPath("merge", file, terminal.CurrentDirectory, File.ReadAllText);
+        string text = OptionFile.WithPath("merge", file, terminal.CurrentDirectory, InputText.ReadFile);
         return CampaignRecord.TryParse(text, out CampaignRecord record, out string error)
             ? record
             : throw new UsageException($"{file}: {error}");

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Simulation;
 using RaftSim.Simulation.Shrinking;
@@ -83,7 +84,7 @@ internal static class ShrinkOutput
         }
 
         terminal.Out.WriteLine(shrunk);
-        terminal.Out.WriteLine($"replay: {ReplayCommand(Path.Combine(directory, $"{name}.scenario"), request)}");
+        terminal.Out.WriteOneLine($"replay: {ReplayCommand(Path.Combine(directory, $"{name}.scenario"), request)}");
         terminal.Error.WriteLine(FormatElapsed(terminal, startedAt));
     }
 

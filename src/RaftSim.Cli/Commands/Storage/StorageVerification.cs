@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftSim.Cli.Output;
 using RaftSim.Server;
 using RaftSim.Storage;
 
@@ -17,7 +18,7 @@ internal static class StorageVerification
         TimeSpan elapsed = terminal.Time.GetElapsedTime(startedAt);
         foreach (string note in Notes(log, reading, contents))
         {
-            terminal.Out.WriteLine($"note: {note}");
+            terminal.Out.WriteOneLine($"note: {note}");
         }
 
         long snapshotBytes = reading.Snapshot?.Bytes ?? 0;

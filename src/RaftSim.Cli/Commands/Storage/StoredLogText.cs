@@ -18,7 +18,7 @@ internal static class StoredLogText
         PrintSegments(view.Reading, output);
         foreach (string note in StorageVerification.Notes(view.Log, view.Reading, view.Contents))
         {
-            output.WriteLine($"note: {note}");
+            output.WriteOneLine($"note: {note}");
         }
 
         if (view.EntriesInRange is { } listed)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Certificates;
+using RaftSim.Cli.Output;
 
 namespace RaftSim.Cli.Commands;
 
@@ -141,7 +142,7 @@ internal static class TlsCommand
 
     private static void PrintSaved(Terminal terminal, CertificateFiles files)
     {
-        terminal.Out.WriteLine($"Saved {Path.GetFileName(files.Certificate)}");
-        terminal.Out.WriteLine($"Saved {Path.GetFileName(files.Key)}");
+        terminal.Out.WriteOneLine($"Saved {Path.GetFileName(files.Certificate)}");
+        terminal.Out.WriteOneLine($"Saved {Path.GetFileName(files.Key)}");
     }
 }

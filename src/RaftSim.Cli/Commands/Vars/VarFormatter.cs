@@ -104,7 +104,8 @@ internal static partial class VarFormatter
         int width = pairs.Select(static pair => DisplayText(pair.Key).Length).DefaultIfEmpty().Max();
         return string.Join('\n', pairs.Select(pair => $"{DisplayText(pair.Key).PadRight(width)} = {DisplayText(pair.Value)}"));
 
-        static string DisplayText(string text) => text.Trim() is { Length: > 0 } trimmed ? trimmed : "<none>";
+        static string DisplayText(string text) =>
+            text.Trim() is { Length: > 0 } trimmed ? PlainText.EscapeCell(trimmed) : "<none>";
     }
 
     private static string[] KeysOf(VarData variable) =>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftSim.Cli.Output;
 using RaftSim.Cli.Processes;
 using RaftSim.Client;
 
@@ -74,7 +75,7 @@ internal static class VarLock
             Backoff =
                 RetryPolicy.Min(options.DurationOf("backoff")?.ToTimeSpan() ?? ttl.ToTimeSpan() * 1.1, TimeSpan.FromSeconds(45)),
             RetriesMax = (int)(options.Number("max-retry", int.MaxValue) ?? int.MaxValue),
-            OnContended = reportsContention ? () => context.Terminal.Error.WriteLine(lockedMessage) : null,
+            OnContended = reportsContention ? () => context.Terminal.Error.WriteOneLine(lockedMessage) : null,
         };
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftSim.Cli.Api;
+using RaftSim.Cli.Output;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;
@@ -109,7 +110,7 @@ internal sealed class VarOptions(ParseResult parsed, Terminal terminal)
     {
         if (Flag("verbose"))
         {
-            terminal.Error.WriteLine(line);
+            terminal.Error.WriteOneLine(line);
         }
     }
 

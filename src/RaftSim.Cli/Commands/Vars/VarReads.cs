@@ -60,7 +60,7 @@ internal sealed class VarReads(VarContext context)
         PrintRows(variables, isTerse: format is "terse");
         if (next.Length > 0)
         {
-            _terminal.Error.WriteLine($"Next page token: {next}");
+            _terminal.Error.WriteOneLine($"Next page token: {next}");
         }
 
         return 0;
@@ -102,7 +102,7 @@ internal sealed class VarReads(VarContext context)
         string? value = key is null ? null : variable?.Items?.GetValueOrDefault(key);
         if (variable is null || (key is not null && value is null))
         {
-            _terminal.Error.WriteLine($"{(variable is null ? NotFound : MissingItem(key!))}; waiting for it");
+            _terminal.Error.WriteOneLine($"{(variable is null ? NotFound : MissingItem(key!))}; waiting for it");
             if (key is null && format is "json" && !isFirst)
             {
                 _terminal.Out.WriteLine("null");

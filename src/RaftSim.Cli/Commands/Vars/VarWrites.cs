@@ -1,3 +1,4 @@
+using RaftSim.Cli.Output;
 using RaftSim.Client;
 
 namespace RaftSim.Cli.Commands.Vars;
@@ -30,7 +31,7 @@ internal sealed class VarWrites(VarContext context)
         string message = $"Created variable \"{stored.Path}\" with modify index {stored.ModifyIndex}";
         if (format is "none")
         {
-            context.Terminal.Out.WriteLine(message);
+            context.Terminal.Out.WriteOneLine(message);
         }
         else
         {
@@ -56,7 +57,7 @@ internal sealed class VarWrites(VarContext context)
             throw WithHint(e, index, "");
         }
 
-        context.Terminal.Out.WriteLine($"Successfully purged variable \"{path}\"!");
+        context.Terminal.Out.WriteOneLine($"Successfully purged variable \"{path}\"!");
         return 0;
     }
 

@@ -83,7 +83,8 @@ internal sealed record WhatIfInput(string Source, string Text)
         ScenarioSource builder = new(Source, Text);
         AddCluster(builder, arguments);
         AddEvents(builder, arguments);
-        WhatIfScenario scenario = new(arguments, builder.Title, builder.Read(Cluster));
+        SimScenario parsed = builder.Read(Cluster);
+        WhatIfScenario scenario = new(arguments, builder.Title, parsed);
         if (arguments.ValueOf(WhatIfOptions.MoreServers) is { } more)
         {
             scenario = ScaleOut.Apply(scenario, more);

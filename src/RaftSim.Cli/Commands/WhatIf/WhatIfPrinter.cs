@@ -1,4 +1,5 @@
 using RaftSim.Cli.Advisor;
+using RaftSim.Cli.Output;
 using Spectre.Console;
 
 namespace RaftSim.Cli.Commands.WhatIf;
@@ -15,11 +16,11 @@ internal sealed class WhatIfPrinter(Terminal terminal) : IReportWriter
         // The terminal wraps a line without markup itself, so a command can be copied in one piece.
         if (MarkupOf(style) is { } markup && terminal.Display is { } display)
         {
-            display.MarkupLine($"[{markup}]{Markup.Escape(text)}[/]");
+            display.MarkupLine($"[{markup}]{Markup.Escape(PlainText.EscapeCell(text))}[/]");
         }
         else
         {
-            terminal.Out.WriteLine(text);
+            terminal.Out.WriteOneLine(text);
         }
     }
 
@@ -69,8 +70,8 @@ internal sealed class WhatIfPrinter(Terminal terminal) : IReportWriter
                 "no leader" or Check.Failed => "red",
                 _ => "yellow",
             };
-            table.AddRow(
-                [.. row.Select((cell, column) => column == colouredColumn ? $"[{colour}]{cell}[/]" : Markup.Escape(cell))]);
+            table.AddRow([.. row.Select(PlainText.EscapeCell)
+                .Select((cell, column) => column == colouredColumn ? $"[{colour}]{cell}[/]" : Markup.Escape(cell))]);
         }
 
         display.Write(table);

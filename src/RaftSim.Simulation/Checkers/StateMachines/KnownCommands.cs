@@ -21,7 +21,7 @@ internal static class KnownCommands
             machine.ValidateCommand(command);
             return null;
         }
-        catch (Exception exception) when (exception is not ViolationException)
+        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {
             return exception.Message;
         }

@@ -47,7 +47,8 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
             new RecoveredCluster(world, survivors, address, _random).Run(ChooseOldDisk(survivors));
             return true;
         }
-        catch (Exception exception) when (exception is not (ViolationException or OperationCanceledException))
+        catch (Exception exception)
+            when (exception is not (ViolationException or OperationCanceledException or OutOfMemoryException))
         {
             throw new ViolationException(Name, $"the recovery threw {exception}");
         }

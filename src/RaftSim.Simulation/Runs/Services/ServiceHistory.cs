@@ -59,7 +59,7 @@ internal sealed class ServiceHistory(
         {
             return invariant.FindViolation(server, world.StateMachine(server), command, isFirst);
         }
-        catch (Exception exception) when (exception is not ViolationException)
+        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {
             return $"it threw on server {server} after {command}: {exception}";
         }

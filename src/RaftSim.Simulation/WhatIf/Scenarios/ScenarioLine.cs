@@ -16,7 +16,7 @@ internal sealed class ScenarioLine
     private ScenarioLine(int number, string[] words, int[] columns)
     {
         Number = number;
-        Text = string.Concat(string.Join(' ', words).Select(static c => char.IsControl(c) ? '?' : c));
+        Text = string.Concat(string.Join(' ', words).Select(static c => IsForbidden(c) ? '?' : c));
         Words = [.. words.Select(Normalize)];
         _columns = columns;
     }
@@ -42,16 +42,30 @@ internal sealed class ScenarioLine
         }
     }
 
-    /// <summary>Returns all lines that are neither empty nor comments.</summary>
-    public static IEnumerable<ScenarioLine> ReadAll(string text)
+    /// <summary>Returns whether no word may contain a character.</summary>
+    public static bool IsForbidden(char character) => char.IsControl(character) && character != '\t';
+
+    /// <summary>Returns the lines of a text one by one, so that a large file that is no scenario is never split.</summary>
+    public static IEnumerable<string> LinesOf(string text)
     {
-        string[] lines = text.ReplaceLineEndings("\n").Split('\n');
-        for (int i = 0; i < lines.Length; i++)
+        using StringReader reader = new(text.ReplaceLineEndings("\n"));
+        while (reader.ReadLine() is { } line)
         {
-            (string Word, int Column)[] words = [.. Split(lines[i])];
+            yield return line;
+        }
+    }
+
+    /// <summary>Returns all lines that are neither empty nor comments.</summary>
+    public static IEnumerable<ScenarioLine> ReadAll(IEnumerable<string> lines)
+    {
+        int number = 0;
+        foreach (string line in lines)
+        {
+            number++;
+            (string Word, int Column)[] words = [.. Split(line)];
             if (words.Length > 0)
             {
-                yield return new(i + 1, [.. words.Select(word => word.Word)], [.. words.Select(word => word.Column)]);
+                yield return new(number, [.. words.Select(word => word.Word)], [.. words.Select(word => word.Column)]);
             }
         }
     }

@@ -5,6 +5,9 @@ namespace RaftSim.Simulation.Scenarios;
 // Parses the lines about the servers, their settings and the events.
 internal sealed partial class ScenarioParser
 {
+    // A run keeps the history of every request in memory.
+    private const int RequestsMax = 2_000_000;
+
     private int InitialCount => Scenario.ServerCount - Scenario.Cluster.Added;
 
     private ServerResolver Resolver => new(Scenario.Cluster, InitialCount);
@@ -33,6 +36,10 @@ internal sealed partial class ScenarioParser
                 new("the leader must be up and have a vote", line.Words[1]),
             "waiting" when !Enumerable.Range(0, InitialCount).Any(server => cluster.At(server).IsVoter) =>
                 "at least one server must have a vote",
+            "requests" when Scenario.RequestGap is { Nanos: > 0 } gap && gap < SimScenario.DefaultRequestGap
+                && Scenario.Duration.Nanos / gap.Nanos > RequestsMax =>
+                new($"must make at most {RequestsMax} requests in {Scenario.Duration}: use a longer interval or a shorter run",
+                    line.Words[^1]),
             "timing" when cluster.Product == Product.RaftSim => cluster.Timing.Validate(),
             "timing" when new Nomad.JoinList(cluster, InitialCount).FirstInvalidItem is { } word
                 && Array.Exists(line.Words, one => one.EndsWith($"={cluster.Timing.RetryJoin}", StringComparison.Ordinal)) =>

@@ -47,14 +47,15 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
         _traits.Where(trait => (traits & trait) != SwarmTraits.None).Select(trait => FaultCounts.ToKebabCase(trait.ToString()));
 
     /// <summary>Parses the whole text. Returns false if it has an error.</summary>
-    public bool TryRead(string text)
+    public bool TryRead(IEnumerable<string> text)
     {
-        ScenarioLine[] lines = [.. ScenarioLine.ReadAll(text)];
-        bool isValid = Array.TrueForAll(lines, line => Accept(line, RequirePrintable(line) ?? ReadWorld(line)))
-            && Array.TrueForAll(lines, line => Accept(line, RequireModelled(line) ?? ReadCluster(line)))
-            && Array.TrueForAll(lines, line => Accept(line, RequireConsistent(line)))
-            && Array.TrueForAll(lines, line => Accept(line, ReadAddition(line)))
-            && Array.TrueForAll(lines, line => Accept(line, ReadEvents(line)));
+        List<ScenarioLine> lines =
+            [.. ScenarioLine.ReadAll(text).TakeWhile(line => Accept(line, RequirePrintable(line) ?? ReadWorld(line)))];
+        bool isValid = Error is null
+            && lines.TrueForAll(line => Accept(line, RequireModelled(line) ?? ReadCluster(line)))
+            && lines.TrueForAll(line => Accept(line, RequireConsistent(line)))
+            && lines.TrueForAll(line => Accept(line, ReadAddition(line)))
+            && lines.TrueForAll(line => Accept(line, ReadEvents(line)));
         Scenario = Scenario with { Steps = [.. _steps.OrderBy(step => step.At)], Forbidden = _forbidden, Only = _only };
         return isValid;
     }
@@ -67,7 +68,7 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
 
     // Names and zones may be any text, and reports show them.
     private static LineError? RequirePrintable(ScenarioLine line) =>
-        Array.Find(line.Words, static word => word.Any(static c => char.IsControl(c) && c != '\t')) is { } invalid
+        Array.Find(line.Words, static word => word.Any(ScenarioLine.IsForbidden)) is { } invalid
             ? new("has a control character: remove it, or save the file as UTF-8", invalid)
             : null;
 
@@ -109,9 +110,9 @@ internal sealed partial class ScenarioParser(SimScenario? template = null)
                 Scenario = Scenario with { RequestGap = Duration.Zero };
                 return null;
             case ["requests", "every", string value]:
-                bool isInterval = TryReadTime(value, out Duration interval) && interval > Duration.Zero;
+                bool isInterval = TryReadTime(value, out Duration interval) && interval >= Workload.GapMin;
                 Scenario = Scenario with { RequestGap = interval };
-                return isInterval ? null : new("must be a time above 0, such as 50ms", value);
+                return isInterval ? null : new($"must be a time above 0, such as 50ms, and at least {Workload.GapMin}", value);
             case ["for", string value]:
                 bool isTime = TryReadTime(value, out Duration span) && span > Duration.Zero;
                 Scenario = Scenario with { Duration = span };

@@ -26,8 +26,8 @@ internal sealed class SimClients(Timeline timeline)
         {
             action();
         }
-        catch (Exception exception)
-            when (exception is not (ViolationException or SimulationFailedException or OperationCanceledException))
+        catch (Exception exception) when (exception
+            is not (ViolationException or SimulationFailedException or OperationCanceledException or OutOfMemoryException))
         {
             throw new ViolationException("no-exceptions", $"a client threw {exception}");
         }

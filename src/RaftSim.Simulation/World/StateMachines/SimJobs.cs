@@ -125,7 +125,7 @@ internal sealed class SimJobs
         {
             return _command(fencingToken);
         }
-        catch (Exception exception) when (exception is not ViolationException)
+        catch (Exception exception) when (exception is not (ViolationException or OutOfMemoryException))
         {
             throw new ViolationException("workload", $"the leader's job failed to create a command: {exception}");
         }

@@ -31,6 +31,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("appsettings.json", "cluster --ephemeral --base-port 0")]
     [InlineData("appsettings.Production.json", "cluster --ephemeral --base-port 0")]
     [InlineData("acl.json", "cluster --ephemeral --base-port 0 --acl-file acl.json")]
+    [InlineData("results.json", "simulate merge results.json")]
     [InlineData("ca.pem", "server members -address https://127.0.0.1:1 -ca-cert ca.pem")]
     public async Task A_huge_file_is_refused_by_name(string file, string command)
     {
@@ -39,7 +40,7 @@ public sealed class CommandLineTests : IDisposable
 
         string line = await InProcess.FailAsync(directory.Path, null, command.Split(' '));
 
-        Assert.Contains($"{file}: the file has 16777217 bytes, but must have at most 16 MiB", line, StringComparison.Ordinal);
+        Assert.Contains($"{file}: must be at most 16 MiB", line, StringComparison.Ordinal);
     }
 
     // A scenario may list every decision of a long run.

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using RaftSim.Cli.Output;
 using RaftSim.Server;
 
 namespace RaftSim.Cli.Commands.Evaluation;
@@ -20,10 +21,10 @@ internal static class EvaluationRun
     {
         EvaluationTable table = EvaluationTable.Find(name);
         using StreamReader? opened = file is null ? null : Open(file, terminal.CurrentDirectory);
-        TextReader input = opened ?? terminal.In;
+        string source = file is null ? "the standard input" : $"--input \"{file}\"";
         long lineNumber = 0;
         int exitCode = 0;
-        while (await input.ReadLineAsync() is { } line)
+        foreach (string line in InputText.ReadLines(opened ?? terminal.In, source))
         {
             lineNumber++;
             if (string.IsNullOrWhiteSpace(line))
@@ -36,7 +37,7 @@ internal static class EvaluationRun
             await terminal.Out.FlushAsync();
             if (result.Diagnostic.Length > 0)
             {
-                await terminal.Error.WriteLineAsync(result.Diagnostic);
+                await terminal.Error.WriteLineAsync(PlainText.EscapeCell(result.Diagnostic));
             }
 
             if (result.IsError)

@@ -305,5 +305,5 @@ internal sealed class RollingRestart(
         }
     }
 
-    private void Log(string subject, string message) => terminal.Out.WriteLine(PlainText.EscapeCell($"{subject}: {message}"));
+    private void Log(string subject, string message) => terminal.Out.WriteOneLine($"{subject}: {message}");
 }

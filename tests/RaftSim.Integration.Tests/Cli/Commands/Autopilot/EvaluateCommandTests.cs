@@ -299,12 +299,14 @@ public sealed class EvaluateCommandTests : IDisposable
     // Sends the same question repeatedly, and checks each time that all earlier ones have been answered.
     private sealed class RepeatingReader(string question, int count, FlushCounter responses) : TextReader
     {
-        private int _asked;
+        private readonly string _line = question + '\n';
+        private int _read;
 
-        public override Task<string?> ReadLineAsync()
+        public override int Read()
         {
-            Assert.Equal(_asked, responses.Flushes);
-            return Task.FromResult(_asked++ < count ? question : null);
+            (int asked, int column) = Math.DivRem(_read++, _line.Length);
+            Assert.Equal(asked, responses.Flushes);
+            return asked < count ? _line[column] : -1;
         }
     }
 }

@@ -217,10 +217,10 @@ public sealed class StorageRecoverTests : IDisposable
     {
         public string Refusal { get; private set; } = "";
 
-        public override string? ReadLine()
+        public override int Read()
         {
             Refusal = Assert.Throws<DataFolderException>(() => new FileDisk(folder, _ => { })).Message;
-            return null;
+            return -1;
         }
     }
 }
