@@ -43,7 +43,8 @@ internal sealed class DivergenceFile
     {
         try
         {
-            return File.Exists(_path) && SizeLimitedInput.TryRead(_path, SizeLimitedInput.FileBytesMax) is [Format, .. var message]
+            return File.Exists(_path)
+                && SizeLimitedInput.TryRead(_path, SizeLimitedInput.FileBytesMax) is [Format, .. var message]
                 ? ChecksumMap.From(Wire.Proto.Divergence.Parser.ParseFrom(message))
                 : default;
         }
