@@ -7,12 +7,15 @@ import signal
 import subprocess
 import sys
 import time
+from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
 from clusters import Cluster, NomadCluster, RaftSimCluster
+from waiters import change_all, leader_cpu, waiting
 
 BODY = json.dumps({"Items": {"value": "x" * 256}})
 VARIABLE = "/v1/var/app/%05d"
@@ -26,6 +29,11 @@ WORK = [
 WINDOW_SECONDS = 4
 STEADY_WINDOWS = 4
 RISE_TOLERANCE = 1.05
+
+# With blocking queries, the times are fixed, so that the run is short.
+WAITERS_WARM_UP_SECONDS = 20
+WAITERS_SECONDS = 2
+WAITERS_CALLERS = (1, 64)
 
 
 class Load(NamedTuple):
@@ -78,6 +86,22 @@ class DefaultRaftSim(AnyBuild):
     def command_of(self, server):
         command = super().command_of(server)
         return [*command[:command.index("--election-timeout")], *self.options]
+
+
+class UnlimitedNomad(PlainNomad):
+    """Admits any number of connections from one address."""
+
+    def command_of(self, server):
+        command = super().command_of(server)
+        command[3].write_text(command[3].read_text() + "limits { http_max_conns_per_client = 0 }\n")
+        return command
+
+
+class UnlimitedRaftSim(AnyBuild):
+    """Admits as many connections as the limit of open files allows."""
+
+    def command_of(self, server):
+        return [*super().command_of(server), "--http-connections-max", "1000000"]
 
 
 def put(cluster: Cluster, number: int) -> bool:
@@ -175,6 +199,43 @@ def race_cold(clusters: list[Cluster], given: argparse.Namespace) -> None:
         print(f"| `{cluster.folder.name}` | {cold:,.0f} | {warm:,.0f} | {ratio:.2f} | {seconds:.0f} s |")
 
 
+def measure_puts(cluster: Cluster, callers: int) -> tuple[float, float]:
+    """Returns the puts per second, and the leader's CPU time for each in microseconds."""
+    cpu = leader_cpu(cluster)
+    rate = measure(cluster, WAITERS_SECONDS, callers, "PUT", VARIABLE, BODY).rate
+    return rate, (leader_cpu(cluster) - cpu) / (rate * WAITERS_SECONDS) * 1e6
+
+
+def race_waiters(clusters: list[Cluster], given: argparse.Namespace) -> None:
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    for cluster in clusters:
+        cluster.start()
+    for cluster in clusters:
+        await_first_write(cluster)
+        change_all(cluster, given.waiters)
+    for cluster in clusters[1:]:
+        with waiting(cluster, given.waiters):
+            measure(cluster, WAITERS_WARM_UP_SECONDS, 64, "PUT", VARIABLE, BODY)
+
+    without, beside = defaultdict(list), defaultdict(list)
+    for _ in range(given.turns):
+        for cluster in clusters:
+            for results, queries in ((without, nullcontext()), (beside, waiting(cluster, given.waiters))):
+                with queries:
+                    for callers in WAITERS_CALLERS:
+                        results[cluster, callers].append(measure_puts(cluster, callers))
+
+    print_header([f"beside {given.waiters:,} blocking queries", "clients", "puts/s", "ratio to Nomad",
+                  "leader's CPU per put in µs", "without them", "ratio"])
+    for (cluster, callers), runs in beside.items():
+        rates, costs = zip(*runs)
+        base = [cost for _, cost in without[cluster, callers]]
+        lead = median(rate / other for rate, (other, _) in zip(rates, beside[clusters[0], callers]))
+        print(f"| `{cluster.folder.name}` | {callers} | {median(rates):,.0f} | {lead:.2f} | {median(costs):,.0f} "
+              f"| {median(base):,.0f} | {median(cost / other for cost, other in zip(costs, base)):.2f} |")
+
+
 def format_latency(loads: tuple[Load, ...]) -> str:
     return f"{median(load.p50 for load in loads):.2f} / {median(load.p99 for load in loads):.2f}"
 
@@ -221,10 +282,13 @@ if __name__ == "__main__":
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--start", action="store_true")
     mode.add_argument("--cold", action="store_true")
+    mode.add_argument("--waiters", type=int)
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     builds = [("", options.program), *((f"-other{number}", path) for number, path in enumerate(options.against, 1))]
     nomad, raftsim = (DefaultNomad, DefaultRaftSim) if options.start else (PlainNomad, AnyBuild)
+    if options.waiters:
+        nomad, raftsim = UnlimitedNomad, UnlimitedRaftSim
     contestants = [nomad("nomad", f"{options.work}/nomad", options.nomad, None)] + [
         raftsim(engine, f"{options.work}/{engine}{suffix}", options.nomad, None, program)
         for suffix, program in builds for engine in ("builtin", "dotnext")]
@@ -233,6 +297,8 @@ if __name__ == "__main__":
             race_starts(contestants, options)
         elif options.cold:
             race_cold(contestants, options)
+        elif options.waiters:
+            race_waiters(contestants, options)
         else:
             race(contestants, options)
     finally:

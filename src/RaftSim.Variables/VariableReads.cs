@@ -34,7 +34,7 @@ internal static class VariableReads
                     ? (ApiCall.Error(StatusCodes.Status404NotFound, "variable not found"), index)
                     : (call.WrittenJson(body), index);
             },
-            isRelevant: changed => changed.Span.SequenceEqual(path));
+            relevantEvent: path);
     }
 
     /// <summary><c>GET /v1/vars</c>. Any client may call it, and gets the variables that it may list.</summary>
@@ -56,16 +56,9 @@ internal static class VariableReads
                 reader = client;
                 return ns is Default or "*" ? PageAsync(call, client, prefix, from) : throw UnknownNamespace(ns);
             },
+            eventPrefix: Encoding.UTF8.GetBytes(prefix),
             isRelevant: changed =>
-            {
-                if (from is null)
-                {
-                    return false;
-                }
-
-                string path = Encoding.UTF8.GetString(changed.Span);
-                return path.StartsWith(prefix, StringComparison.Ordinal) && reader!.May(PathCapabilities.List, Default, path);
-            });
+                from is not null && reader!.May(PathCapabilities.List, Default, Encoding.UTF8.GetString(changed.Span)));
     }
 
     // Returns null for a token that sorts after the whole namespace.

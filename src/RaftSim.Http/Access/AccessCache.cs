@@ -14,7 +14,11 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
     // The polling interval for a server that has no change notifications.
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(100);
 
+    // A server that has lost its leader sees no changes, so blocking queries periodically recheck with the leader.
+    private static readonly TimeSpan _recheckInterval = TimeSpan.FromSeconds(2);
+
     private readonly Lock _gate = new();
+    private readonly Dictionary<bool, (LogIndex After, Lazy<Task<ErrorReply?>> Update)> _nextUpdates = [];
     private volatile AclRecordCache<AccessState> _latest = new(AclRecordCodec.Prefix, AccessState.None);
 
     /// <summary>The server.</summary>
@@ -75,12 +79,34 @@ internal sealed class AccessCache(IOperator server, TimeProvider time)
         }
     }
 
-    /// <summary>Waits until the server has ACL records newer than the index, or until the timeout.</summary>
-    public Task WhenChangedAsync(LogIndex index, TimeSpan wait, CancellationToken cancellation) => WithTimeoutAsync(
-        wait,
-        token =>
-            server is ServerHost host ? host.WhenStatusAsync(now => now.AclRecordsIndex > index, token) : PollAsync(index, token),
-        cancellation);
+    /// <summary>
+    /// Like <see cref="UpdateAsync"/>, but first waits until the server has ACL records newer than an index, or a recheck is due.
+    /// All blocking queries at that index share the wait and the request, so other writes cost them nothing.
+    /// </summary>
+    public Task<ErrorReply?> NextUpdateAsync(LogIndex after, bool isStale)
+    {
+        (LogIndex After, Lazy<Task<ErrorReply?>> Update) next;
+        lock (_gate)
+        {
+            if (!_nextUpdates.TryGetValue(isStale, out next) || next.After != after
+                || next.Update is { IsValueCreated: true, Value.IsCompleted: true })
+            {
+                next = (after, new(() => WaitAndUpdateAsync(after, isStale)));
+                _nextUpdates[isStale] = next;
+            }
+        }
+
+        return next.Update.Value;
+    }
+
+    private async Task<ErrorReply?> WaitAndUpdateAsync(LogIndex after, bool isStale)
+    {
+        await WithTimeoutAsync(_recheckInterval, WhenChangedAsync, CancellationToken.None).ConfigureAwait(false);
+        return await UpdateAsync(isStale, CancellationToken.None).ConfigureAwait(false);
+
+        Task WhenChangedAsync(CancellationToken token) =>
+            server is ServerHost host ? host.WhenStatusAsync(now => now.AclRecordsIndex > after, token) : PollAsync(after, token);
+    }
 
     private async Task PollAsync(LogIndex index, CancellationToken cancellation)
     {

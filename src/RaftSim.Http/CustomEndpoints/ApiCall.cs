@@ -14,21 +14,19 @@ namespace RaftSim.Http;
 public sealed class ApiCall
 {
     private readonly ApiRequest _request;
-    private readonly AccessControl _access;
-    private readonly BodyReader _bodies;
-    private readonly JsonArrayStreamer _streamer;
+    private readonly CustomEndpointHandler _endpoints;
     private ClientIdentity? _authorized;
     private bool _isStale;
-    private LogIndex _queriedIndex;
     private LogIndex _indexFloor;
 
-    internal ApiCall(ApiRequest request, string name, AccessControl access, BodyReader bodies, JsonArrayStreamer streamer)
+    // The earliest state that the current read has seen. A change between two of its queries must wake it.
+    private LogIndex? _queriedIndex;
+
+    internal ApiCall(ApiRequest request, string name, CustomEndpointHandler endpoints)
     {
         _request = request;
         Name = name;
-        _access = access;
-        _bodies = bodies;
-        _streamer = streamer;
+        _endpoints = endpoints;
     }
 
     /// <summary>The ASP.NET context of the request.</summary>
@@ -69,7 +67,7 @@ public sealed class ApiCall
     public IResult JsonInParts(IAsyncEnumerable<IEnumerable<JsonNode>> parts)
     {
         ClientIdentity client = RequireAuthorized();
-        return ApiResult.Stream(ApiResult.JsonType, (_, _) => _streamer.SendAsync(_request, client, parts));
+        return ApiResult.Stream(ApiResult.JsonType, (_, _) => _endpoints.Streamer.SendAsync(_request, client, parts));
     }
 
     /// <summary>
@@ -94,7 +92,8 @@ public sealed class ApiCall
         }
 
         bool IsAllowed(ClientIdentity client) => client.Has(AclPermissions.Valid) && isAllowed(new(client));
-        ClientIdentity client = await _access.IdentifyAsync(Context, _request.Server, IsAllowed, !_isStale).ConfigureAwait(false);
+        ClientIdentity client = await _endpoints.Access.IdentifyAsync(Context, _request.Server, IsAllowed, !_isStale)
+            .ConfigureAwait(false);
         _authorized = IsAllowed(client) ? client : null;
         return _authorized is not null
             ? new(client)
@@ -106,7 +105,7 @@ public sealed class ApiCall
     public Task<RequestFields> ReadBodyAsync(string type)
     {
         RequireAuthorized();
-        return _bodies.ReadAsync(Context, body => body.FindJson(out RawJson json) is { } failure
+        return _endpoints.Bodies.ReadAsync(Context, body => body.FindJson(out RawJson json) is { } failure
             ? throw failure.ToException()
             : new RequestFields(json, type));
     }
@@ -136,7 +135,7 @@ public sealed class ApiCall
     {
         ConnectionLimiter.BeginQueries(Context);
         QueryReply reply = await SendAsync<QueryReply>(new QueryRequest(query, _isStale)).ConfigureAwait(false);
-        _queriedIndex = reply.Index;
+        _queriedIndex = LogIndex.Min(_queriedIndex ?? reply.Index, reply.Index);
         _indexFloor = reply.IndexFloor;
         return reply.Result;
     }
@@ -149,10 +148,43 @@ public sealed class ApiCall
     /// </summary>
     /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
     /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the response with the index of its last change.</param>
-    /// <param name="isRelevant">Whether an event that the state machine has published can change the response.</param>
-    public async Task<IResult> ReadAsync(
+    /// <param name="isRelevant">
+    /// Whether an event that the state machine has published can change the response. It must be quick, because other blocking
+    /// queries wait for it.
+    /// </param>
+    public Task<IResult> ReadAsync(
         Func<ApiCaller, bool> isAllowed,
         Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
+        Func<ReadOnlyMemory<byte>, bool> isRelevant) => ReadAsync(isAllowed, read, ReadOnlyMemory<byte>.Empty, isRelevant);
+
+    /// <summary>Serves a read whose response only one event can change. Other events cost it nothing while it waits.</summary>
+    /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
+    /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the response with the index of its last change.</param>
+    /// <param name="relevantEvent">The bytes of that event. They must not change during the call.</param>
+    public Task<IResult> ReadAsync(
+        Func<ApiCaller, bool> isAllowed,
+        Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
+        ReadOnlyMemory<byte> relevantEvent) =>
+        ServeReadAsync(isAllowed, read, new(relevantEvent, IsPrefix: false), static _ => true);
+
+    /// <summary>
+    /// Serves a read whose response only events with a prefix can change. Other events cost it nothing while it waits.
+    /// </summary>
+    /// <param name="isAllowed">As for <see cref="AuthorizeAsync"/>.</param>
+    /// <param name="read">Calls <see cref="QueryAsync"/>, and returns the response with the index of its last change.</param>
+    /// <param name="eventPrefix">The first bytes of every relevant event. They must not change during the call.</param>
+    /// <param name="isRelevant">Whether an event with that prefix can change the response. It must be quick.</param>
+    public Task<IResult> ReadAsync(
+        Func<ApiCaller, bool> isAllowed,
+        Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
+        ReadOnlyMemory<byte> eventPrefix,
+        Func<ReadOnlyMemory<byte>, bool> isRelevant) =>
+        ServeReadAsync(isAllowed, read, new(eventPrefix, IsPrefix: true), isRelevant);
+
+    private async Task<IResult> ServeReadAsync(
+        Func<ApiCaller, bool> isAllowed,
+        Func<ApiCaller, Task<(IResult Reply, LogIndex Index)>> read,
+        EventKey key,
         Func<ReadOnlyMemory<byte>, bool> isRelevant)
     {
         ArgumentNullException.ThrowIfNull(read);
@@ -170,6 +202,7 @@ public sealed class ApiCall
         LogIndex? first = null;
         while (true)
         {
+            _queriedIndex = null;
             (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
                 .ConfigureAwait(false);
 
@@ -190,24 +223,25 @@ public sealed class ApiCall
                 return reply;
             }
 
-            await WaitForChangeAsync(isRelevant, waitCancel.Token).ConfigureAwait(false);
+            await WaitForChangeAsync(new(_queriedIndex ?? LogIndex.Zero, key, isRelevant), waitCancel.Token)
+                .ConfigureAwait(false);
         }
     }
 
-    private async Task WaitForChangeAsync(Func<ReadOnlyMemory<byte>, bool> isRelevant, CancellationToken waitCancel)
+    private async Task WaitForChangeAsync(EventWaiter waiter, CancellationToken waitCancel)
     {
+        using IDisposable registration = _endpoints.WatchOf(_request.Server, _isStale).Add(waiter);
         try
         {
-            await new RaftClient(_request.Server) { AllowsStaleWatch = _isStale }.WatchAsync(_queriedIndex, waitCancel)
-                .AnyAsync(batch => batch.Events.Any(isRelevant), waitCancel).ConfigureAwait(false);
+            await waiter.Woken.WaitAsync(waitCancel).ConfigureAwait(false);
         }
-        catch (RaftRequestException e) when (e.Error != RaftRequestError.EventsLost)
+        catch (RaftRequestException e)
         {
             throw new BadHttpRequestException(e.Message, StatusCodes.Status500InternalServerError, e);
         }
-        catch (Exception e) when (e is RaftRequestException or OperationCanceledException)
+        catch (OperationCanceledException)
         {
-            // Events were lost or the wait timed out; either way, read again.
+            // The wait has timed out, or the application is stopping; either way, read again.
             Context.RequestAborted.ThrowIfCancellationRequested();
         }
     }

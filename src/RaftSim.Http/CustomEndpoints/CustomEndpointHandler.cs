@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using RaftSim.Http.Access;
+using RaftSim.Runtime;
 
 namespace RaftSim.Http;
 
@@ -9,7 +11,21 @@ namespace RaftSim.Http;
 /// <param name="bodies">Reads request bodies.</param>
 internal sealed class CustomEndpointHandler(ApiPipeline api, BodyReader bodies)
 {
-    private readonly JsonArrayStreamer _streamer = new();
+    private readonly ConditionalWeakTable<IOperator, SharedWatch> _watches = [];
+    private readonly ConditionalWeakTable<IOperator, SharedWatch> _staleWatches = [];
+
+    /// <summary>Identifies clients.</summary>
+    public AccessControl Access => api.Access;
+
+    /// <summary>Reads request bodies.</summary>
+    public BodyReader Bodies => bodies;
+
+    /// <summary>Sends long arrays.</summary>
+    public JsonArrayStreamer Streamer { get; } = new();
+
+    /// <summary>Returns the watch that the blocking queries on a server share.</summary>
+    public SharedWatch WatchOf(IOperator server, bool isStale) =>
+        (isStale ? _staleWatches : _watches).GetOrAdd(server, static (server, isStale) => new(server, isStale), isStale);
 
     /// <summary>Maps a path. It declares no permissions, because the handler does its own authorization.</summary>
     public void MapTo(RouteGroupBuilder group, string path, Func<ApiCall, Task<IResult>> handler)
@@ -38,7 +54,7 @@ internal sealed class CustomEndpointHandler(ApiPipeline api, BodyReader bodies)
 
         try
         {
-            return ApiResult.Of(await handler(new(request, name, api.Access, bodies, _streamer)).ConfigureAwait(false));
+            return ApiResult.Of(await handler(new(request, name, this)).ConfigureAwait(false));
         }
         catch (BadHttpRequestException e)
         {

@@ -2,6 +2,8 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.TestHost;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;
 
@@ -32,6 +34,36 @@ public sealed class CustomEndpointTests
 
         Assert.Equal(status, (int)reply.StatusCode);
         Assert.Contains(text, await reply.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_change_between_two_queries_of_a_read_wakes_it()
+    {
+        ulong applied = 0;
+        StubOperator server = new((request, _) => request switch
+        {
+            QueryRequest => Task.FromResult<ServerReply>(new QueryReply(new(++applied), default)),
+            WatchRequest { After.Value: 1 } => Task.FromResult<ServerReply>(new WatchReply(new(2), [new(new(2), [default])])),
+            _ => Task.FromResult<ServerReply>(HostReplies.Unavailable("the change was missed")),
+        });
+        await using WebApplication app = OperatorWebHost.Create(server, "127.0.0.1:0", builder =>
+        {
+            builder.WebHost.UseTestServer();
+            ApiServer.StopClock(builder);
+        });
+        app.MapApiPaths([("/own", call => call.ReadAsync(static _ => true, _ => ReadAsync(call), static _ => true))], server);
+        await app.StartAsync();
+        using HttpClient client = app.GetTestClient();
+
+        Assert.Equal("3", await client.GetStringAsync("/own?index=1"));
+
+        async Task<(IResult, LogIndex)> ReadAsync(ApiCall call)
+        {
+            await call.QueryAsync(default);
+            ulong first = applied;
+            await call.QueryAsync(default);
+            return (call.Json(first), new(first));
+        }
     }
 
     private static async Task<IResult> RespondAsync(ApiCall call)

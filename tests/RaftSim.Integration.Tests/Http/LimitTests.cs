@@ -149,8 +149,7 @@ public sealed class LimitTests
         await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await GuardedApi.OfAsync(host);
         await api.BootstrapAsync();
-        WaitingServer waiting = new(host);
-        await using WebApplication app = await StartAsync(Connections(16), waiting, needsTokens: true);
+        await using WebApplication app = await StartAsync(Connections(16), host, needsTokens: true);
         using TcpClient page = await ConnectAsync(app);
 
         Assert.Matches(@"^HTTP/1.1 429 [\s\S]*8 reads without a token are waiting", await ReadAfterAsync(8, ""));
@@ -163,9 +162,7 @@ public sealed class LimitTests
         async Task<string> ReadAfterAsync(int waiters, string token)
         {
             string read = $"GET /v1/vars?index=9 HTTP/1.0\r\nX-Nomad-Token: {token}\r\n\r\n";
-            List<Task<string>> reads = [.. Enumerable.Range(0, waiters).Select(_ => SendAsync(app, read))];
-            await Task.WhenAll(reads.Select(_ => waiting.NextWaitAsync()));
-            return await SendAsync(app, read);
+            return await await Task.WhenAny(Enumerable.Range(0, waiters + 1).Select(_ => SendAsync(app, read)));
         }
     }
 

@@ -51,9 +51,6 @@ public sealed class VariableApiTests
         Reply deleted = await ApiServer.UntilServedAsync(
             () => other.SendAsync("DELETE", "/v1/var/boss", null, ("Accept-Encoding", "gzip")));
         Assert.Equal(204, deleted.Status);
-
-        static Task<Reply> ServedAsync(ApiServer api, string method, string path, string? body = null) =>
-            ApiServer.UntilServedAsync(() => api.SendAsync(method, "/v1/var/" + path, body));
     }
 
     [Fact]
@@ -236,6 +233,41 @@ public sealed class VariableApiTests
         Assert.Equal((statusWhenDeleted, deleted.Header(Index)), (woken.Status, woken.Header(Index)));
     }
 
+    [Theory]
+    [InlineData(Engines.Builtin, "")]
+    [InlineData(Engines.Builtin, "&stale")]
+    [InlineData(Engines.DotNext, "")]
+    [InlineData(Engines.DotNext, "&stale")]
+    public async Task Readers_that_race_with_writers_see_every_last_change(string engine, string options)
+    {
+        const int Last = 20;
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            stateMachine: _ => new VariableStore(), configure: TestBed.KeepDeadServers, engine: engine);
+        (LocalServer leader, LocalServer[] followers) = await cluster.StabilizeAsync();
+        await using ApiServer writing = await ApiServer.StartAsync(leader), reading = await ApiServer.StartAsync(followers[0]);
+
+        await Task.WhenAll(Enumerable.Range(0, 16).Select(number => RaceAsync($"app/{number}"))).DefaultTimeout();
+
+        // Each write waits for its reader, so no later change can make up for a missed one.
+        async Task RaceAsync(string path)
+        {
+            string index = "1";
+            for (int round = 0; round <= Last; round++)
+            {
+                Task<Reply> write = ServedAsync(writing, "PUT", path, $$$"""{"Items":{"round":"<{{{round}}}>"}}""");
+                Reply read;
+                do
+                {
+                    read = await ServedAsync(reading, "GET", $"{path}?index={index}{options}");
+                    index = read.Header(Index)!;
+                }
+                while (!read.Text.Contains($"<{round}>", StringComparison.Ordinal));
+
+                Assert.Equal(200, (await write).Status);
+            }
+        }
+    }
+
     // A reader learns of a restore, although the restored variable has a lower index than the one that it knows.
     [Fact]
     public async Task A_restore_wakes_a_reader()
@@ -263,4 +295,7 @@ public sealed class VariableApiTests
         await new RaftClient(host).QueryAsync<VariableQuery, FoundVariables>(new ReadVariable(""), VariableJson.Serializer);
         return host;
     }
+
+    private static Task<Reply> ServedAsync(ApiServer api, string method, string path, string? body = null) =>
+        ApiServer.UntilServedAsync(() => api.SendAsync(method, "/v1/var/" + path, body));
 }

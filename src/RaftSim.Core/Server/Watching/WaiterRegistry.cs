@@ -6,75 +6,83 @@ namespace RaftSim.Server;
 /// </summary>
 internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier applier)
 {
-    private static readonly LogIndex _never = new(ulong.MaxValue);
-
-    private readonly List<Waiter> _waiters = [];
-
-    // The lowest requested indexes, so that a step in which no waiter is ready need not scan them all.
-    private LogIndex _minAwaited = _never;
-    private LogIndex _minWatched = _never;
+    // Each waiter is in the first set and in one of the others, so that a step looks only at the waiters that it completes. All
+    // have the same timeout, so the order of arrival is also that of the deadlines.
+    private readonly SortedSet<Waiter> _byArrival = new(Comparer<Waiter>.Create(CompareArrival));
+    private readonly SortedSet<Waiter> _watches = new(Comparer<Waiter>.Create(CompareIndex));
+    private readonly SortedSet<Waiter> _indexWaits = new(Comparer<Waiter>.Create(CompareIndex));
+    private readonly List<Waiter> _ready = [];
+    private ulong _arrivals;
 
     // A partitioned server sees no events, and its watchers must not conclude that nothing happens.
     private MonoTime _isolationDeadline = MonoTime.Never;
-    private bool _isLeaderNeeded;
+    private int _needingLeader;
 
     /// <summary>When the next waiter times out.</summary>
     public MonoTime NextDeadline =>
-        MonoTime.Min(
-            _waiters.Count > 0 ? _waiters[0].Deadline : MonoTime.Never, _isLeaderNeeded ? _isolationDeadline : MonoTime.Never);
+        MonoTime.Min(_byArrival.Min?.Deadline ?? MonoTime.Never, _needingLeader > 0 ? _isolationDeadline : MonoTime.Never);
 
     /// <summary>Accepts a request. <see cref="CompleteReady"/> must follow.</summary>
     public void Accept(ulong requestId, WaitRequest request, MonoTime now)
     {
-        if (_waiters.Count >= Limits.PendingRequestsMax)
+        if (_byArrival.Count >= Limits.PendingRequestsMax)
         {
-            events.Reply(requestId, new ErrorReply(ServerErrorKind.Busy, $"{_waiters.Count} watches are already waiting"));
+            events.Reply(requestId, new ErrorReply(ServerErrorKind.Busy, $"{_byArrival.Count} watches are already waiting"));
             return;
         }
 
-        _waiters.Add(new Waiter(requestId, request, now + self.Options.RequestTimeout));
-        TrackIndex(request);
+        _arrivals++;
+        Waiter waiter = new(requestId, request, _arrivals, now + self.Options.RequestTimeout);
+        _byArrival.Add(waiter);
+        SetOf(waiter).Add(waiter);
+        _needingLeader += waiter.NeedsLeader ? 1 : 0;
     }
 
-    /// <summary>Replies to the waiters that are satisfied or have timed out.</summary>
+    /// <summary>Replies to the waiters that are satisfied or have timed out, in the order of their arrival.</summary>
     public void CompleteReady(MonoTime now)
     {
         EventBuffer buffer = applier.Events;
         buffer.AdvanceTo(applier.Applied);
         bool isIsolated = PollIsolationTimer(now);
-        bool isAnyReady = _minAwaited <= buffer.Applied || _minWatched < buffer.Latest;
-        if (!isAnyReady && now < NextDeadline && !isIsolated)
+        while (_watches.Min is { } watch && watch.Index < buffer.Latest)
         {
-            return;
+            MoveToReady(watch);
         }
 
-        _minWatched = _never;
-        _minAwaited = _never;
-        _isLeaderNeeded = false;
-        int kept = 0;
-        for (int i = 0; i < _waiters.Count; i++)
+        while (_indexWaits.Min is { } wait && wait.Index <= buffer.Applied)
         {
-            Waiter waiter = _waiters[i];
-            if (ReplyFor(waiter.Request, buffer, now >= waiter.Deadline, isIsolated) is { } reply)
-            {
-                events.Reply(waiter.Id, reply);
-            }
-            else
-            {
-                _waiters[kept++] = waiter;
-                TrackIndex(waiter.Request);
-            }
+            MoveToReady(wait);
         }
 
-        _waiters.RemoveRange(kept, _waiters.Count - kept);
+        while (_byArrival.Min is { } oldest && now >= oldest.Deadline)
+        {
+            MoveToReady(oldest);
+        }
+
+        if (isIsolated)
+        {
+            _watches.Where(static watch => watch.NeedsLeader).ToList().ForEach(MoveToReady);
+        }
+
+        _ready.Sort(CompareArrival);
+        foreach (Waiter waiter in _ready)
+        {
+            events.Reply(waiter.Id, ReplyFor(waiter.Request, buffer, isIsolated));
+        }
+
+        _ready.Clear();
     }
 
-    private static ServerReply? ReplyFor(WaitRequest request, EventBuffer buffer, bool expired, bool isIsolated) => request switch
+    private static int CompareArrival(Waiter left, Waiter right) => left.Arrival.CompareTo(right.Arrival);
+
+    private static int CompareIndex(Waiter left, Waiter right) =>
+        (left.Index.Value, left.Arrival).CompareTo((right.Index.Value, right.Arrival));
+
+    private static ServerReply ReplyFor(WaitRequest request, EventBuffer buffer, bool isIsolated) => request switch
     {
         WatchRequest { NeedsLeader: true } watch when isIsolated && watch.After >= buffer.Latest => ClientRequests.NoLeader,
-        WatchRequest watch when expired || watch.After < buffer.Latest => buffer.Read(watch.After),
-        WaitForIndexRequest wait when expired || wait.Index <= buffer.Applied => new WatchReply(buffer.Applied, []),
-        _ => null,
+        WatchRequest watch => buffer.Read(watch.After),
+        _ => new WatchReply(buffer.Applied, []),
     };
 
     // Returns true once per RpcHoldTimeout without a leader, so that a client's retry blocks again, as a query does.
@@ -95,19 +103,20 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
         return hasExpired;
     }
 
-    private void TrackIndex(WaitRequest request)
-    {
-        _isLeaderNeeded |= request is WatchRequest { NeedsLeader: true };
-        if (request is WatchRequest watch)
-        {
-            _minWatched = LogIndex.Min(_minWatched, watch.After);
-        }
+    private SortedSet<Waiter> SetOf(Waiter waiter) => waiter.Request is WatchRequest ? _watches : _indexWaits;
 
-        if (request is WaitForIndexRequest wait)
-        {
-            _minAwaited = LogIndex.Min(_minAwaited, wait.Index);
-        }
+    private void MoveToReady(Waiter waiter)
+    {
+        _byArrival.Remove(waiter);
+        SetOf(waiter).Remove(waiter);
+        _needingLeader -= waiter.NeedsLeader ? 1 : 0;
+        _ready.Add(waiter);
     }
 
-    private readonly record struct Waiter(ulong Id, WaitRequest Request, MonoTime Deadline);
+    private sealed record Waiter(ulong Id, WaitRequest Request, ulong Arrival, MonoTime Deadline)
+    {
+        public LogIndex Index { get; } = Request is WatchRequest watch ? watch.After : ((WaitForIndexRequest)Request).Index;
+
+        public bool NeedsLeader => Request is WatchRequest { NeedsLeader: true };
+    }
 }
