@@ -128,7 +128,7 @@ public sealed class ApiCall
     }
 
     /// <summary>
-    /// Queries the state machine. The read is linearizable, except in <see cref="ReadAsync"/> with <c>stale</c>.
+    /// Queries the state machine. The read is linearizable, except in <c>ReadAsync</c> with <c>stale</c>.
     /// </summary>
     /// <param name="query">The query. It must not change afterwards.</param>
     public async Task<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query)
