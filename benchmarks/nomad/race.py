@@ -31,7 +31,7 @@ STEADY_WINDOWS = 4
 RISE_TOLERANCE = 1.05
 
 # With blocking queries, the times are fixed, so that the run is short.
-WAITERS_WARM_UP_SECONDS = 20
+WAITERS_WARM_UP_SECONDS = 10
 WAITERS_SECONDS = 2
 WAITERS_CALLERS = (1, 64)
 
@@ -216,7 +216,8 @@ def race_waiters(clusters: list[Cluster], given: argparse.Namespace) -> None:
         change_all(cluster, given.waiters)
     for cluster in clusters[1:]:
         with waiting(cluster, given.waiters):
-            measure(cluster, WAITERS_WARM_UP_SECONDS, 64, "PUT", VARIABLE, BODY)
+            for callers in reversed(WAITERS_CALLERS):
+                measure(cluster, WAITERS_WARM_UP_SECONDS, callers, "PUT", VARIABLE, BODY)
 
     without, beside = defaultdict(list), defaultdict(list)
     for _ in range(given.turns):

@@ -49,7 +49,8 @@ def waiting(cluster: Cluster, count: int):
             replies.register(link, select.POLLIN)
         cluster.wait_until("the blocking queries to wait", lambda: is_idle(cluster))
         yield
-        assert not replies.poll(0), "a blocking query has returned early, or was refused"
+        early = [os.read(descriptor, 4096) for descriptor, _ in replies.poll(0)]
+        assert not early, f"{len(early)} blocking queries did not wait: {early[0]}"
         change_all(cluster, count)
         for link in links:
             link.settimeout(30)
