@@ -20,7 +20,7 @@ public sealed class SharedWatchTests
     public Task A_waiter_is_woken_by_every_change_that_concerns_it_and_by_no_other((byte Kind, byte One, byte Other)[] steps) =>
         Task.Run(() =>
         {
-            ScriptedServer server = new();
+            ModelLog server = new();
             List<Query> queries = [];
             foreach ((byte kind, byte one, byte other) in steps)
             {
@@ -46,7 +46,7 @@ public sealed class SharedWatchTests
     [Fact]
     public Task A_write_costs_one_request_and_no_call_for_waiters_with_other_keys() => Task.Run(() =>
     {
-        ScriptedServer server = new();
+        ModelLog server = new();
         int calls = 0;
         for (int i = 0; i < 1_000; i++)
         {
@@ -63,7 +63,7 @@ public sealed class SharedWatchTests
     [Fact]
     public Task A_function_runs_in_the_context_of_its_request_and_fails_only_that_request() => Task.Run(() =>
     {
-        ScriptedServer server = new();
+        ModelLog server = new();
         AsyncLocal<string> user = new() { Value = "first" };
         EventWaiter first = new(LogIndex.Zero, new(default, IsPrefix: true), static _ => throw new FormatException());
         server.Watch.Add(first);
@@ -79,7 +79,7 @@ public sealed class SharedWatchTests
         Assert.True(second.Woken.IsCompletedSuccessfully);
     });
 
-    private static void Step(ScriptedServer server, List<Query> queries, int kind, int one, int other)
+    private static void Step(ModelLog server, List<Query> queries, int kind, int one, int other)
     {
         switch (kind)
         {
@@ -141,9 +141,9 @@ public sealed class SharedWatchTests
     }
 
     // Creating a reply and delivering it are separate steps, so that waiters also arrive between them.
-    private sealed class ScriptedServer
+    private sealed class ModelLog
     {
-        public ScriptedServer() => Watch = new(new StubOperator((request, _) => Accept((WatchRequest)request)), isStale: false);
+        public ModelLog() => Watch = new(new StubOperator((request, _) => Accept((WatchRequest)request)), isStale: false);
 
         public SharedWatch Watch { get; }
 
