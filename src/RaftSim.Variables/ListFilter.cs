@@ -1,63 +1,132 @@
-using System.IO.Enumeration;
+using System.Text.RegularExpressions;
 
 namespace RaftSim.Variables;
 
 /// <summary>
-/// Applies the visibility rules of a list query. Finds the end of each hidden range, so that a scan can skip it.
+/// Applies the visibility rules of a list query. The patterns form a trie, so a path meets only the rules that match its
+/// beginning, and the work for the characters that it shares with the previous path is not repeated. Not thread-safe.
 /// </summary>
-/// <param name="rules">The rules; <see langword="null"/> to show every path.</param>
-internal sealed class ListFilter(ListRule[]? rules)
+internal sealed partial class ListFilter
 {
-    // The matcher treats ? and \ as special. No path contains them, so patterns with them match nothing, and are dropped.
-    private readonly (string Pattern, string Start, bool IsShown)[] _rules =
+    private const char Star = '*';
+    private const int NoRule = int.MaxValue;
+
+    private readonly ListRule[] _rules;
+
+    // For each number of characters of _prefix, the nodes whose patterns match those characters.
+    private readonly List<List<Node>> _matches = [[]];
+    private ReadOnlyMemory<char> _prefix;
+    private long _steps = 1;
+
+    /// <summary>Creates a filter. The first rule that matches a path decides, and without one it is hidden.</summary>
+    public ListFilter(IEnumerable<ListRule> rules)
+    {
+        _rules = Simplify(rules);
+        Add(_matches[0], new(_rules, [.. Enumerable.Range(0, _rules.Length)], length: 0));
+    }
+
+    [GeneratedRegex(@"\*\*+", RegexOptions.None, matchTimeoutMilliseconds: -1)]
+    private static partial Regex Stars { get; }
+
+    /// <summary>Returns equivalent rules without repeated stars, and without patterns that no valid path matches.</summary>
+    public static ListRule[] Simplify(IEnumerable<ListRule> rules) =>
     [
-        .. (rules ?? [new("*", IsShown: true)]).Where(static rule => !rule.Pattern.AsSpan().ContainsAny('?', '\\'))
-            .Select(static rule => (rule.Pattern, rule.Pattern.Split('*')[0], rule.IsShown)),
+        .. rules.Where(static rule => VariableRules.FitsInPath(rule.Pattern.Replace("*", "", StringComparison.Ordinal)))
+            .Select(static rule => rule with { Pattern = Stars.Replace(rule.Pattern, "*") }),
     ];
 
-    /// <summary>Whether a path is visible.</summary>
-    public bool IsVisible(string path)
+    /// <summary>Returns whether a path is visible.</summary>
+    /// <param name="path">The path.</param>
+    /// <param name="hiddenPrefix">
+    /// A prefix of the path with which no visible path starts, so that a scan can skip them all; otherwise null.
+    /// </param>
+    public bool IsVisible(string path, out string? hiddenPrefix)
     {
-        foreach ((string pattern, _, bool isShown) in _rules)
+        int length = path.AsSpan().CommonPrefixLength(_prefix.Span);
+        bool mayShow = MayShow(_matches[length]);
+        while (mayShow && length < path.Length)
         {
-            if (FileSystemName.MatchesSimpleExpression(pattern, path, ignoreCase: false))
-            {
-                return isShown;
-            }
+            Advance(length, path[length]);
+            length++;
+            mayShow = MayShow(_matches[length]);
         }
 
-        return false;
+        _prefix = path.AsMemory(0, length);
+        hiddenPrefix = mayShow ? null : path[..length];
+        int first = mayShow ? _matches[length].Min(static node => node.FirstEnding) : NoRule;
+        return first != NoRule && _rules[first].IsShown;
     }
 
-    /// <summary>
-    /// Returns a lower bound for the next visible path after a hidden one: the hidden path itself if nothing can be skipped, and
-    /// <see langword="null"/> if no later path is visible.
-    /// </summary>
-    public string? NextAfter(string hidden)
+    // A matched pattern that ends with a star matches every longer path too, so no later rule can apply.
+    private static bool MayShow(List<Node> nodes)
     {
-        string? next = null;
-        foreach ((string pattern, string start, bool isShown) in _rules)
+        int firstShown = NoRule;
+        int lastToApply = NoRule - 1;
+        foreach (Node node in nodes)
         {
-            bool isWithin = hidden.StartsWith(start, StringComparison.Ordinal);
-            if (isShown && isWithin)
-            {
-                return hidden;
-            }
-
-            if (isWithin && pattern.AsSpan(start.Length) is "*")
-            {
-                return Min(next, start + char.MaxValue);
-            }
-
-            if (isShown && string.CompareOrdinal(start, hidden) > 0)
-            {
-                next = Min(next, start);
-            }
+            firstShown = Math.Min(firstShown, node.FirstShown);
+            lastToApply = node.IsStar ? Math.Min(lastToApply, node.FirstEnding) : lastToApply;
         }
 
-        return next;
+        return firstShown <= lastToApply;
     }
 
-    private static string Min(string? one, string other) =>
-        one is not null && string.CompareOrdinal(one, other) < 0 ? one : other;
+    private void Advance(int length, char character)
+    {
+        if (_matches.Count == length + 1)
+        {
+            _matches.Add([]);
+        }
+
+        List<Node> next = _matches[length + 1];
+        next.Clear();
+        _steps++;
+        foreach (Node node in _matches[length])
+        {
+            Add(next, node.IsStar ? node : null);
+            Add(next, node.Child(character));
+        }
+    }
+
+    private void Add(List<Node> nodes, Node? node)
+    {
+        if (node is not null && node.AddedInStep != _steps)
+        {
+            node.AddedInStep = _steps;
+            nodes.Add(node);
+
+            // A star also matches the empty string.
+            Add(nodes, node.IsStar ? null : node.Child(Star));
+        }
+    }
+
+    // The rules whose patterns have the same first characters. A node gets its children only when a path reaches it.
+    private sealed class Node(ListRule[] rules, int[] members, int length)
+    {
+        private string _characters = "";
+        private Node[]? _children;
+
+        public bool IsStar { get; } = length > 0 && rules[members[0]].Pattern[length - 1] == Star;
+
+        public int FirstShown { get; } = members.FirstOrDefault(rule => rules[rule].IsShown, NoRule);
+
+        public int FirstEnding { get; } = members.FirstOrDefault(rule => rules[rule].Pattern.Length == length, NoRule);
+
+        public long AddedInStep { get; set; }
+
+        public Node? Child(char character)
+        {
+            _children ??= CreateChildren();
+            int position = _characters.IndexOf(character, StringComparison.Ordinal);
+            return position < 0 ? null : _children[position];
+        }
+
+        private Node[] CreateChildren()
+        {
+            ILookup<char, int> groups =
+                members.Where(rule => rules[rule].Pattern.Length > length).ToLookup(rule => rules[rule].Pattern[length]);
+            _characters = string.Concat(groups.Select(static group => group.Key));
+            return [.. groups.Select(group => new Node(rules, [.. group], length + 1))];
+        }
+    }
 }

@@ -52,7 +52,7 @@ internal static class RenderedQuery
         }
 
         ListVariables list = VariableJson.Serializer.Read<ListVariables>(query[1..]);
-        Variable[] page = [.. table.List(list.Prefix, list.From, list.Rules).Take(list.Limit + 1)];
+        Variable[] page = [.. table.List(list, result).Take(list.Limit + 1)];
         WriteHeader(result, table.Index, page.ElementAtOrDefault(list.Limit)?.Path ?? "");
         json.WriteStartArray();
         foreach (Variable variable in page.Take(list.Limit))

@@ -17,7 +17,6 @@ internal static class VariableReads
 
     // Lists up to ShortListMax are served with unlimited concurrency. Longer ones are queued, and read in chunks.
     private const int ShortListMax = 100;
-    private const int ChunkMax = 1_000;
 
     /// <summary><c>GET /v1/var/PATH</c>.</summary>
     public static Task<IResult> ReadAsync(ApiCall call)
@@ -73,33 +72,40 @@ internal static class VariableReads
     {
         int perPage = int.TryParse(call.Parameter("per_page"), CultureInfo.InvariantCulture, out int parsed) ? parsed : 0;
         int size = perPage == 0 ? int.MaxValue : Math.Max(perPage, 0);
-        ListRule[]? rules = client.IsManagement
-            ? null
-            : [.. client.RulesFor(PathCapabilities.List, Default).Select(static one => new ListRule(one.Pattern, one.IsAllowed))];
-        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortListMax), Rules: from is null ? [] : rules);
-        var (index, next, body) = RenderedQuery.Parse(await call.QueryAsync(RenderedQuery.Page(query)).ConfigureAwait(false));
-        if (size > ShortListMax && next is not null)
+        ListRule[]? rules = from is null ? [] : RulesOf(client);
+        ListReader reader = new(call, rules);
+        ListVariables query = new(prefix, from ?? "", Math.Min(size, ShortListMax));
+
+        // If the rules do not fit into the query, it only gets the index.
+        byte[] page = RenderedQuery.Page(query with { Rules = reader.SendsRules ? rules : [] });
+        var (index, next, body) = RenderedQuery.Parse(await call.QueryAsync(page).ConfigureAwait(false));
+        if (!reader.SendsRules || (size > ShortListMax && next is not null))
         {
-            return (call.JsonInParts(ChunksAsync(call, client, query, size)), index);
+            return (call.JsonInParts(ChunksAsync(call, client, reader, query, size)), index);
         }
 
         SetNext(call, next);
         return (call.WrittenJson(body), index);
     }
 
+    private static ListRule[]? RulesOf(ApiCaller client) => client.IsManagement
+        ? null
+        : ListFilter.Simplify(
+            client.RulesFor(PathCapabilities.List, Default).Select(static rule => new ListRule(rule.Pattern, rule.IsAllowed)));
+
     // Each chunk is consistent on its own. The header has the first chunk's index, so a blocking query from there misses no
     // change.
     private static async IAsyncEnumerable<IEnumerable<JsonNode>> ChunksAsync(
-        ApiCall call, ApiCaller client, ListVariables query, int size)
+        ApiCall call, ApiCaller client, ListReader reader, ListVariables query, int size)
     {
-        int length = Math.Min(size, ChunkMax);
+        int length = Math.Min(size, ListReader.ChunkMax);
         query = query with { Limit = length + 1 };
-        FoundVariables found = await QueryAsync(call, query).ConfigureAwait(false);
+        FoundVariables found = await reader.ReadAsync(query).ConfigureAwait(false);
         Variable? end = found.Variables.ElementAtOrDefault(size);
-        bool endsInLaterChunk = size is > ChunkMax and < int.MaxValue && found.Variables.Count > length;
+        bool endsInLaterChunk = size is > ListReader.ChunkMax and < int.MaxValue && found.Variables.Count > length;
         if (endsInLaterChunk)
         {
-            FoundVariables afterPage = await QueryAsync(call, query with { Skip = size, Limit = 1 }).ConfigureAwait(false);
+            FoundVariables afterPage = await reader.ReadAsync(query with { Skip = size, Limit = 1 }).ConfigureAwait(false);
             end = afterPage.Variables.ElementAtOrDefault(0);
         }
 
@@ -113,7 +119,7 @@ internal static class VariableReads
                 yield break;
             }
 
-            found = await QueryAsync(call, query with { From = next.Path }).ConfigureAwait(false);
+            found = await reader.ReadAsync(query with { From = next.Path }).ConfigureAwait(false);
         }
 
         bool IsOnPage(Variable variable) => end is null || string.CompareOrdinal(variable.Path, end.Path) < 0;
@@ -124,7 +130,4 @@ internal static class VariableReads
 
     private static JsonNode JsonFor(ApiCaller client, Variable variable) =>
         JsonNode.Parse(JsonOf(client.IsManagement ? variable : variable with { Lock = null }).Span)!;
-
-    private static async Task<FoundVariables> QueryAsync(ApiCall call, VariableQuery query) => VariableJson.Serializer
-        .Read<FoundVariables>(await call.QueryAsync(VariableJson.Serializer.ToBytes(query)).ConfigureAwait(false));
 }

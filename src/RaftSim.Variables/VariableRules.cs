@@ -41,6 +41,9 @@ internal static class VariableRules
         _ => Validate(variable.Items) ?? ValidatePath(variable.Path) ?? Validate(variable.Lock?.Terms),
     };
 
+    /// <summary>Whether a path may have these characters, and this many.</summary>
+    public static bool FitsInPath(string text) => text.Length <= PathLengthMax && text.All(IsAllowedInPath);
+
     /// <summary>Quotes a string for an error message.</summary>
     public static string Quoted(string text) =>
         $"\"{text.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
@@ -67,7 +70,7 @@ internal static class VariableRules
 
     private static string? ValidatePath(string path) => path.Split('/') switch
     {
-        _ when path.Length is 0 or > PathLengthMax || !path.All(IsAllowedInPath) => $"invalid path {Quoted(path)}",
+        _ when path.Length is 0 || !FitsInPath(path) => $"invalid path {Quoted(path)}",
         [not "nomad", ..] => null,
         ["nomad", "jobs" or "sentinel", ..] or ["nomad", "job-templates", _] => null,
         [_] => "\"nomad\" is a reserved top-level directory path, but you may write variables to \"nomad/jobs\", "

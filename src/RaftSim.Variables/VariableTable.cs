@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
@@ -29,32 +30,36 @@ internal sealed record VariableTable(
     }
 
     /// <summary>Returns the variables whose paths start with a prefix, from a path on, unless the rules hide them.</summary>
-    public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null)
+    /// <param name="prefix">The path prefix.</param>
+    /// <param name="from">The lowest path.</param>
+    /// <param name="rules">Which paths are visible; <see langword="null"/> for all.</param>
+    /// <param name="onHidden">Is called for each hidden variable that the scan looks at. It may throw to end the scan.</param>
+    public IEnumerable<Variable> List(string prefix, string from, ListRule[]? rules = null, Action? onHidden = null)
     {
-        ListFilter filter = new(rules);
+        ListFilter? filter = rules is null ? null : new(rules);
         int pos = LowerBound(string.CompareOrdinal(from, prefix) > 0 ? from : prefix);
-        while (pos < All.Count)
+        while (VariableAt(pos, prefix) is { } variable)
         {
-            Variable variable = All[pos];
             pos++;
-            if (!variable.Path.StartsWith(prefix, StringComparison.Ordinal))
-            {
-                yield break;
-            }
-
-            if (filter.IsVisible(variable.Path))
+            if (filter is null || filter.IsVisible(variable.Path, out string? hiddenPrefix))
             {
                 yield return variable;
                 continue;
             }
 
-            string? next = filter.NextAfter(variable.Path);
-            if (!ReferenceEquals(next, variable.Path))
+            onHidden?.Invoke();
+            if (hiddenPrefix is not null && VariableAt(pos, hiddenPrefix) is not null)
             {
-                pos = next is null ? All.Count : LowerBound(next);
+                pos = LowerBound(hiddenPrefix + char.MaxValue);
             }
         }
     }
+
+    /// <summary>Returns the variables of a query from its lowest path on, and stops once its client has left.</summary>
+    /// <param name="query">The query.</param>
+    /// <param name="result">The query's result, which throws when it is asked for memory after the client has left.</param>
+    public IEnumerable<Variable> List(ListVariables query, IBufferWriter<byte> result) =>
+        List(query.Prefix, query.From, query.Rules, onHidden: () => result.GetMemory());
 
     /// <summary>Returns a copy in which the variable at a path is set, or removed if the new one is null.</summary>
     public VariableTable With(string path, Variable? next)
@@ -75,6 +80,11 @@ internal sealed record VariableTable(
             Checksum = unchecked(Checksum - HashOf(old) + HashOf(next)),
         };
     }
+
+    private Variable? VariableAt(int pos, string prefix) =>
+        pos < All.Count && All[pos] is var variable && variable.Path.StartsWith(prefix, StringComparison.Ordinal)
+            ? variable
+            : null;
 
     private int Search(string path) => All.BinarySearch(Variable.ForPath(path), _byPath);
 

@@ -53,7 +53,9 @@ public interface IStateMachine
 
     /// <summary>
     /// Whether the actions that <see cref="BeginQuery"/> returns have nothing to release; a constant. The server then skips those
-    /// whose clients are no longer waiting. Default: false.
+    /// whose clients are no longer waiting. If a client leaves while its action runs, <c>GetSpan</c> and <c>GetMemory</c> of the
+    /// result throw <see cref="OperationCanceledException"/>, so a long search can call one of them to stop early.
+    /// Default: false.
     /// </summary>
     bool CanAbandonQueries => false;
 

@@ -68,6 +68,29 @@ public sealed class SlowQueryTests
         Assert.Equal(2, await AskAsync(host, _inline));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_running_query_ends_after_its_caller_has_left_only_if_it_can_be_abandoned(bool canAbandon)
+    {
+        using Gate gate = new();
+        using CancellationTokenSource caller = new();
+        TaskCompletionSource<Exception?> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using ServerHost host = await TestBed.StartSingleAsync(new Searcher(canAbandon, result =>
+        {
+            gate.Pass();
+            ended.SetResult(Record.Exception(() => result.GetMemory()));
+        }));
+        Task<ServerReply> query = host.RequestAsync(new QueryRequest(_slow), caller.Token);
+        await gate.WhenReachedAsync(1);
+
+        await caller.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => query);
+        gate.Open();
+
+        Assert.Equal(canAbandon, await ended.Task.DefaultTimeout() is OperationCanceledException);
+    }
+
     // A stop waits for all queries that have begun, including those that have no thread yet. So each can end its
     // transaction, and the state machine can be disposed afterwards.
     [Fact]
@@ -123,6 +146,15 @@ public sealed class SlowQueryTests
                 result.Write(BitConverter.GetBytes(++count));
             },
         };
+    }
+
+    private sealed class Searcher(bool canAbandon, Action<IBufferWriter<byte>> search) : IStateMachine
+    {
+        public bool CanAbandonQueries => canAbandon;
+
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => result.Write(entry.Payload.Span);
+
+        public Action<IBufferWriter<byte>> BeginQuery(ReadOnlyMemory<byte> query) => search;
     }
 
     private sealed class Counter(Action slowWork) : SimpleStateMachine
