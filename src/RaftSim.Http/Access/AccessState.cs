@@ -16,6 +16,10 @@ internal sealed record AccessState : IAclRecordView<AccessState>
         return order != 0 ? order : string.CompareOrdinal(one.Name, other.Name);
     });
 
+    private static readonly Comparer<(ulong Index, string Accessor)> _byCreation =
+        Comparer<(ulong Index, string Accessor)>.Create(static (one, other) =>
+            one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Accessor, other.Accessor));
+
     /// <summary>No tokens and no policies.</summary>
     public static AccessState None { get; } = new();
 
@@ -30,6 +34,18 @@ internal sealed record AccessState : IAclRecordView<AccessState>
 
     /// <summary>The tokens by their accessors.</summary>
     public ImmutableSortedDictionary<string, Stored<StoredToken>> Tokens { get; private init; } = Empty<Stored<StoredToken>>();
+
+    /// <summary>The accessors of all tokens.</summary>
+    public ImmutableSortedSet<string> Accessors { get; private init; } =
+        ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
+
+    /// <summary>The create index and the accessor of each token, the oldest first.</summary>
+    public ImmutableSortedSet<(ulong Index, string Accessor)> CreationOrder { get; private init; } =
+        ImmutableSortedSet.Create<(ulong Index, string Accessor)>(_byCreation);
+
+    /// <summary>The names of all policies.</summary>
+    public ImmutableSortedSet<string> PolicyNames { get; private init; } =
+        ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
     /// <summary>The policies by their names.</summary>
     public ImmutableSortedDictionary<string, Stored<StoredPolicy>> Policies { get; private init; } =
@@ -64,6 +80,8 @@ internal sealed record AccessState : IAclRecordView<AccessState>
             {
                 TokenIndex = LogIndex.Max(TokenIndex, changed),
                 Tokens = Tokens.SetItem(token.Name, token),
+                Accessors = Accessors.Add(token.Name),
+                CreationOrder = CreationOrder.Add((token.CreateIndex.Value, token.Name)),
                 ByHash = ByHash.SetItem(Convert.ToHexString(token.Value.Hash), token),
                 Expiring = token.Value.ExpirationTime is null ? Expiring : Expiring.Add(token),
             };
@@ -75,6 +93,7 @@ internal sealed record AccessState : IAclRecordView<AccessState>
             return this with
             {
                 PolicyIndex = LogIndex.Max(PolicyIndex, changed),
+                PolicyNames = PolicyNames.Add(policy.Name),
                 Policies = Policies.SetItem(policy.Name, policy),
                 Rules = Rules.SetItem(policy.Name, policy.Value.ReadRules()),
                 Paths = Paths.SetItem(policy.Name, PolicyParser.ReadPaths(policy.Value.Text ?? policy.Value.Rules)),
@@ -96,13 +115,21 @@ internal sealed record AccessState : IAclRecordView<AccessState>
         if (IsIn(PolicyPrefix, name))
         {
             string policy = name[PolicyPrefix.Length..];
-            return this with { Policies = Policies.Remove(policy), Rules = Rules.Remove(policy), Paths = Paths.Remove(policy) };
+            return this with
+            {
+                PolicyNames = PolicyNames.Remove(policy),
+                Policies = Policies.Remove(policy),
+                Rules = Rules.Remove(policy),
+                Paths = Paths.Remove(policy),
+            };
         }
 
         return IsIn(TokenPrefix, name) && Tokens.TryGetValue(name[TokenPrefix.Length..], out Stored<StoredToken>? token)
             ? this with
             {
                 Tokens = Tokens.Remove(token.Name),
+                Accessors = Accessors.Remove(token.Name),
+                CreationOrder = CreationOrder.Remove((token.CreateIndex.Value, token.Name)),
                 ByHash = ByHash.Remove(Convert.ToHexString(token.Value.Hash)),
                 Expiring = Expiring.Remove(token),
             }

@@ -40,9 +40,15 @@ internal sealed class PolicyApi(AccessPipeline api)
     private static LookupResult List(ApiRequest request, AccessState state, ClientIdentity client) => new(
         state.PolicyIndex == LogIndex.Zero ? new LogIndex(1) : state.PolicyIndex,
         () => ApiPipeline.Json(request, json => json.Array(
-            state.Policies.Values.Where(policy => MayRead(client, policy.Name)
-                && policy.Name.StartsWith(request.Query.First("prefix") ?? "", StringComparison.Ordinal)),
-            policy => AccessBodies.Policy(json, policy, hasRules: false))));
+            ReadableNames(state, client, request.Query.First("prefix") ?? ""),
+            name => AccessBodies.Policy(json, state.Policies[name], hasRules: false))));
+
+    private static IEnumerable<string> ReadableNames(AccessState state, ClientIdentity client, string prefix) =>
+        client.Has(AclPermissions.Management)
+            ? state.PolicyNames.Between(prefix, prefix + char.MaxValue)
+            : client.Token!.Value.Policies
+                .Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && state.Policies.ContainsKey(name))
+                .Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
 
     private static LookupResult Find(ApiRequest request, string name, AccessState state, ClientIdentity client)
     {

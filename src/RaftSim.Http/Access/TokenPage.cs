@@ -12,38 +12,49 @@ internal sealed record TokenPage(IReadOnlyList<Stored<StoredToken>> Tokens, stri
     /// Paginates by <c>prefix</c>, <c>reverse</c>, <c>next_token</c> and a valid <c>per_page</c>. Tokens are in creation order,
     /// or in accessor order if there is a prefix.
     /// </summary>
-    public static TokenPage Of(IEnumerable<Stored<StoredToken>> all, GoQuery query)
+    public static TokenPage Of(AccessState state, GoQuery query)
     {
-        string prefix = query.First("prefix") ?? "";
-        int direction = query.First("reverse") is "true" ? -1 : 1;
-        Comparer<Cursor> order = Comparer<Cursor>.Create((one, other) => direction * Compare(one, other));
-        Cursor? first = query.NonEmpty("next_token") is { } next ? Parse(next) : null;
-        List<Stored<StoredToken>> rest =
-        [
-            .. all.Where(token => token.Name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-                .Where(token => first is null || order.Compare(CursorOf(token), first.Value) >= 0)
-                .OrderBy(CursorOf, order),
-        ];
+        string? prefix = query.NonEmpty("prefix");
+        string? from = query.NonEmpty("next_token");
+        bool isReversed = query.First("reverse") is "true";
         int size = int.Parse(query.NonEmpty("per_page") ?? "0", CultureInfo.InvariantCulture);
-        bool isLastPage = size <= 0 || size >= rest.Count;
-        return isLastPage ? new(rest, null) : new(rest[..size], NextTokenOf(rest[size]));
-
-        static int Compare(Cursor one, Cursor other) =>
-            one.Index != other.Index ? one.Index.CompareTo(other.Index) : string.CompareOrdinal(one.Id, other.Id);
-
-        string NextTokenOf(Stored<StoredToken> token) =>
-            prefix.Length > 0 ? token.Name : $"{token.CreateIndex.Value}.{token.Name}";
-
-        Cursor CursorOf(Stored<StoredToken> token) => new(prefix.Length > 0 ? 0 : token.CreateIndex.Value, token.Name);
-
-        // A malformed cursor sorts after all tokens.
-        Cursor Parse(string text) => text.Split('.', 2) switch
+        IEnumerable<string> accessors =
+            prefix is null ? ByCreation(state, from, isReversed) : ByAccessor(state, prefix, from, isReversed);
+        List<Stored<StoredToken>> tokens =
+            [.. accessors.TakeWhile((_, position) => size <= 0 || position <= size).Select(accessor => state.Tokens[accessor])];
+        if (size <= 0 || tokens.Count <= size)
         {
-            _ when prefix.Length > 0 => new(0, text),
-            [var index, .. var id] when Strconv.TryParseUint64(index, out ulong number, out _) => new(number, string.Concat(id)),
-            _ => new(ulong.MaxValue, ""),
-        };
+            return new(tokens, null);
+        }
+
+        Stored<StoredToken> next = tokens[size];
+        return new(tokens[..size], prefix is null ? $"{next.CreateIndex.Value}.{next.Name}" : next.Name);
     }
 
-    private readonly record struct Cursor(ulong Index, string Id);
+    private static IEnumerable<string> ByCreation(AccessState state, string? from, bool isReversed)
+    {
+        (ulong Index, string Accessor) start = (0, "");
+        (ulong Index, string Accessor) end = (ulong.MaxValue, "");
+
+        // A malformed cursor sorts after all tokens.
+        (ulong Index, string Accessor) cursor = from?.Split('.', 2) switch
+        {
+            null => isReversed ? end : start,
+            [var index, .. var id] when Strconv.TryParseUint64(index, out ulong number, out _) => (number, string.Concat(id)),
+            _ => end,
+        };
+        return state.CreationOrder.Between(isReversed ? start : cursor, isReversed ? cursor : end, isReversed)
+            .Select(static token => token.Accessor);
+    }
+
+    // Accessors are UUIDs in lower case, and a prefix may have either case.
+    private static IEnumerable<string> ByAccessor(AccessState state, string prefix, string? from, bool isReversed)
+    {
+        string low = prefix.ToLowerInvariant();
+        string high = low + char.MaxValue;
+        return state.Accessors.Between(
+            from is not null && !isReversed && string.CompareOrdinal(from, low) > 0 ? from : low,
+            from is not null && isReversed && string.CompareOrdinal(from, high) < 0 ? from : high,
+            isReversed);
+    }
 }
