@@ -86,7 +86,7 @@ internal static class AclText
     {
         if (call.WantsJson)
         {
-            call.Terminal.Out.WriteLine(new JsonArray([.. items.Select(item => Pick(item, properties))]).ToJsonString(_indented));
+            PrintArray(call.Terminal.Out, items.Select(item => Pick(item, properties)));
         }
         else if (items.Length == 0)
         {
@@ -100,6 +100,20 @@ internal static class AclText
 
     /// <summary>Whether the token is a management token, which has all permissions.</summary>
     public static bool IsManagement(JsonObject token) => $"{token["Type"]}" is "management";
+
+    // Prints one item at a time, so that the whole text is never in memory.
+    private static void PrintArray(TextWriter output, IEnumerable<JsonObject> items)
+    {
+        bool isEmpty = true;
+        foreach (JsonObject item in items)
+        {
+            string lines = $"{(isEmpty ? '[' : ',')}\n{item.ToJsonString(_indented)}";
+            output.Write(lines.Replace("\n", "\n    ", StringComparison.Ordinal));
+            isEmpty = false;
+        }
+
+        output.WriteLine(isEmpty ? "[]" : "\n]");
+    }
 
     // Nomad omits an unset expiration time, but no other property.
     private static JsonObject Pick(JsonObject item, params string[] properties) => new(properties

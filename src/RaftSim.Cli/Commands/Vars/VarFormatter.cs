@@ -10,6 +10,10 @@ namespace RaftSim.Cli.Commands.Vars;
 /// <summary>Prints variables in the output formats of Nomad's commands.</summary>
 internal static partial class VarFormatter
 {
+    // Aligning many keys with a long one would multiply the size of the output, and var put would refuse it.
+    private const int AlignedCharsMax = 64 << 10;
+    private const int WriteChars = 16 << 10;
+
     private static readonly Comparer<byte[]> _byBytes = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
 
     // Invisible characters, and a ${ after which HCL would ignore escapes or miss the end of the string.
@@ -39,26 +43,24 @@ internal static partial class VarFormatter
     /// <summary>Returns a variable as a list entry. Nomad's <c>var list</c> sorts the JSON members by name.</summary>
     public static object ListEntry(VarData variable) => Ordered(MembersOf(variable));
 
-    /// <summary>
-    /// Formats a variable, <see cref="Members"/> or an array as JSON in Go's layout; on one line if the indent is empty.
-    /// </summary>
-    public static string Json(object? value, string indent, string margin = "")
-    {
-        string inner = margin + indent;
-        (string line, string space) = indent.Length == 0 ? ("", "") : ("\n", " ");
-        return value switch
-        {
-            VarData variable => Json(MembersOf(variable), indent, margin),
-            Members { Count: 0 } => "{}",
-            Members all => Join("{}", all.Keys.Select(name => $"{Quote(name)}:{space}{Json(all[name], indent, inner)}")),
-            object[] all => all is [] ? "[]" : Join("[]", all.Select(element => Json(element, indent, inner))),
-            string text => Quote(text),
-            bool flag => flag ? "true" : "false",
-            _ => (value as IFormattable)?.ToString(null, CultureInfo.InvariantCulture) ?? "null",
-        };
+    /// <summary>Formats a variable as JSON in Go's layout; on one line if the indent is empty.</summary>
+    public static string Json(VarData? variable, string indent) =>
+        string.Concat(JsonTokens(variable is null ? null : MembersOf(variable), indent, ""));
 
-        string Join(string brackets, IEnumerable<string> parts) =>
-            $"{brackets[0]}{line}{inner}{string.Join($",{line}{inner}", parts)}{line}{margin}{brackets[1]}";
+    /// <summary>Prints <see cref="Members"/> or a sequence as JSON in Go's layout, with only a part of it in memory.</summary>
+    public static void PrintJson(TextWriter output, object document, string indent)
+    {
+        StringBuilder part = new();
+        foreach (string token in JsonTokens(document, indent, ""))
+        {
+            if (part.Append(token).Length >= WriteChars)
+            {
+                output.Write(part.ToString());
+                part.Clear();
+            }
+        }
+
+        output.WriteLine(part.ToString());
     }
 
     /// <summary>Formats a variable as an HCL specification that round-trips through <c>var put</c>.</summary>
@@ -66,7 +68,7 @@ internal static partial class VarFormatter
     {
         (string Key, string Value)[] items =
             [.. Sorted(variable).Select(static item => (HclName.IsMatch(item.Key) ? item.Key : HclString(item.Key), item.Value))];
-        int width = items.Select(static item => Encoding.UTF8.GetByteCount(item.Key)).DefaultIfEmpty().Max();
+        int width = ColumnWidth([.. items.Select(static item => Encoding.UTF8.GetByteCount(item.Key))]);
         return string.Create(CultureInfo.InvariantCulture, $$"""
 
             namespace    = {{HclString(variable.Namespace ?? "")}}
@@ -86,6 +88,41 @@ internal static partial class VarFormatter
     public static string Time(long nanos) => DateTime.UnixEpoch.AddTicks(nanos / TimeSpan.NanosecondsPerTick).ToLocalTime()
         .ToString("yyyy-MM-dd'T'HH:mm:sszzz", CultureInfo.InvariantCulture).Replace("+00:00", "Z", StringComparison.Ordinal);
 
+    private static IEnumerable<string> JsonTokens(object? value, string indent, string margin) => value switch
+    {
+        Members all => JsonTokens(
+            "{}", all.Select(member => (Quote(member.Key) + (indent.Length == 0 ? ":" : ": "), member.Value)), indent, margin),
+        IEnumerable<object> all => JsonTokens("[]", all.Select(static element => ("", (object?)element)), indent, margin),
+        string text => [Quote(text)],
+        bool flag => [flag ? "true" : "false"],
+        _ => [(value as IFormattable)?.ToString(null, CultureInfo.InvariantCulture) ?? "null"],
+    };
+
+    private static IEnumerable<string> JsonTokens(
+        string brackets, IEnumerable<(string Label, object? Value)> children, string indent, string margin)
+    {
+        string line = indent.Length == 0 ? "" : "\n";
+        string inner = margin + indent;
+        bool isEmpty = true;
+        foreach ((string label, object? value) in children)
+        {
+            yield return $"{(isEmpty ? brackets[0] : ',')}{line}{inner}{label}";
+            isEmpty = false;
+            foreach (string token in JsonTokens(value, indent, inner))
+            {
+                yield return token;
+            }
+        }
+
+        yield return isEmpty ? brackets : $"{line}{margin}{brackets[1]}";
+    }
+
+    private static int ColumnWidth(int[] lengths)
+    {
+        int widest = lengths.DefaultIfEmpty().Max();
+        return (long)widest * lengths.Length <= AlignedCharsMax ? widest : 0;
+    }
+
     private static string Table(VarData variable)
     {
         List<(string Key, string Value)> metadata =
@@ -101,7 +138,7 @@ internal static partial class VarFormatter
 
     private static string Pairs(List<(string Key, string Value)> pairs)
     {
-        int width = pairs.Select(static pair => DisplayText(pair.Key).Length).DefaultIfEmpty().Max();
+        int width = ColumnWidth([.. pairs.Select(static pair => DisplayText(pair.Key).Length)]);
         return string.Join('\n', pairs.Select(pair => $"{DisplayText(pair.Key).PadRight(width)} = {DisplayText(pair.Value)}"));
 
         static string DisplayText(string text) =>
@@ -150,7 +187,7 @@ internal static partial class VarFormatter
         StringBuilder quoted = new("\"");
         foreach (char character in text)
         {
-            quoted.Append(character switch
+            string? escape = character switch
             {
                 '"' or '\\' => $"\\{character}",
                 '\b' => @"\b",
@@ -159,8 +196,9 @@ internal static partial class VarFormatter
                 '\r' => @"\r",
                 '\t' => @"\t",
                 < ' ' or '<' or '>' or '&' or '\u2028' or '\u2029' => Escape(character),
-                _ => character.ToString(),
-            });
+                _ => null,
+            };
+            quoted.Append(escape is null ? [character] : escape.AsSpan());
         }
 
         return quoted.Append('"').ToString();

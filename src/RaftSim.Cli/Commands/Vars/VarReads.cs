@@ -8,6 +8,7 @@ namespace RaftSim.Cli.Commands.Vars;
 internal sealed class VarReads(VarContext context)
 {
     private const string NotFound = "Variable not found";
+    private const ulong PageSize = 1_000;
 
     private readonly Terminal _terminal = context.Terminal;
 
@@ -28,19 +29,17 @@ internal sealed class VarReads(VarContext context)
         return 0;
     }
 
-    /// <summary>Prints one page of the list.</summary>
+    /// <summary>Prints the list, or one page of it.</summary>
     public async Task<int> ListAsync(CancellationToken cancellation)
     {
         string format = context.Options.Format(onTerminal: "table");
         ulong perPage = context.Options.Number("per-page", int.MaxValue) ?? 0;
         long start = _terminal.Time.GetTimestamp();
-        ApiResponse response = await context.Client.Variables.PageAsync(
-            context.Options.Arguments.FirstOrDefault() ?? "", perPage, context.Options.Text("page-token") ?? "", cancellation);
-        VarData[] variables = VarClient.ParseList(response);
+        (List<VarData> variables, ApiResponse response) = await ReadListAsync(perPage, cancellation);
         string next = response.Header("X-Nomad-NextToken");
         if (format is "json")
         {
-            object[] data = [.. variables.Select(VarFormatter.ListEntry)];
+            IEnumerable<object> data = variables.Select(VarFormatter.ListEntry);
             object document = perPage == 0 ? data : new VarFormatter.Members
             {
                 ["Data"] = data,
@@ -53,7 +52,7 @@ internal sealed class VarReads(VarContext context)
                     ["RequestTime"] = Duration.FromTimeSpan(_terminal.Time.GetElapsedTime(start)).Nanos,
                 },
             };
-            _terminal.Out.WriteLine(VarFormatter.Json(document, "    "));
+            VarFormatter.PrintJson(_terminal.Out, document, "    ");
             return 0;
         }
 
@@ -91,6 +90,30 @@ internal sealed class VarReads(VarContext context)
 
     private static string MissingItem(string key) => $"Variable does not contain \"{key}\" item";
 
+    // A whole list is read in pages too, because a response needs several times the memory of its variables. Only the list of
+    // all namespaces is not, because Nomad's page tokens can go backwards in it.
+    private async Task<(List<VarData> Variables, ApiResponse Last)> ReadListAsync(ulong perPage, CancellationToken cancellation)
+    {
+        VarClient client = context.Client.Variables;
+        bool readsAllPages = perPage == 0 && client.Servers.Options.Namespace is not "*";
+        string prefix = context.Options.Arguments.FirstOrDefault() ?? "";
+        string token = context.Options.Text("page-token") ?? "";
+        HashSet<string> usedTokens = new(StringComparer.Ordinal);
+        List<VarData> variables = [];
+        while (usedTokens.Add(token))
+        {
+            ApiResponse page = await client.PageAsync(prefix, readsAllPages ? PageSize : perPage, token, cancellation);
+            variables.AddRange(VarClient.ParseList(page));
+            token = page.Header("X-Nomad-NextToken");
+            if (!readsAllPages || token.Length == 0)
+            {
+                return (variables, page);
+            }
+        }
+
+        throw new UsageException($"the server repeats the page token \"{token}\": check that no proxy drops or caches the query");
+    }
+
     // The variable is printed again only when this key changes.
     private (string? Item, string? Change) ChangeKeyOf(VarData? variable) => context.Options.Text("item") is { } key
         ? (variable?.Items?.GetValueOrDefault(key), null)
@@ -119,19 +142,23 @@ internal sealed class VarReads(VarContext context)
         }
     }
 
-    private void PrintRows(VarData[] variables, bool isTerse)
+    private void PrintRows(List<VarData> variables, bool isTerse)
     {
-        string[] titles = ["Namespace", "Path", "Last Updated"];
-        string[][] rows =
-            [.. variables.Select(static one => new[] { one.Namespace ?? "", one.Path ?? "", VarFormatter.Time(one.ModifyTime) })];
-        Range terse = context.Options.Text("namespace") is "*" ? 0..2 : 1..2;
-        if (rows.Length == 0)
+        bool isWildcard = context.Options.Text("namespace") is "*";
+        if (variables.Count == 0)
         {
             _terminal.Out.WriteLine(isTerse ? "" : "No matching variables found");
+            return;
         }
-        else
+
+        string[][] titles = isTerse ? [] : [["Namespace", "Path", "Last Updated"]];
+        Columns.Print(_terminal.Out, "", [.. titles, .. variables.Select(RowOf)]);
+
+        string[] RowOf(VarData variable) => (isTerse, isWildcard) switch
         {
-            Columns.Print(_terminal.Out, "", isTerse ? [.. rows.Select(row => row[terse])] : [titles, .. rows]);
-        }
+            (false, _) => [variable.Namespace ?? "", variable.Path ?? "", VarFormatter.Time(variable.ModifyTime)],
+            (_, true) => [variable.Namespace ?? "", variable.Path ?? ""],
+            _ => [variable.Path ?? ""],
+        };
     }
 }
