@@ -77,17 +77,24 @@ internal sealed record CheckUp(WhatIfScenario Cluster, int Tolerance, IReadOnlyL
         // Every scenario is parsed before the first one runs, so that errors are reported immediately.
         WhatIfScenario?[] scenarios =
             Array.ConvertAll(checks, check => check.Arguments is { } arguments ? input.BuildScenario(arguments) : null);
-        checks = [.. checks.Zip(scenarios, (check, whatIf) =>
-            whatIf is null ? check : check with { Outcome = WhatIfOutcome.Of(input, whatIf, runner, check.Title) })];
+        bool hasRunbook = !cluster.Arguments.Has(WhatIfOptions.NoAdvice);
+        runner.StepCount = scenarios.Count(static whatIf => whatIf is not null) + (hasRunbook ? Runbook.StepCount : 0);
+        checks = [.. checks.Zip(scenarios, (check, whatIf) => whatIf is null ? check : RunCheck(check, whatIf))];
         checks = Array.ConvertAll(checks, check =>
             check.Result is Check.Failed ? check with { Outcome = check.Outcome!.WithAdvice(input, runner) } : check);
-        RunbookWait[] waits =
-            cluster.Arguments.Has(WhatIfOptions.NoAdvice) ? [] : new Runbook(cluster, tolerance, runner).Search();
+        RunbookWait[] waits = hasRunbook ? new Runbook(cluster, tolerance, runner).Search() : [];
         return new(cluster, tolerance, checks, runner.IsInterrupted)
         {
             Waits = waits,
             Warnings = [.. SettingWarnings.Of(cluster, idle.Voters.Count)],
         };
+
+        Check RunCheck(Check check, WhatIfScenario whatIf)
+        {
+            runner.BeginStep();
+            whatIf = whatIf with { IsSymmetric = whatIf.Arguments.ValueOf(WhatIfOptions.Rolling) is null };
+            return check with { Outcome = WhatIfOutcome.Of(input, whatIf, runner, check.Title) };
+        }
     }
 
     private static IEnumerable<Check> Plan(WhatIfScenario cluster, int tolerance, int voters)

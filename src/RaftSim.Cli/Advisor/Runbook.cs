@@ -39,6 +39,9 @@ internal sealed record RunbookWait(string Name, string Title, string Condition, 
 /// <param name="runner">The scenario runner.</param>
 internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunner runner)
 {
+    /// <summary>The number of steps in the progress of <see cref="Search"/>.</summary>
+    public const int StepCount = 3;
+
     private const string Label = "runbook";
     private const string NoTolerance = "First give the cluster a failure tolerance.";
     private const int RebootLengths = 17;
@@ -66,6 +69,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
     // Reboots of all lengths, up to one during which autopilot removes the server.
     private RunbookWait Reboot()
     {
+        runner.BeginStep();
         RunReport[] reports = tolerance == 0 ? [] : runner.Run(ScenarioOf, Seeds, Label);
         Duration? needed = Longest(reports, report => IsRemoved(report) ? null : SettlingTime(report, RestartAt(report.Seed)));
         string fallback = tolerance == 0 ? NoTolerance : "Check that each server votes again.";
@@ -83,6 +87,8 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     private RunbookWait[] Replacement()
     {
+        runner.BeginStep();
+
         // Replaced machines are switched off, and a later server of Nomad waits for each of them in retry_join.
         JoinList? list = _servers.Product == Product.RaftSim ? null : new(_servers, cluster.InitialSize);
         int replaced = list?.ReplaceableCount ?? 0;
@@ -116,6 +122,7 @@ internal sealed class Runbook(WhatIfScenario cluster, int tolerance, WhatIfRunne
 
     private RunbookWait NextFailure()
     {
+        runner.BeginStep();
         Duration step = RunbookWait.RoundUp(_timeToRemove / 18, 1);
         IEnumerable<Duration> safeGaps = Enumerable.Range(1, GapStepsMax).Select(steps => step * steps)
             .Where(gap => IsSurvived(gap) && IsSurvived(RunbookWait.WithMargin(gap)));

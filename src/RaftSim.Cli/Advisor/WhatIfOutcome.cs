@@ -96,12 +96,12 @@ internal sealed record WhatIfOutcome(WhatIfScenario WhatIf, WhatIfAnswer Result,
             : this with { Advice = new RemedySearch(input, this, runner).Run() };
     }
 
-    // Reruns the scenario once per follower, assuming that this follower has just failed.
+    // Reruns the scenario once per distinct follower, assuming that this follower has just failed.
     private WhatIfOutcome CheckUndetectedFailures(WhatIfRunner runner)
     {
         ScenarioCluster cluster = WhatIf.Scenario.Cluster;
         List<(string Name, Grade Grade)> grades = [];
-        foreach (int follower in WhatIf.LiveVoters.Where(server => server != cluster.Leader))
+        foreach (int follower in WhatIf.DistinctFollowers)
         {
             if (RunWithout(follower) is { Length: > 0 } reports)
             {

@@ -12,9 +12,18 @@ internal sealed class WhatIfRunner(Terminal terminal)
 
     private readonly CancellationToken _interruption = terminal.CatchInterruption();
     private long _reportedAt = terminal.Time.GetTimestamp();
+    private int _step;
+
+    /// <summary>The number of steps of a job that has several, for the progress; otherwise 0.</summary>
+    public int StepCount { get; set; }
 
     /// <summary>Whether Ctrl+C has prevented a run, or ended one.</summary>
     public bool IsInterrupted { get; private set; }
+
+    private string Position => _step == 0 ? "" : $" (step {_step} of {StepCount})";
+
+    /// <summary>Counts the following runs as the next step.</summary>
+    public void BeginStep() => _step++;
 
     /// <summary>Returns the reports of the runs that were completed, in the order of the seeds.</summary>
     /// <param name="scenarioOf">Returns the scenario for a seed.</param>
@@ -80,7 +89,8 @@ internal sealed class WhatIfRunner(Terminal terminal)
         {
             screen.Progress().AutoClear(true).Start(context =>
             {
-                ProgressTask bar = context.AddTask(Markup.Escape(label.Length == 0 ? "runs" : label), maxValue: count);
+                ProgressTask bar =
+                    context.AddTask(Markup.Escape((label.Length == 0 ? "runs" : label) + Position), maxValue: count);
                 while (Task.WaitAny([task], _pollInterval) < 0)
                 {
                     bar.Value = done();
@@ -92,7 +102,7 @@ internal sealed class WhatIfRunner(Terminal terminal)
         {
             if (terminal.Time.GetElapsedTime(_reportedAt) >= _reportInterval)
             {
-                terminal.Error.WriteLine($"{label}{(label.Length == 0 ? "" : ": ")}{done()} of {count} runs");
+                terminal.Error.WriteLine($"{label}{(label.Length == 0 ? "" : ": ")}{done()} of {count} runs{Position}");
                 _reportedAt = terminal.Time.GetTimestamp();
             }
         }

@@ -22,6 +22,13 @@ internal sealed record WhatIfScenario(WhatIfArguments Arguments, string Title, S
     public int[] LiveVoters =>
         [.. Enumerable.Range(0, InitialSize).Where(server => Scenario.Cluster.At(server) is { IsDead: false, IsVoter: true })];
 
+    /// <summary>Whether the steps name no server, so that servers with the same description are interchangeable.</summary>
+    public bool IsSymmetric { get; init; }
+
+    /// <summary>The followers that may vote, without those that are interchangeable with an earlier one.</summary>
+    public IEnumerable<int> DistinctFollowers => LiveVoters.Where(one => one != Scenario.Cluster.Leader).DistinctBy(server =>
+        (IsSymmetric ? 0 : server, Scenario.Cluster.ZoneOf(server, InitialSize), Scenario.Cluster.At(server) with { Name = "" }));
+
     /// <summary>The zones of the initial servers, sorted by name.</summary>
     public string[] Zones =>
         [.. Scenario.Cluster.ZonesOf(InitialSize).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal)];

@@ -33,6 +33,7 @@ public sealed class WhatIfInterruptionTests
         string text = await InterruptAsync(
             "^The leader dies: [1-9]", "what-if --check-up --duration 15s --seeds 1..100000 --json");
         JsonNode checkUp = JsonNode.Parse(text[text.IndexOf('{', StringComparison.Ordinal)..(text.LastIndexOf('}') + 1)])!;
+        Assert.Contains(" of 100000 runs (step 1 of 9)\n", text, StringComparison.Ordinal);
         Assert.True((bool)checkUp["Partial"]!);
         Assert.False((bool)checkUp["Passed"]!);
         Assert.Equal(["partial", "not run"], checkUp["Checks"]!.AsArray().Take(2).Select(static one => (string?)one!["Result"]));

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
+using RaftSim.Cli.Advisor;
 using RaftSim.Cli.Api;
 using RaftSim.Client;
+using RaftSim.Simulation;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -72,6 +74,16 @@ public sealed class WhatIfSuspectedFailureTests : IDisposable
         Assert.StartsWith($"In doubt, and treated as down: {reason}.\n", text, StringComparison.Ordinal);
         Assert.Contains("\nLost. ", text, StringComparison.Ordinal);
         Assert.Equal("lost", (string?)(await _shell.JsonAsync("what-if q.txt --seed 1 --no-advice"))["Grade"]);
+    }
+
+    [Theory]
+    [InlineData(true, 3)]
+    [InlineData(false, 30)]
+    public void Of_interchangeable_followers_only_one_is_assumed_to_have_failed(bool isSymmetric, int followers)
+    {
+        WhatIfScenario whatIf = new(new(null, []), "", SimScenario.Parse("servers 30\nzones 3")) { IsSymmetric = isSymmetric };
+
+        Assert.Equal(Enumerable.Range(0, followers), whatIf.DistinctFollowers);
     }
 
     // Only a report that suspects no server has a caveat, which says what an undetected failure would change.
