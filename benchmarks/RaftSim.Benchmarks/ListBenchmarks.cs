@@ -6,8 +6,8 @@ using RaftSim.Variables;
 namespace RaftSim.Benchmarks;
 
 /// <summary>Measures the list filter, and pages of variables and tokens, at a usual size and at ten times that.</summary>
-[Iterations(warmup: 2, measured: 3)]
-[IterationTime(100)]
+[Iterations(warmup: 5, measured: 5)]
+[IterationTime(200)]
 public class ListBenchmarks
 {
     private const int RuleCount = 300;
