@@ -35,12 +35,20 @@ internal sealed class VarReads(VarContext context)
         string format = context.Options.Format(onTerminal: "table");
         ulong perPage = context.Options.Number("per-page", int.MaxValue) ?? 0;
         long start = _terminal.Time.GetTimestamp();
-        (List<VarData> variables, ApiResponse response) = await ReadListAsync(perPage, cancellation);
-        string next = response.Header("X-Nomad-NextToken");
+        string prefix = context.Options.Arguments.FirstOrDefault() ?? "";
+        string token = context.Options.Text("page-token") ?? "";
+        VarClient client = context.Client.Variables;
+
+        // A whole list is read in pages too, because a response needs several times the memory of its variables.
+        ApiResponse? response = perPage == 0 ? null : await client.PageAsync(prefix, perPage, token, cancellation);
+        VarData[] variables = response is null
+            ? await client.ListAsync(prefix, cancellation, token, PageSize).ToArrayAsync(cancellation)
+            : VarClient.ParseList(response);
+        string next = response?.Header("X-Nomad-NextToken") ?? "";
         if (format is "json")
         {
             IEnumerable<object> data = variables.Select(VarFormatter.ListEntry);
-            object document = perPage == 0 ? data : new VarFormatter.Members
+            object document = response is null ? data : new VarFormatter.Members
             {
                 ["Data"] = data,
                 ["QueryMeta"] = new VarFormatter.Members
@@ -90,30 +98,6 @@ internal sealed class VarReads(VarContext context)
 
     private static string MissingItem(string key) => $"Variable does not contain \"{key}\" item";
 
-    // A whole list is read in pages too, because a response needs several times the memory of its variables. Only the list of
-    // all namespaces is not, because Nomad's page tokens can go backwards in it.
-    private async Task<(List<VarData> Variables, ApiResponse Last)> ReadListAsync(ulong perPage, CancellationToken cancellation)
-    {
-        VarClient client = context.Client.Variables;
-        bool readsAllPages = perPage == 0 && client.Servers.Options.Namespace is not "*";
-        string prefix = context.Options.Arguments.FirstOrDefault() ?? "";
-        string token = context.Options.Text("page-token") ?? "";
-        HashSet<string> usedTokens = new(StringComparer.Ordinal);
-        List<VarData> variables = [];
-        while (usedTokens.Add(token))
-        {
-            ApiResponse page = await client.PageAsync(prefix, readsAllPages ? PageSize : perPage, token, cancellation);
-            variables.AddRange(VarClient.ParseList(page));
-            token = page.Header("X-Nomad-NextToken");
-            if (!readsAllPages || token.Length == 0)
-            {
-                return (variables, page);
-            }
-        }
-
-        throw new UsageException($"the server repeats the page token \"{token}\": check that no proxy drops or caches the query");
-    }
-
     // The variable is printed again only when this key changes.
     private (string? Item, string? Change) ChangeKeyOf(VarData? variable) => context.Options.Text("item") is { } key
         ? (variable?.Items?.GetValueOrDefault(key), null)
@@ -142,10 +126,10 @@ internal sealed class VarReads(VarContext context)
         }
     }
 
-    private void PrintRows(List<VarData> variables, bool isTerse)
+    private void PrintRows(VarData[] variables, bool isTerse)
     {
         bool isWildcard = context.Options.Text("namespace") is "*";
-        if (variables.Count == 0)
+        if (variables.Length == 0)
         {
             _terminal.Out.WriteLine(isTerse ? "" : "No matching variables found");
             return;

@@ -52,7 +52,7 @@ public sealed class VarOutputTests : IDisposable
     [Fact]
     public async Task A_long_list_is_read_in_pages_and_printed_as_one()
     {
-        await using WebApplication web = await ServeListAsync(static first => first < 2_000 ? $"{first + 1_000}" : null);
+        await using WebApplication web = await ServeListAsync();
 
         (string json, _) = await InProcess.EndAsync(
             0, _directory.Path, null, "var", "list", "-address=" + web.Urls.Single(), "-out", "json");
@@ -62,22 +62,12 @@ public sealed class VarOutputTests : IDisposable
             JsonNode.Parse(json)!.AsArray().Select(static variable => (string)variable!["Path"]!));
     }
 
-    [Fact]
-    public async Task A_list_whose_pages_repeat_fails()
-    {
-        await using WebApplication web = await ServeListAsync(static _ => "1000");
-
-        string error = await InProcess.FailAsync(_directory.Path, null, "var", "list", "-address=" + web.Urls.Single());
-
-        Assert.Contains("repeats the page token \"1000\"", error, StringComparison.Ordinal);
-    }
-
-    private static Task<WebApplication> ServeListAsync(Func<int, string?> nextToken) => TestWeb.ServeAsync(context =>
+    private static Task<WebApplication> ServeListAsync() => TestWeb.ServeAsync(context =>
     {
         int first = int.Parse("0" + context.Request.Query["next_token"], null);
         IEnumerable<string> page = Enumerable.Range(first, int.Parse("0" + context.Request.Query["per_page"], null))
             .Select(static number => $$"""{"Namespace":"default","Path":"v{{number}}","CreateIndex":7,"ModifyIndex":7}""");
-        context.Response.Headers["X-Nomad-NextToken"] = nextToken(first);
+        context.Response.Headers["X-Nomad-NextToken"] = first < 2_000 ? $"{first + 1_000}" : null;
         return context.Response.WriteAsync($"[{string.Join(',', page)}]", context.RequestAborted);
     });
 
