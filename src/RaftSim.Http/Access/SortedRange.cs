@@ -6,6 +6,7 @@ namespace RaftSim.Http.Access;
 internal static class SortedRange
 {
     /// <summary>Returns the items from <paramref name="low"/> through <paramref name="high"/>, which need not be items.</summary>
+    /// <typeparam name="T">The type of the items.</typeparam>
     public static IEnumerable<T> Between<T>(this ImmutableSortedSet<T> set, T low, T high, bool isReversed = false)
     {
         int lowPosition = set.IndexOf(low);

@@ -2,7 +2,6 @@ using System.Text;
 using FsCheck.Xunit;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
-using RaftSim.Runtime;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http;

@@ -67,7 +67,7 @@ public sealed class VariableSnapshotTests
         }
 
         string meta = $$"""{"Version":1,"Format":2,"ID":"1","Size":{{state.Length}},"StateMachine":"any"}""";
-        using MemoryStream archive = new(Archives.Of(Encoding.ASCII.GetBytes(meta), state));
+        await using MemoryStream archive = new(Archives.Of(Encoding.ASCII.GetBytes(meta), state));
 
         Exception refusal =
             await Assert.ThrowsAsync<InvalidDataException>(() => SnapshotArchive.ReadAsync(archive, Stream.Null, default));

@@ -13,6 +13,7 @@ public sealed class OutOfMemoryTests
     {
         public string Name => "full-heap";
 
+#pragma warning disable MA0012 // It stands for the runtime, which cannot be made to run out of memory here.
         public void Observe(in ServerObservation observation) => throw new InsufficientMemoryException();
     }
 }

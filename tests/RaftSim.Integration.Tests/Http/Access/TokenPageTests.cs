@@ -1,6 +1,5 @@
 using RaftSim.Http.Access;
 using RaftSim.Http.Go;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http.Access;
 
