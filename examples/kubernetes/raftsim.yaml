@@ -4,7 +4,7 @@
 #   kubectl apply -f raftsim.yaml
 #   kubectl rollout status statefulset raftsim
 #   kubectl exec raftsim-0 -- raftsim status
-# Clients use https://raftsim:4646, with the CA's certificate and a token. docs/guides/OPERATIONS.md shows how to create a token,
+# Clients use https://raftsim:4646, with the CA's certificate and a token. docs/guides/KUBERNETES.md shows how to create a token,
 # and the steps for a cluster that already runs without TLS.
 apiVersion: v1
 kind: Service
@@ -46,7 +46,7 @@ kind: StatefulSet
 metadata:
   name: raftsim
 spec:
-  # Keep this at the cluster's size. To lower it, follow the steps for shrinking in docs/guides/OPERATIONS.md.
+  # Keep this at the cluster's size. To lower it, follow the steps for shrinking in docs/guides/KUBERNETES.md.
   replicas: 3
   serviceName: raftsim-peers
   # No server is ready without a majority, so none may wait for another.

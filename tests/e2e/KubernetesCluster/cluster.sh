@@ -4,7 +4,7 @@
 # It only ends a wait that hangs. It is below the hook's own limit, so a pod that the hook never releases fails the test.
 wait_limit=480
 servers=app.kubernetes.io/name=raftsim
-manual=$root/docs/guides/OPERATIONS.md
+manual=$root/docs/guides/KUBERNETES.md
 
 # The manual's commands call this function, too.
 kubectl() { command kubectl --context "$KUBE_CONTEXT" --namespace "$namespace" "$@"; }
@@ -90,7 +90,7 @@ block() {
     /^ *```sh$/ { is_inside = 1; commands = ""; next }
     is_inside && /^ *```$/ { is_inside = 0; if (index(commands, text)) { printf "%s", commands; found++ } }
     is_inside { commands = commands $0 "\n" }
-    END { exit found != 1 }' "$manual" || fail "OPERATIONS.md must have exactly one block with: $1"
+    END { exit found != 1 }' "$manual" || fail "KUBERNETES.md must have exactly one block with: $1"
 }
 
 # follow TEXT [SED_SCRIPT]: runs that block, after the script has replaced its placeholders. The home directory is $work.
@@ -113,7 +113,7 @@ documented_for() {
   "${command[@]/%-4/-$1}"
 }
 
-require_in_text() { grep -qF -- "\`$*\`" "$manual" || fail "OPERATIONS.md lacks: $*"; }
+require_in_text() { grep -qF -- "\`$*\`" "$manual" || fail "KUBERNETES.md lacks: $*"; }
 
 start_client() {
   connection=(NOMAD_ADDR=http://raftsim:4646)

@@ -13,7 +13,8 @@ from pathlib import Path
 PROGRAM, DOCS, ENGINE, NETWORK, PART, SETTINGS = sys.argv[1:]
 assert SETTINGS in ("default", "production"), f"SETTINGS {SETTINGS}: must be default or production"
 IS_PRODUCTION = SETTINGS == "production"
-MANUAL = " ".join(word for page in ("OPERATIONS.md", "UPGRADING.md") for word in Path(DOCS, page).read_text().split())
+PAGES = ("OPERATIONS.md", "KUBERNETES.md", "UPGRADING.md")
+MANUAL = " ".join(word for page in PAGES for word in Path(DOCS, page).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
 running = {}
 hosts = {}
