@@ -105,7 +105,7 @@ public sealed class FaultCoverage
         List<string> parts =
         [
             $"commands: {CommandsApplied} applied, {CommandsRefused} refused, {UnknownOutcomes} unknown",
-            $"queries: {Queries}", $"elections: {Elections}", $"restores: {Restores}", $"prunings: {Prunings}",
+            $"queries: {Queries}", $"elections: {Elections}", $"snapshots loaded: {Restores}", $"prunings: {Prunings}",
         ];
         if (_jobCommands is not null)
         {

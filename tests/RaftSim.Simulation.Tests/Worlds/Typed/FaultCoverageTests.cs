@@ -110,7 +110,7 @@ public sealed class FaultCoverageTests
         ]));
 
         Assert.Equal(
-            "commands: 2 applied, 1 refused, 1 unknown; queries: 1; elections: 2; restores: 1; prunings: 1",
+            "commands: 2 applied, 1 refused, 1 unknown; queries: 1; elections: 2; snapshots loaded: 1; prunings: 1",
             test.Coverage.ToString());
     }
 
