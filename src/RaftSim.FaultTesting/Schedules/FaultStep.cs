@@ -74,7 +74,10 @@ public sealed partial class FaultStep
     public static FaultStep FailDisk(int server) => new(
         FaultStepKind.FailDisk, run => run.IfRunningAsync(run.Resolve(server), run.Cluster.FailDiskAsync), PrintServer(server));
 
-    /// <summary>Fills a server's disk until <see cref="Heal"/>.</summary>
+    /// <summary>
+    /// Fills a server's disk until <see cref="Heal"/>. No file can grow, so the log continues only in its preallocated space. On
+    /// real nodes, an odd seed of the schedule makes every write fail, as on a copy-on-write file system.
+    /// </summary>
     public static FaultStep FillDisk(int server) =>
         new(FaultStepKind.FillDisk, Do(run => run.Cluster.FillDisk(run.Resolve(server))), PrintServer(server));
 
@@ -152,7 +155,8 @@ public sealed partial class FaultStep
 
     /// <summary>
     /// Heals and starts only a majority of the voters, partitions it from the other servers, and waits until it completes a write
-    /// and a read. The run fails if it does not.
+    /// and a read. The run fails if it does not. During a membership change, it heals a majority of each configuration, or all
+    /// servers if the configurations do not tell which ones suffice.
     /// </summary>
     /// <param name="preferred">The servers to choose first, in order. The others follow by their numbers.</param>
     public static FaultStep HealMajority(params int[] preferred) => new(
@@ -169,6 +173,7 @@ public sealed partial class FaultStep
     /// <summary>
     /// Crashes a server, and requests its removal. If that is acknowledged, a new server joins at its address. A later
     /// <see cref="Join"/> crashes the new server, and restarts the removed one with its old data directory and address.
+    /// Healing starts the one that the cluster admitted last.
     /// </summary>
     public static FaultStep Replace(int server) =>
         new(FaultStepKind.Replace, run => run.ReplaceAsync(run.Resolve(server)), PrintServer(server));

@@ -8,6 +8,7 @@ namespace RaftSim.Integration.Tests.Documents;
 
 /// <summary>
 /// The C# blocks of a page. Each is compiled as a program of its own, which also sees the types of the earlier blocks.
+/// The note <c>types: PAGE</c> before any block gives all blocks the types of that page's first C# block, too.
 /// </summary>
 internal sealed class PageCode
 {
@@ -27,18 +28,24 @@ internal sealed class PageCode
 
     private readonly string _page;
     private readonly List<Block> _blocks;
+    private readonly List<Block> _imported;
 
     /// <summary>Reads a page, given its path from the root of the repository, and optionally edits its code.</summary>
     public PageCode(string page, Func<string, string>? edit = null)
-        : this(page, PageBlock.Of(page).Select(block => block with { Text = edit?.Invoke(block.Text) ?? block.Text }))
+        : this(page, path => PageBlock.Of(path).Select(block => block with { Text = edit?.Invoke(block.Text) ?? block.Text }))
     {
     }
 
-    /// <summary>Takes the C# blocks from those of a page.</summary>
-    public PageCode(string page, IEnumerable<PageBlock> blocks)
+    /// <summary>Takes the C# blocks of a page from a function that returns the blocks of any page.</summary>
+    public PageCode(string page, Func<string, IEnumerable<PageBlock>> blocksOf)
     {
         _page = page;
-        _blocks = [.. blocks.Where(static block => block.Language is "csharp").Select(block => Read(block.Text, block.Line))];
+        _blocks = [.. CodeOf(page)];
+        IEnumerable<string> others = blocksOf(page).Select(static block => block.Noted("types")).OfType<string>();
+        _imported = [.. others.Select(other => CodeOf(other).First())];
+
+        IEnumerable<Block> CodeOf(string path) =>
+            blocksOf(path).Where(static block => block.Language is "csharp").Select(static block => Read(block.Text, block.Line));
     }
 
     /// <summary>Returns the text of the blocks of a page in another language; the empty one for commands.</summary>
@@ -101,7 +108,7 @@ internal sealed class PageCode
         [
             isProgram ? "" : PartUsings,
             block.Usings + string.Concat(members[true].Concat(members[false]).Select(static member => member.Code)),
-            .. _blocks.Take(number).Select(earlier => earlier.Usings + string.Concat(earlier.Members
+            .. _imported.Concat(_blocks.Take(number)).Select(earlier => earlier.Usings + string.Concat(earlier.Members
                 .Where(member => member.Type is not null && block.Members.All(own => own.Type != member.Type))
                 .Select(static member => member.Code))),
         ];

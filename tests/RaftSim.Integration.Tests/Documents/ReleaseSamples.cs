@@ -60,7 +60,10 @@ internal sealed record ReleaseSamples(string Commit, IReadOnlyDictionary<string,
 
     private static string FolderOf(string path) => path[..(path.LastIndexOf('/') + 1)];
 
-    private PageCode CodeOf(string path) => new(path, Path.GetExtension(path) is ".md" ? PageBlock.Of(path, Files[path]) : []);
+    private PageCode CodeOf(string path) => new(path, blocksOf: BlocksOf);
+
+    private IEnumerable<PageBlock> BlocksOf(string path) =>
+        Path.GetExtension(path) is ".md" ? PageBlock.Of(path, Files[path]) : [];
 
     private IEnumerable<string> SourcesOf(string project) => Files.Keys
         .Where(path => Path.GetExtension(path) is ".cs" && path.StartsWith(FolderOf(project), StringComparison.Ordinal));

@@ -1,3 +1,5 @@
+using FsCheck;
+using FsCheck.Fluent;
 using Microsoft.CodeAnalysis;
 
 namespace RaftSim.Integration.Tests.Documents;
@@ -23,15 +25,20 @@ public sealed class SnippetTests
 
     [Theory]
     [InlineData("docs/guides/LIBRARY.md", """session.ApplyAsync(new Put("sea", "green"))""", """session.ApplyAsync("sea")""")]
-    [InlineData("docs/guides/FAULT_TESTS.md", "Gen.Constant(new Withdraw(7))", "Gen.Constant(7)")]
+    [InlineData("docs/guides/FAULT_TESTS.md", "(key, value) => new Put(key, value)", "(key, value) => value")]
     public void A_command_of_another_type_does_not_compile(string page, string right, string wrong) =>
         Assert.NotEmpty(new PageCode(page, code => code.Replace(right, wrong, StringComparison.Ordinal)).Errors());
 
     [Theory]
-    [InlineData("Account.cs")]
-    [InlineData("AccountTests.cs")]
-    public void The_guide_shows_the_tested_example(string file) => Assert.Contains(
-        Golden.Read($"examples/fault-property/{file}"), Golden.Read("docs/guides/FAULT_TESTS.md"), StringComparison.Ordinal);
+    [InlineData("StoreProperties", "The_store_has_no_other_keys")]
+    [InlineData("ClientTests", "A_put_is_applied_once")]
+    [InlineData("UpgradeTests", "The_new_store_can_be_deployed")]
+    public void A_property_of_the_guide_holds(string type, string method)
+    {
+        Type tests = new PageCode("docs/guides/FAULT_TESTS.md").Load(type);
+        Property property = (Property)tests.GetMethod(method)!.Invoke(Activator.CreateInstance(tests), null)!;
+        property.Check(Config.QuickThrowOnFailure.WithMaxTest(3).WithReplay(1, 7));
+    }
 
     private static IEnumerable<string> WithCode() =>
         PageBlock.Pages.Where(static page => PageCode.Texts(page, "csharp").Count > 0);
