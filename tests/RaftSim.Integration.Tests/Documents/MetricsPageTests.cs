@@ -35,7 +35,7 @@ public sealed partial class MetricsPageTests
         with the tag `follower.id`. They also have the tag `follower.name` if the leader's `--peers` gives the follower a name.
 
         A server measures `raftsim.threadpool.starvation` only if its Raft messages may depend on the thread pool: with `dotnext`,
-        with WebSockets, or with an engine or transport of your own. Otherwise the counter stays at 0.
+        with WebSockets, or with a transport of your own. Otherwise the counter stays at 0.
 
         The names in Prometheus do begin with `raftsim_` twice. A histogram appears there with the suffixes `_bucket`, `_sum` and
         `_count`. A histogram, or a counter that is split by kind, has no sample until its first measurement.
