@@ -10,9 +10,6 @@ internal sealed record ApiOperation(IReadOnlyList<(string Method, string Path)> 
     /// <summary>The media type of JSON.</summary>
     public const string Json = "application/json";
 
-    /// <summary>The media type of a snapshot archive.</summary>
-    public const string Archive = "application/x-gzip";
-
     /// <summary>The <c>operationId</c>.</summary>
     public string Id => (string)Node["operationId"]!;
 
