@@ -13,7 +13,11 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed partial class RecoveryTopicTests
 {
     private const string Page = "docs/guides/RECOVERY.md";
-    private const string Rejoin = "`--join` .* `--peers` .* also set `--rpc` .`Bind`. and `--advertise` .`Address`.. WebSockets";
+    private const string SharedSteps = "\n== Shared steps ==\n";
+    private const string Rejoin = "-- Let the servers rejoin --.* 1. Move .* keep it.* 2. .*`--join` .* Remove `--peers` .* "
+        + "also set `--rpc` .`Bind`. and `--advertise` .`Address`.,.* WebSockets.* 3. Start";
+
+    private const string Voters = "-- Start the stopped voters --.* is empty.* a recovery has removed";
 
     public static TheoryData<string, string> Remedies => new()
     {
@@ -40,15 +44,35 @@ public sealed partial class RecoveryTopicTests
     {
         foreach ((string topic, string heading) in NonEmpty(RecoveryTopics.All))
         {
-            string section = PageBlock.Read(Page).Split($"## {heading}\n")[1].Split("\n## ")[0];
+            string section = SectionOf($"## {heading}");
             string printed = (await PrintAsync(topic)).Split('\n', 2)[1];
+            string own = printed.Split(SharedSteps)[0];
 
-            Assert.Equal(Unwrap(Markup().Replace(section, "")), Unwrap(printed));
-            Assert.Equal(StepNumbers(section), StepNumbers(printed));
+            Assert.Equal(PlainText(section), WithoutMarks(own));
+            Assert.Equal(StepNumbers(section), StepNumbers(own));
             AssertEach(printed.Split('\n'), static line => Assert.True(line.Length <= 80 || IsCommand(line), line));
         }
 
         static string[] StepNumbers(string text) => [.. NonEmpty(Step().Matches(text).Select(static step => step.Value))];
+    }
+
+    [Theory]
+    [InlineData("two-clusters", "Before you start,Start the stopped voters,Save both sides,Find the intact servers,"
+        + "Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
+    [InlineData("copied-directory", "Before you start,Save both sides,Let the servers rejoin")]
+    [InlineData("replaced-writes",
+        "Before you start,Find the longest log,Recover one server,Let the servers rejoin,Read an archive,Restore an archive")]
+    [InlineData("unusable-data", "Before you start,Start the stopped voters,Find the intact servers,Find the longest log,"
+        + "Recover one server,Let the servers rejoin,Restore an archive")]
+    [InlineData("poison-command", "Before you start")]
+    [InlineData("divergence", "Before you start")]
+    public async Task A_topic_ends_with_the_shared_steps_that_it_links_to(string topic, string headings)
+    {
+        IEnumerable<string> steps =
+            headings.Split(',').Select(static heading => $"-- {heading} --\n{SectionOf($"### {heading}")}");
+        string expected = string.Join('\n', steps.Prepend(SectionOf("## Shared steps")));
+
+        Assert.Equal(PlainText(expected), WithoutMarks((await PrintAsync(topic)).Split(SharedSteps)[1]));
     }
 
     [Fact]
@@ -72,16 +96,19 @@ public sealed partial class RecoveryTopicTests
 
     // StatusReasonTests and DataRemediesTests take these steps on running servers.
     [Theory]
-    [InlineData("two-clusters", "1. Start the stopped voters that have their data.* a recovery has removed.* 2. .*save -stale.* "
-        + "3. .*save-from-copy.* 4. Choose.* To keep both.* 5. Only if .* permanently lost its quorum.* 6. Stop all servers of "
-        + $"the other side.* 7. Move .* keep them.* 8. .*{Rejoin}.* 9. .*`Healthy`")]
-    [InlineData("copied-directory", "1. .*save -stale.* 2. .*save-from-copy.* 3. Choose .* its leader accepts.* 4. Stop .* "
-        + $"5. Move .* keep it.* 6. .* its own `--name`.*{Rejoin}.* 7. .*`Healthy`")]
-    [InlineData("replaced-writes", "1. Stop .* keep its data directory.* 2. .*save-from-copy.* 4. Only if the others have no "
-        + $"leader .* Save .* 5. .* Recover it with only its own .* 6. Move .* keep it.* 7. .*{Rejoin}.* 8. .*`Healthy`")]
-    [InlineData("unusable-data", "1. Start the stopped voters that have their data.* a recovery has removed.* 3. If the other "
-        + $"servers have a leader, move .*{Rejoin}.* 4. Only if at least half of the voters .* intact server with the longest "
-        + "log.* 5. Recover .* 6. Only if no server is intact, restore a backup.* 7. .*`Healthy`")]
+    [InlineData("two-clusters", "1. Start the stopped voters .see below. that have their data.* 2. Save both sides.* "
+        + "3. .*save-from-copy.* 4. Choose.* To keep both.* 5. .* only if it has permanently lost its quorum.* 6. Stop all "
+        + "servers of both sides.* Recover one server.* 7. Stop all servers of the other side.* 8. Let the servers rejoin.* "
+        + $"9. .*`Healthy`.*{Voters}.*save -stale.*{Rejoin}")]
+    [InlineData("copied-directory", "1. Save both sides.* 2. .*save-from-copy.* 3. Choose .* its leader accepts.* 4. Stop .* "
+        + $"5. .* Its own `--name`.* 6. Let the server rejoin.* 7. .*`Healthy`.*save -stale.*{Rejoin}")]
+    [InlineData("replaced-writes", "1. Stop .* keep its data directory.* 2. .*save-from-copy.* 4. .* If it has no leader, and "
+        + "step 3 lets you bring back no further voter, go to step 5.* 5. .* Save .* 6. .* Recover one server.* "
+        + $"7. Let the servers rejoin.* 8. .*`Healthy`.* with only its own .*{Rejoin}")]
+    [InlineData("unusable-data", "1. Start the stopped voters .see below. that have their data.* If they have a leader, go to "
+        + "step 3.* at least half of the voters .* go to step 4.* 3. Let the server rejoin.* 4. Stop all .* longest log .* among "
+        + "the intact servers.* 5. Recover .* 6. Only if no server is intact, restore a backup.* 7. .*`Healthy`"
+        + $".*{Voters}.*{Rejoin}")]
     [InlineData("save-from-copy", "1. Stop .* cp -a .* 2. .*recover --data-dir COPY.* 3. Start the copy at that unused address, "
         + "without `--peers` and `--join`.* your own program.* 4. .*snapshot save.* 5. Stop the copy.*snapshot inspect")]
     public async Task The_steps_that_lose_nothing_come_first_and_a_check_comes_last(string topic, string steps) =>
@@ -105,15 +132,24 @@ public sealed partial class RecoveryTopicTests
 
     private static string HeadingOf(string topic) => RecoveryTopics.All.Single(one => one.Name == topic).Heading;
 
-    private static bool IsCommand(string line) => line.StartsWith("     ", StringComparison.Ordinal);
+    private static bool IsCommand(string line) => CommandStart().IsMatch(line);
+
+    private static string SectionOf(string heading) => PageBlock.Read(Page).Split($"\n{heading}\n")[1].Split("\n##")[0];
+
+    private static string PlainText(string markdown) => Unwrap(Markup().Replace(markdown, ""));
+
+    private static string WithoutMarks(string printed) => Unwrap(printed).Replace(" (see below)", "", StringComparison.Ordinal);
 
     private static string Unwrap(string text) => string.Join(' ', text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries));
 
     private static async Task<string> PrintAsync(params string[] words) =>
         (await InProcess.EndAsync(0, ".", null, ["help", .. words])).Out;
 
-    [GeneratedRegex(@"```(?:sh)?|\*\*|\[|\]\(#[a-z-]+\)")]
+    [GeneratedRegex(@"```(?:sh)?|\*\*|\[|\]\([^)]+\)")]
     private static partial Regex Markup();
+
+    [GeneratedRegex("^ +(?:raftsim|curl|cp|mv) ")]
+    private static partial Regex CommandStart();
 
     [GeneratedRegex(@"^\d+\. ", RegexOptions.Multiline)]
     private static partial Regex Step();
