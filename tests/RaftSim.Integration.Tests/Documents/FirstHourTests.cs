@@ -1,20 +1,23 @@
 using System.Net;
 using System.Text.RegularExpressions;
+using FsCheck;
+using FsCheck.Fluent;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Documents;
 
-/// <summary>Does what the page for .NET developers says, with its program, its settings and its commands.</summary>
+/// <summary>Does what the first pages for .NET developers say, with their program, settings and commands.</summary>
 [TestGroup(TestGroup.Bursty)]
 public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 {
-    private const string Page = "docs/guides/LIBRARY.md";
+    private const string Page = "docs/guides/GETTING_STARTED.md";
+    private const string Library = "docs/guides/LIBRARY.md";
     private const int Initial = 3;
     private const string Run = "dotnet run --no-build ";
 
-    // The ports on the page: four for Raft, and four for the web.
+    // The ports on the pages: four for Raft, and four for the web.
     private static readonly string[] _shown = ["4651", "4652", "4653", "4654", "5001", "5002", "5003", "5004"];
 
     private readonly TempDirectory _directory = new();
@@ -58,12 +61,11 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 
         await KillAsync(2);
         Directory.Move(Path.Combine(_directory.Path, ".data", "s3"), Path.Combine(_directory.Path, "s3.old"));
-        await WriteSettingsAsync(withJoin: true);
-        Start(2, withJoin: true);
+        Start(2);
         await _servers[2]!.Out.WaitForAsync("Now listening");
         await SendAsync(2, "ready");
         await Task.WhenAll(Enumerable.Range(0, Initial).Select(KillAsync));
-        await StartAllAsync(withJoin: true);
+        await StartAllAsync();
 
         await Task.WhenAll(Enumerable.Range(0, Initial).Select(i => SendAsync(i, "ready")));
         Assert.Equal("blue", await SendAsync(2, "values/sky"));
@@ -78,7 +80,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         await StartAllAsync();
         await SendAsync(0, "values/sky", put: "blue");
 
-        Start(3, Assert.Single(Commands("sh"), static command => command.Contains("Name s4", StringComparison.Ordinal)));
+        Start(3, Assert.Single(Commands(Library, "sh")));
         await _servers[3]!.Out.WaitForAsync("Now listening");
 
         Assert.Equal("Healthy", await SendAsync(3, "ready"));
@@ -92,8 +94,8 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task The_background_service_writes_the_time()
     {
         const string Registration = "builder.Services.AddHostedService<Clock>();";
-        Assert.Contains(Registration, PageBlock.Read(Page), StringComparison.Ordinal);
-        string clock = PageCode.Texts(Page, "csharp")
+        Assert.Contains(Registration, PageBlock.Read(Library), StringComparison.Ordinal);
+        string clock = PageCode.Texts(Library, "csharp")
             .Single(static code => code.Contains("class Clock", StringComparison.Ordinal));
         PageCode code = new(Page, code =>
             code.Replace("var app =", Registration + "var app =", StringComparison.Ordinal)
@@ -113,6 +115,30 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     {
         Type tests = new PageCode(Page).Load("StoreTests");
         await (Task)tests.GetMethod("A_value_survives_the_loss_of_the_leader")!.Invoke(Activator.CreateInstance(tests), null)!;
+    }
+
+    [Fact]
+    public void The_fault_test_of_the_store_passes() => CheckFaultTest(new PageCode(Page));
+
+    [Fact]
+    public void The_fault_test_finds_a_wrong_result()
+    {
+        PageCode wrong =
+            new(Page, static code => code.Replace("return previous;", "return put.Value;", StringComparison.Ordinal));
+
+        Exception failure = Assert.ThrowsAny<Exception>(() => CheckFaultTest(wrong));
+
+        Assert.Contains("test.Command(new Put(", failure.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("public sealed record Put")]
+    [InlineData("public sealed class StoreFaultTests")]
+    public void The_README_shows_the_tested_code(string start)
+    {
+        string code =
+            Assert.Single(PageCode.Texts("README.md", "csharp"), text => text.Contains(start, StringComparison.Ordinal));
+        Assert.Contains(code[code.IndexOf(start, StringComparison.Ordinal)..], PageBlock.Read(Page), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -149,11 +175,11 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     }
 
     [Theory]
-    [InlineData("README.md", 0, "## Host a service")]
-    [InlineData(Page, 1, null)]
-    [InlineData("docs/guides/LOCK_SERVICE.md", 0, null)]
-    [InlineData("docs/guides/SIMULATION.md", 0, "`CrashEnumeration`")]
-    public async Task The_examples_run(string page, int firstBlock, string? end)
+    [InlineData("README.md", null)]
+    [InlineData(Library, null)]
+    [InlineData("docs/guides/LOCK_SERVICE.md", null)]
+    [InlineData("docs/guides/SIMULATION.md", "`CrashEnumeration`")]
+    public async Task The_examples_run(string page, string? end)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: _ => new SumMachine());
         GivenValues.raft = new RaftClient(cluster.Servers[0]);
@@ -161,16 +187,20 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         GivenValues.query = new byte[] { 1 };
         PageCode code = new(page);
         int count = end is null ? code.Count : PageBlock.Read(page).Split(end)[0].AsSpan().Count("```csharp");
-        foreach (int block in NonEmpty(Enumerable.Range(firstBlock, count - firstBlock)))
+        foreach (int block in NonEmpty(Enumerable.Range(0, count)))
         {
             // A simulation ends without help, but how soon depends on the machine.
             await code.RunAsync(block);
         }
     }
 
-    // The page first shows the settings and commands with Peers, and then those with Join.
-    private Task WriteSettingsAsync(bool withJoin) => File.WriteAllTextAsync(
-        Path.Combine(_directory.Path, "appsettings.json"), WithPorts(PageCode.Texts(Page, "json")[withJoin ? 1 : 0]));
+    private static void CheckFaultTest(PageCode code)
+    {
+        Type tests = code.Load("StoreFaultTests");
+        Property property =
+            (Property)tests.GetMethod("Each_key_has_its_last_value")!.Invoke(Activator.CreateInstance(tests), null)!;
+        property.Check(Config.QuickThrowOnFailure.WithMaxTest(5).WithReplay(1, 7));
+    }
 
     private async Task KillAsync(int i)
     {
@@ -179,21 +209,22 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         _servers[i] = null;
     }
 
-    private async Task StartAllAsync(bool withJoin = false)
+    private async Task StartAllAsync()
     {
-        await WriteSettingsAsync(withJoin);
+        await File.WriteAllTextAsync(
+            Path.Combine(_directory.Path, "appsettings.json"), WithPorts(Assert.Single(PageCode.Texts(Page, "json"))));
         for (int i = 0; i < Initial; i++)
         {
-            Start(i, withJoin);
+            Start(i);
         }
 
         await Task.WhenAll(_servers[..Initial].Select(static server => server!.Out.WaitForAsync("Now listening")));
     }
 
-    private static string[] Commands(string language) =>
+    private static string[] Commands(string page, string language) =>
     [
-        .. PageCode.Texts(Page, language)
-            .SelectMany(static text => text.Replace("\\\n", "", StringComparison.Ordinal).Split('\n'))
+        .. PageCode.Texts(page, language)
+            .SelectMany(static text => text.Split('\n'))
             .Select(static line => line.Trim())
             .Where(static line => line.StartsWith(Run, StringComparison.Ordinal)),
     ];
@@ -211,8 +242,8 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         }
     }
 
-    private void Start(int i, bool withJoin = false) => Start(i, Assert.Single(
-        Commands(withJoin ? "sh" : ""), command => command.Contains($"Name s{i + 1}", StringComparison.Ordinal)));
+    private void Start(int i) => Start(i, Assert.Single(
+        Commands(Page, ""), command => command.Contains($"Name s{i + 1}", StringComparison.Ordinal)));
 
     private void Start(int i, string command)
     {

@@ -42,7 +42,7 @@ public sealed class ServiceExampleTests
 
     // The example ends when its watch has returned an event.
     [Fact]
-    public Task A_watch_returns_the_published_price() => RunAsync(Services, "WatchAsync<Price>", "Assert.Equal(250, cents);");
+    public Task A_watch_returns_the_published_value() => RunAsync(Services, "WatchAsync<Put>", "Assert.Equal(\"blue\", sky);");
 
     [Fact]
     public Task Only_a_command_that_sets_the_optional_member_requires_the_version() => RunAsync(TypedState, "class Shipping", """
