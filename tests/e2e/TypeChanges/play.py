@@ -211,7 +211,7 @@ def play_dropped_member():
 
 
 def play_compaction():
-    """Follows EARLIER_RELEASES.md. Afterwards, another default changes no command that the last release has logged."""
+    """Follows UPGRADING.md. Afterwards, another default changes no command that the last release has logged."""
     older, newer = versions("Command", "OneCopy", "OneCopy")
     cluster = Cluster(older, snapshot_entries=1000)
     for server in SERVERS:
@@ -233,7 +233,7 @@ def play_compaction():
 
 
 def play_dropped_lines():
-    """Follows EARLIER_RELEASES.md for a log whose commands the newer version can read only in part."""
+    """Follows TROUBLESHOOTING.md for a log whose commands the newer version can read only in part."""
     older, newer = versions("Command", "Order", "RenamedLines")
     cluster = Cluster(older, snapshot_entries=1000)
     cluster.write(*SERVERS)
