@@ -56,6 +56,27 @@ public sealed class CampaignRecordTests
         Assert.Equal(before, record.ToJson());
     }
 
+    [Fact]
+    public void Merging_a_part_does_not_copy_the_seeds_of_the_earlier_parts()
+    {
+        Assert.InRange(BytesForOnePart(ranges: 2_000), 0, 2 * BytesForOnePart(ranges: 20));
+
+        static long BytesForOnePart(ulong ranges)
+        {
+            CampaignRecord record = Empty("1", Duration.Seconds(5));
+            for (ulong seed = 2; seed <= 2 * ranges; seed += 2)
+            {
+                Assert.True(record.Seeds.TryAdd(seed, seed));
+            }
+
+            Assert.True(record.TryAdd(Run(1, 1), out string error), error);
+            CampaignRecord part = Run(3, 3);
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.True(record.TryAdd(part, out error), error);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     [Theory]
     [InlineData("\"Format\": 1", "\"Format\": 2", "format 2 is not 1: another version wrote it")]
     [InlineData("\"Worlds\": 2", "\"Worlds\": 3", "the number of worlds, 3, differs from the number of seeds, 2")]

@@ -117,6 +117,23 @@ public sealed class ReportAccuracyTests
         Assert.Equal((2, "1s to 9s"), (result.UsualCount, times.ToString()));
     }
 
+    [Fact]
+    public void The_range_of_a_line_costs_no_more_in_a_long_report()
+    {
+        Assert.InRange(BytesForOneRange(restarts: 50), 0, 2 * BytesForOneRange(restarts: 5));
+
+        static long BytesForOneRange(int restarts)
+        {
+            IEnumerable<string> steps = Enumerable.Range(1, restarts)
+                .Select(static step => $"at {step * 10}s kill s2\nat {(step * 10) + 3}s restart s2\n");
+            WhatIfAnswer result = new([Tell($"product nomad\nleads s0\nfor {(restarts + 1) * 10}s\n{string.Concat(steps)}")]);
+            result.TimesOf(result.Usual.Lines[0]);
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            result.TimesOf(result.Usual.Lines[1]);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     [Theory]
     [InlineData("at 1s kill all\nat 2s stop leader", "Not as expected: stop leader: but there is no leader.")]
     [InlineData("servers n-1.dc1 n-2.dc1 n-3.dc1\nat 1s add 2", "n-4.dc1 and n-5.dc1 join the cluster.")]

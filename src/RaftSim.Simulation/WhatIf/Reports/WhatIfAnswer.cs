@@ -87,6 +87,14 @@ internal sealed class WhatIfAnswer
         .SelectMany(static run => RunComparison.NamesOf(run).Zip(run.Events))
         .ToLookup(static one => one.First, static one => one.Second.At, StringComparer.Ordinal);
 
+    private string[] UsualNames => field ??= RunComparison.NamesOf(Usual);
+
+    private string[] WorstNames => field ??= RunComparison.NamesOf(Worst);
+
+    // By reference, because the worst run may have an equal line.
+    private ILookup<object, ReportLine> UsualLines => field ??=
+        Usual.Lines.Concat(Usual.ShortLines).ToLookup(static object (line) => line, ReferenceEqualityComparer.Instance);
+
     /// <summary>
     /// Returns when the events of a line of <see cref="Usual"/> or <see cref="Worst"/> happen in all runs that have them. The
     /// median is that of its first event.
@@ -98,10 +106,10 @@ internal sealed class WhatIfAnswer
             return TimeRange.Of(_sorted.Select(static run => run.Lines[^1].At));
         }
 
-        RunReport run = Usual.Lines.Concat(Usual.ShortLines).Any(candidate => ReferenceEquals(candidate, line)) ? Usual : Worst;
+        (RunReport run, string[] names) = UsualLines.Contains(line) ? (Usual, UsualNames) : (Worst, WorstNames);
         TimeRange[] ranges =
         [
-            .. RunComparison.NamesOf(run).Zip(run.Events).Take(line.Events)
+            .. names[line.Events].Zip(run.Events.Take(line.Events))
                 .Where((one, at) => at == 0 || IsMainEvent(one.Second))
                 .Select(one => TimeRange.Of(Times[one.First])),
         ];
