@@ -9,11 +9,13 @@ public sealed class ClusterView<TMachine>
     where TMachine : class, IStateMachine
 {
     private readonly ScheduleRun _run;
+    private readonly bool _isHealed;
     private readonly bool _hasOtherMachines;
 
-    private ClusterView(ScheduleRun run, AutopilotState? health, AutopilotConfig? autopilot)
+    private ClusterView(ScheduleRun run, AutopilotState? health, AutopilotConfig? autopilot, bool isHealed)
     {
         _run = run;
+        _isHealed = isHealed;
         ClusterDriver cluster = run.Cluster;
         Servers = [.. Enumerable.Range(0, cluster.Count).Select(server => new ServerView(cluster, server, health))];
         Leader = cluster.Leader is int leader && leader < Servers.Count ? Servers[leader] : null;
@@ -42,7 +44,8 @@ public sealed class ClusterView<TMachine>
 
     /// <summary>
     /// The state machines of the running servers, except those outside the leader's configuration, and upgraded ones of
-    /// another type: check those with <c>WithInvariant</c>. They do not change during the check.
+    /// another type: check those with <c>WithInvariant</c>. They do not change during the check. In <c>AfterHealing</c>, all
+    /// servers are upgraded, so the test fails if that leaves none to check.
     /// </summary>
     public IReadOnlyList<TMachine> StateMachines
     {
@@ -50,8 +53,10 @@ public sealed class ClusterView<TMachine>
         {
             if (_hasOtherMachines)
             {
-                _run.Cluster.Setup.Warnings.Enqueue(
-                    $"StateMachines lacks the upgraded ones, which are no {typeof(TMachine).Name}: use WithInvariant");
+                string problem =
+                    $"StateMachines lacks the upgraded ones, which are no {typeof(TMachine).Name}: use WithInvariant";
+                CheckFailedException.ThrowIf(_isHealed && field.Count == 0 ? problem : null);
+                _run.Cluster.Setup.Warnings.Enqueue(problem);
             }
 
             return field;
@@ -68,7 +73,8 @@ public sealed class ClusterView<TMachine>
         }
     }
 
-    internal static async Task CheckAsync(ScheduleRun run, Action<ClusterView<TMachine>>? check)
+    internal static async Task CheckAsync(
+        ScheduleRun run, Action<ClusterView<TMachine>>? afterStep, Action<ClusterView<TMachine>>? afterHealing = null)
     {
         // The requests are also made without a check, so that adding one does not change a simulated run.
         AutopilotState? health = await run.GetHealthAsync();
@@ -76,6 +82,10 @@ public sealed class ClusterView<TMachine>
             ? null
             : await run.RequestAsync(run.Resolve(FaultStep.Leader), new GetAutopilotConfigRequest(Stale: true));
         AutopilotConfig? autopilot = (settings as AutopilotConfigReply)?.Config;
-        run.Cluster.WithStateMachines(() => AsyncHook.Invoke(check, hook => hook(new(run, health, autopilot))));
+        run.Cluster.WithStateMachines(() =>
+        {
+            AsyncHook.Invoke(afterStep, hook => hook(new(run, health, autopilot, isHealed: false)));
+            AsyncHook.Invoke(afterHealing, hook => hook(new(run, health, autopilot, isHealed: true)));
+        });
     }
 }

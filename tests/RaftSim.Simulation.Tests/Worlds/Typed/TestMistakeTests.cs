@@ -72,11 +72,25 @@ public sealed class TestMistakeTests
     }
 
     [Fact]
-    public async Task A_check_of_state_machines_that_were_all_upgraded_gets_a_warning()
+    public async Task A_final_check_of_state_machines_that_were_all_upgraded_fails()
     {
         FaultTest<NoStateMachine> test = new(() => new NoStateMachine())
         {
             UpgradedStateMachine = () => new Idle(), AfterHealing = cluster => Assert.Empty(cluster.StateMachines),
+        };
+
+        FaultTestException failure = await Assert.ThrowsAsync<FaultTestException>(() => test.RunAsync(new(3, 1, [])));
+
+        Assert.Contains("use WithInvariant", failure.Message, StringComparison.Ordinal);
+    }
+
+    // Before the upgrade, such a hook checks the old version.
+    [Fact]
+    public async Task A_check_after_each_step_of_state_machines_that_were_all_upgraded_gets_a_warning()
+    {
+        FaultTest<NoStateMachine> test = new(() => new NoStateMachine())
+        {
+            UpgradedStateMachine = () => new Idle(), AfterEachStep = cluster => Assert.Empty(cluster.StateMachines),
         };
 
         await test.RunAsync(new(3, 1, []));
