@@ -50,7 +50,8 @@ public sealed class RaftWebSocketOptions
 
     /// <summary>
     /// Whether to connect to the other servers by HTTPS. Default: yes, unless this server's own address has a port on which
-    /// the application serves plain HTTP.
+    /// the application serves plain HTTP. Beyond loopback, such a server starts only if this is set, or
+    /// <see cref="AllowAnonymous"/>.
     /// </summary>
     public bool? UseTls { get; set; }
 

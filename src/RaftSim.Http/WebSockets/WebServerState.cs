@@ -34,7 +34,16 @@ internal sealed class WebServerState(IServiceProvider services)
 
     /// <summary>Whether a server connects to the others by HTTPS: see <see cref="RaftWebSocketOptions.UseTls"/>.</summary>
     public bool UsesTls(RaftWebSocketOptions options, ServerAddress self) =>
-        options.UseTls ?? !Addresses.Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(self)?.Port);
+        options.UseTls ?? (NeedsTls(options, self) || !ServesPlainHttp(self));
+
+    /// <summary>Whether the servers would need HTTPS, but this one's address does not serve it.</summary>
+    public bool LacksTls(RaftWebSocketOptions options, ServerAddress self) => NeedsTls(options, self) && ServesPlainHttp(self);
+
+    private static bool NeedsTls(RaftWebSocketOptions options, ServerAddress self) =>
+        options is { UseTls: null, AllowAnonymous: false } && TcpAddress.Parse(self) is { IsLoopback: false };
+
+    private bool ServesPlainHttp(ServerAddress self) =>
+        Addresses.Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(self)?.Port);
 
     private string? FindRoute()
     {

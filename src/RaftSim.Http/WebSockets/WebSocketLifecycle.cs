@@ -40,6 +40,7 @@ internal sealed class WebSocketLifecycle(
         state.OnListening();
         if (_server is not null)
         {
+            RequireTls(_server);
             WarnIfUnprotected(_server);
         }
 
@@ -92,6 +93,17 @@ internal sealed class WebSocketLifecycle(
         catch (Exception e)
         {
             WebSocketLog.StartBlocked(_logger, $"correct this: {e.Message}");
+        }
+    }
+
+    private void RequireTls(ServerHost server)
+    {
+        if (state.LacksTls(settings.Current.Options, server.Address))
+        {
+            throw new ServerFailedException(
+                $"the address {server.Address} of {server.Name} serves plain HTTP, so anyone on the network between the servers "
+                + "could read and change all data. Give every server an address that serves HTTPS, as docs/guides/WEBSOCKETS.md "
+                + "shows. Or, if that network is private, set UseTls to false in AddRaftWebSockets");
         }
     }
 

@@ -10,6 +10,11 @@ namespace RaftSim.Runtime;
 /// </summary>
 internal sealed record TcpAddress(string Host, int Port)
 {
+    /// <summary>Whether only this machine has the host.</summary>
+    public bool IsLoopback => IPAddress.TryParse(Host, out IPAddress? ip)
+        ? IPAddress.IsLoopback(ip)
+        : Host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
     /// <summary>Parses an address; <see langword="null"/> when it is not well-formed.</summary>
     public static TcpAddress? Parse(ServerAddress address)
     {

@@ -220,6 +220,28 @@ public sealed class WebSocketHostTests
         Assert.StartsWith("Warning: Cannot reach", await hosts.Log.LineWithAsync(advice), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(Engines.Builtin, "192.0.2.1")]
+    [InlineData(Engines.DotNext, "s0.invalid")]
+    public async Task Plain_http_beyond_loopback_must_be_asked_for(string engine, string host)
+    {
+        await using WebHosts hosts = new(servers: 1, engine);
+
+        // A single server connects to no address.
+        void Advertise(RaftServerOptions options)
+        {
+            options.Peers[0] = new("s0", new($"{host}:{hosts.PortOf(0)}"));
+            options.SingleServer = true;
+        }
+
+        ServerFailedException refusal =
+            await Assert.ThrowsAsync<ServerFailedException>(() => hosts.StartAsync(0, new() { Server = Advertise }));
+
+        Assert.Matches($"{host}:.* serves plain HTTP.* set UseTls to false", refusal.Message);
+        await hosts.StartAllAsync(WebHostSetup.BehindPlainProxy with { Server = Advertise });
+        await hosts.StartAllAsync(_anonymous with { Server = Advertise });
+    }
+
     [Fact]
     public async Task An_anonymous_endpoint_that_other_machines_can_reach_is_reported()
     {
