@@ -311,7 +311,7 @@ public sealed class SimulateCommandTests : IDisposable
         (string again, _) = await InProcess.EndAsync(1, _directory.Path, null, "simulate", "--scenario", file);
         Assert.Equal(text.TrimEnd('\n').Split('\n')[^1], again.TrimEnd('\n').Split('\n')[^1]);
         string test = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "left", "Seed7Tests.cs"));
-        Assert.Contains("SimWorld.Swarm(7, 1, FaultPlan.Of(FaultKind.Bridge))", test, StringComparison.Ordinal);
+        Assert.Matches(@"SimScenario\.Parse\([^)]*\sseed 7\s+servers 1\s+swarm\s+faults bridge\s+for 1s\s", test);
         string trace = await File.ReadAllTextAsync(Path.Combine(_directory.Path, "left", "seed-7.trace"));
         Assert.Contains(" FAILED never-struck: ", trace, StringComparison.Ordinal);
     }
