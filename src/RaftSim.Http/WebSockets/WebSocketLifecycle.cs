@@ -89,6 +89,7 @@ internal sealed class WebSocketLifecycle(
         {
             await shared.StartEarlyAsync(services.GetRequiredService<WebSocketEndpoint>(), services.GetService<IConfiguration>())
                 .ConfigureAwait(false);
+            RequireTls(server);
         }
         catch (Exception e)
         {

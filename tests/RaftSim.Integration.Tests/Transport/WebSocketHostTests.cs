@@ -238,6 +238,15 @@ public sealed class WebSocketHostTests
             await Assert.ThrowsAsync<ServerFailedException>(() => hosts.StartAsync(0, new() { Server = Advertise }));
 
         Assert.Matches($"{host}:.* serves plain HTTP.* set UseTls to false", refusal.Message);
+
+        // A hosted service that waits for Raft would delay the refusal forever, so the cause is logged.
+        Task explained = hosts.Log.LineWithAsync($"correct this: {refusal.Message}");
+        WebHostSetup waiting = new()
+        {
+            Server = Advertise, Builder = builder => builder.Services.AddHostedService(_ => new WaitingService(explained)),
+        };
+        await Assert.ThrowsAsync<ServerFailedException>(() => hosts.StartAsync(0, waiting));
+
         await hosts.StartAllAsync(WebHostSetup.BehindPlainProxy with { Server = Advertise });
         await hosts.StartAllAsync(_anonymous with { Server = Advertise });
     }
