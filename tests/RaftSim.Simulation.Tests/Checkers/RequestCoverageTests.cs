@@ -43,5 +43,9 @@ public sealed class RequestCoverageTests
 
     private static RequestCoverage Required(RequestKind kind) => RequestCoverage.AtLeader | RequestCoverage.Served
         | (kind.Request == typeof(ReadIndexRequest) ? RequestCoverage.None : RequestCoverage.AtFollower)
-        | (kind.IsWrite && kind.Rejections.Length > 0 ? RequestCoverage.Refused : RequestCoverage.None);
+        | (IsRefusedInDefaultWorlds(kind) ? RequestCoverage.Refused : RequestCoverage.None);
+
+    // Only a second cluster makes a server refuse valid records, and AdmissionScriptTests has that case.
+    private static bool IsRefusedInDefaultWorlds(RequestKind kind) =>
+        kind.IsWrite && kind.Rejections.Length > 0 && kind.Request != typeof(WriteRecordsRequest);
 }
