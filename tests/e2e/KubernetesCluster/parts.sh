@@ -269,6 +269,7 @@ back_up() {
   documented kubectl create job backup-now --from cronjob/raftsim-backup
   await "the backup ends" has_ended backup-now
   has_succeeded backup-now || fail "the backup failed: $(log_of backup-now)"
+  documented kubectl delete job backup-now
   with_archives 'ls -d raftsim-2*' > archives
 }
 
