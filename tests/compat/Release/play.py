@@ -31,6 +31,9 @@ BODIES = {
     "/v1/var/": '{"Items":{"k":"v"}}', "/v1/acl/policy/": json.dumps({"Name": "sample", "Rules": POLICIES["node-read"]}),
     "/v1/acl/token": '{"Type":"management"}', "/autopilot/configuration": '{"CleanupDeadServers":false,"LastContactThreshold":"30s"}'}
 
+# Each case that breaks on purpose, with words of its upgrade step in the changelog.
+UPGRADE_STEPS = {"PUT /v1/acl/bootstrap (no token)": "If the server's settings have a management token, send that token."}
+
 
 def program_of(tree):
     return tree / "src/RaftSim.Cli/bin/Debug/net10.0/raftsim.dll"
@@ -162,8 +165,16 @@ def breaks(old, new):
         now, present, text = new[what]
         if code != now:
             print(f"{what}: {code} became {now}: {text[:200]!r}")
-        if code in ("exit 0", "200", "204") and (code != now or fields - present):
+        is_broken = code in ("exit 0", "200", "204") and (code != now or fields - present)
+        if is_broken and what not in UPGRADE_STEPS:
             yield f"{what}: {code} became {now}; missing fields: {sorted(fields - present)}"
+        if not is_broken and what in UPGRADE_STEPS:
+            yield f"{what}: its upgrade step is not needed"
+
+
+def missing_upgrade_steps():
+    changelog = " ".join((NEW / "CHANGELOG.md").read_text().split())
+    return [f"{what}: the changelog lacks its upgrade step" for what, step in UPGRADE_STEPS.items() if step not in changelog]
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
@@ -173,7 +184,7 @@ try:
     played = commands_of(old_help)
     with ThreadPoolExecutor() as pool:
         before, after = pool.map(lambda build: build.play(played), builds)
-    problems = [*missing_options(old_help), *breaks(before, after)]
+    problems = [*missing_options(old_help), *breaks(before, after), *missing_upgrade_steps()]
 finally:
     for build in builds:
         build.kill(build.servers)
