@@ -17,7 +17,7 @@ static async Task UseNSwagAsync(NSwagApi.Client client)
     Require(await ReadAsync() is { MaxTrailingLogs: 251, CleanupDeadServers: true });
 
     NSwagApi.Variable variable = new() { Items = new Dictionary<string, string> { ["key"] = "value" } };
-    variable = await client.WriteVariableAsync("app/nswag", cas: 0, null, null, null, null, null, null, null, variable);
+    variable = await client.WriteVariableAsync("app/nswag", cas: 0, null, null, null, null, null, null, null, null, variable);
     Require(variable.CreateTime > int.MaxValue);
 
     Task<NSwagApi.AutopilotConfiguration> ReadAsync() =>
