@@ -65,6 +65,7 @@ test("A killed server is shown as down at once", () => withLab(url => withPage(u
 test("With two of four voters killed, the page says at once that the quorum is lost", () => withLab(url =>
   withPage(url, Looks.light, async page => {
     await says(page, "detail", "4 servers, all healthy");
+    await page.waitForSelector("#strip .safe", { timeout: 60_000 });
     const followers = page.getByRole("row").filter({ hasText: "healthy" }).filter({ hasNot: page.locator(".badge:not(:empty)") });
     const names = (await followers.locator(".name").allTextContents()).slice(-2);
     for (const name of names) {
@@ -75,6 +76,7 @@ test("With two of four voters killed, the page says at once that the quorum is l
     assert.equal(await page.textContent("#advice"), `Bring ${names.join(" or ")} back.`);
     assert.doesNotMatch(await page.innerText("#table"), /leader|healthy/);
     await says(page, "hour-text", "without a leader");
+    assert.ok(await page.locator("#strip .safe").first().isVisible());
     await shot(page, "quorum-lost");
   }, /status of 500/), "--servers", "4", "--failure-timeout", "1h"));
 

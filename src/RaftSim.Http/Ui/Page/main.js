@@ -111,7 +111,8 @@ function showPresent() {
   show(byId("hour"), !isRemoved(view));
 
   // The server's history lags behind the lab.
-  const states = !view.IsBlind && isQuorumLost(view) ? [...past.States, { Since: now.Time, State: "leaderless" }] : past.States;
+  const leaderless = { Since: now.Time, State: "leaderless", FailureTolerance: 0 };
+  const states = !view.IsBlind && isQuorumLost(view) ? [...past.States, leaderless] : past.States;
   showHour(states, time(), lost ? now.Time : time());
   tickEvents(time());
 }
