@@ -34,16 +34,19 @@ internal sealed class WebServerState(IServiceProvider services)
 
     /// <summary>Whether a server connects to the others by HTTPS: see <see cref="RaftWebSocketOptions.UseTls"/>.</summary>
     public bool UsesTls(RaftWebSocketOptions options, ServerAddress self) =>
-        options.UseTls ?? (NeedsTls(options, self) || !ServesPlainHttp(self));
+        options.UseTls ?? (NeedsTls(options, self) || !Serves(Uri.UriSchemeHttp, self));
 
     /// <summary>Whether the servers would need HTTPS, but this one's address does not serve it.</summary>
-    public bool LacksTls(RaftWebSocketOptions options, ServerAddress self) => NeedsTls(options, self) && ServesPlainHttp(self);
+    public bool LacksTls(RaftWebSocketOptions options, ServerAddress self) =>
+        NeedsTls(options, self) && Serves(Uri.UriSchemeHttp, self) && !Serves(Uri.UriSchemeHttps, self);
 
     private static bool NeedsTls(RaftWebSocketOptions options, ServerAddress self) =>
         options is { UseTls: null, AllowAnonymous: false } && TcpAddress.Parse(self) is { IsLoopback: false };
 
-    private bool ServesPlainHttp(ServerAddress self) =>
-        Addresses.Any(bound => bound.Scheme is "http" && bound.Port == TcpAddress.Parse(self)?.Port);
+    // A host name does not say which binding it reaches, so only the port is compared. It can serve both schemes.
+    private bool Serves(string scheme, ServerAddress self) =>
+        Addresses.Any(bound =>
+            bound.Scheme.Equals(scheme, StringComparison.Ordinal) && bound.Port == TcpAddress.Parse(self)?.Port);
 
     private string? FindRoute()
     {
