@@ -197,6 +197,9 @@ internal sealed class SeedRun(SimWorld world)
         {
             world.Disks.Heal(server);
             world.Processes.Unpause(server);
+
+            // It may still be about to stop or to leave, and nothing else would start it again.
+            server.RestartsAfterStop = server.IsUp;
             world.Restart(server.Number);
         }
     }

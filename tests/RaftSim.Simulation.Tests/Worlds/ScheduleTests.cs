@@ -73,6 +73,19 @@ public sealed class ScheduleTests
         FaultStep.Crash(2), FaultStep.Join(), FaultStep.Leave(FaultStep.Leader), FaultStep.Wait(1500), FaultStep.Leave(1),
     ]));
 
+    // If it started again, even briefly, it could rejoin.
+    [Fact]
+    public async Task A_server_that_leaves_after_a_pause_stays_down()
+    {
+        SimulatedCluster? cluster = null;
+        FaultTest test = new() { Target = new("the simulator", setup => cluster = new(setup)) };
+
+        await test.RunAsync(new(3, seed: 1, [FaultStep.Pause(0, 100), FaultStep.Wait(200), FaultStep.Leave(0)]));
+
+        Assert.False(cluster!.IsRunning(0));
+        Assert.Equal(1, cluster.World.At(0).Incarnation);
+    }
+
     [Fact]
     public void A_schedule_replays_exactly()
     {
