@@ -5,7 +5,6 @@ using RaftSim.Http;
 namespace RaftSim.Integration.Tests.Transport;
 
 /// <summary>Tests how a server without <see cref="RaftWebSocketOptions.UseTls"/> decides by its web server's bindings.</summary>
-[Deterministic]
 public sealed class WebServerStateTests
 {
     [Theory]
