@@ -11,8 +11,10 @@ namespace RaftSim.Http;
 /// <param name="options">The settings of the web server.</param>
 internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
 {
-    // A proxy on this machine that sets one of these says that its client may be elsewhere.
-    private static readonly string[] _proxyHeaders = ["Forwarded", "X-Forwarded-For", "X-Real-IP"];
+    private static readonly string[] _proxyHeaders = ["Forwarded", "Via", "X-Real-IP"];
+
+    // ASP.NET Core's middleware replaces the X-Forwarded- headers that it has applied with X-Original- ones.
+    private static readonly string[] _proxyHeaderPrefixes = ["X-Forwarded-", "X-Original-"];
 
     /// <summary>The address at which the web server listens.</summary>
     public IPEndPoint Address => address;
@@ -35,9 +37,13 @@ internal sealed class OwnPort(IPEndPoint address, OperatorApiOptions options)
         IPAddress local = connection.LocalIpAddress ?? address.Address;
         bool isLocal =
             IsLoopback(local) || (connection.RemoteIpAddress is { } client && (IsLoopback(client) || client.Equals(local)));
-        bool isForwarded = _proxyHeaders.Any(context.Request.Headers.ContainsKey);
+        bool isForwarded = context.Request.Headers.Keys.Any(IsProxyHeader);
         return (isLocal && !isForwarded) || (VerifiesCertificates && connection.ClientCertificate is not null);
     }
+
+    // A proxy on this machine that sets such a header says that its client may be elsewhere.
+    private static bool IsProxyHeader(string name) => _proxyHeaders.Contains(name, StringComparer.OrdinalIgnoreCase)
+        || Array.Exists(_proxyHeaderPrefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     private static bool IsLoopback(IPAddress ip) => IPAddress.IsLoopback(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip);
 }

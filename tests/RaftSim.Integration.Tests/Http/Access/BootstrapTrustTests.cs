@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.HttpOverrides;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -44,12 +45,27 @@ public sealed class BootstrapTrustTests : IAsyncLifetime
     [Theory]
     [InlineData("Forwarded")]
     [InlineData("X-Forwarded-For")]
+    [InlineData("X-Forwarded-Client-Cert")]
+    [InlineData("x-forwarded-proto")]
     [InlineData("X-Real-IP")]
+    [InlineData("via")]
     public async Task The_client_of_a_proxy_that_says_so_is_not_on_the_machine_of_the_server(string header)
     {
         await using WebApplication port = await StartOwnPortAsync(hasManager: false);
 
         Assert.Matches("^403 .*without a proxy", await BootstrapAsync(port, "127.0.0.1", Stranger, header));
+    }
+
+    [Theory]
+    [InlineData("X-Forwarded-For", "127.0.0.1")]
+    [InlineData("X-Forwarded-Proto", "https")]
+    public async Task A_request_stays_forwarded_when_middleware_has_consumed_its_header(string header, string value)
+    {
+        await using WebApplication port = OperatorWebHost.Create(_server, "0.0.0.0:4646", builder => Configure(builder, false));
+        port.UseForwardedHeaders(new() { ForwardedHeaders = ForwardedHeaders.All });
+        await port.StartAsync();
+
+        Assert.Matches("^403 .*without a proxy", await BootstrapAsync(port, "127.0.0.1", value, header));
     }
 
     [Fact]
