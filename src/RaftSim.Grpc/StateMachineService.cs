@@ -48,6 +48,9 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
     {
         // The client waits for the headers, so that it knows whether its first requests can have been received.
         await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
+
+        // gRPC's own flush sends nothing if middleware, such as that for compression, has wrapped the response.
+        await context.GetHttpContext().Response.Body.FlushAsync(context.CancellationToken).ConfigureAwait(false);
         using CancellationTokenSource lifetime = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using CancellationTokenSource readCancel =
             CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token, host.ApplicationStopping);

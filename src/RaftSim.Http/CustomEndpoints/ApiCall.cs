@@ -217,7 +217,7 @@ public sealed class ApiCall
             }
 
             // Overwrites the response, so that a blocked query does not keep it in memory.
-            reply = ConnectionLimiter.AdmitBlockingQuery(Context, RequireAuthorized());
+            reply = BlockingQuery.Admit(Context, RequireAuthorized());
             if (reply is not null)
             {
                 return reply;

@@ -22,7 +22,7 @@ internal sealed class JsonArrayStreamer
         HttpContext context = request.Context;
         if (!_slots.Writer.TryWrite(true))
         {
-            if (ConnectionLimiter.AdmitBlockingQuery(context, client) is { } rejection)
+            if (BlockingQuery.Admit(context, client) is { } rejection)
             {
                 await rejection.WriteAsync(context).ConfigureAwait(false);
                 return;

@@ -44,6 +44,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
             return rejection;
         }
 
+        request.Context.DisableRequestTimeout();
         CancellationToken aborted = request.Context.RequestAborted;
         if (AcceptsFrames(request))
         {
@@ -88,6 +89,7 @@ internal sealed class SnapshotApi(ApiPipeline api)
         }
 
         HttpContext context = request.Context;
+        context.DisableRequestTimeout();
         context.Response.OnCompleted(() => Task.FromResult(Interlocked.Decrement(ref _restores)));
         if (Interlocked.Increment(ref _restores) > RestoresMax)
         {

@@ -24,23 +24,16 @@ internal sealed class ApiPipeline(IOperator? fixedServer, OriginCheck origins, A
     /// <summary>Handles a request.</summary>
     public async Task ServeAsync(HttpContext context, Func<ApiRequest, Task<ApiResult>> response)
     {
-        try
+        IOperator server = fixedServer ?? context.RequestServices.GetRequiredService<IOperator>();
+        ApiResult? rejection = CheckOrigin(context, server);
+        ApiResult result = rejection
+            ?? await response(await RequestOfAsync(context, server).ConfigureAwait(false)).ConfigureAwait(false);
+        if (rejection is null && result.Status == StatusCodes.Status403Forbidden)
         {
-            IOperator server = fixedServer ?? context.RequestServices.GetRequiredService<IOperator>();
-            ApiResult? rejection = CheckOrigin(context, server);
-            ApiResult result = rejection
-                ?? await response(await RequestOfAsync(context, server).ConfigureAwait(false)).ConfigureAwait(false);
-            if (rejection is null && result.Status == StatusCodes.Status403Forbidden)
-            {
-                access.LogDenial(context);
-            }
+            access.LogDenial(context);
+        }
 
-            await result.WriteAsync(context).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
-        {
-            // The client has disconnected, so no response is needed.
-        }
+        await result.WriteAsync(context).ConfigureAwait(false);
     }
 
     /// <summary>Handles a request that needs neither authorization nor a call to the server.</summary>

@@ -38,6 +38,11 @@ internal sealed class BodyReader(HttpLimits limits, long largeBytesMax = 64 << 2
             // The chunks were malformed, the client was too slow, or the body exceeded the limit of the web server itself.
             return decode(Body.Failed(e.StatusCode, e.Message));
         }
+        catch (InvalidDataException)
+        {
+            // The application's middleware decompresses the body while it is read.
+            return decode(Body.Failed(StatusCodes.Status400BadRequest, "Request body does not match its Content-Encoding"));
+        }
         finally
         {
             Interlocked.Add(ref _largeBytes, -Math.Max(0, bytes.Length - SmallBytesMax));

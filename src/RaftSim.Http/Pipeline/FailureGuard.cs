@@ -23,11 +23,32 @@ internal static partial class FailureGuard
             // This server has closed the connection. Its reads fail before the web server cancels the request.
             context.Abort();
         }
+        catch (OperationCanceledException) when (context.RequestAborted.IsCancellationRequested)
+        {
+            EndCancelled(context);
+        }
         catch (Exception e) when (!context.RequestAborted.IsCancellationRequested)
         {
             await ReportAsync(context, e).ConfigureAwait(false);
         }
     };
+
+    // If the application's timeout has cancelled the request, the client still waits, and must not get the default status 200.
+    // A write may yet be applied, so the status is that of a proxy that has given up.
+    private static void EndCancelled(HttpContext context)
+    {
+        HttpResponse response = context.Response;
+        if (response.HasStarted)
+        {
+            context.Abort();
+            return;
+        }
+
+        response.Clear();
+        response.StatusCode = StatusCodes.Status504GatewayTimeout;
+        response.ContentLength = 0;
+        context.DisableCaching();
+    }
 
     private static async Task ReportAsync(HttpContext context, Exception cause)
     {

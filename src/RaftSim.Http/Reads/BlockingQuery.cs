@@ -2,6 +2,7 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using RaftSim.Http.Access;
 using RaftSim.Http.Go;
 using RaftSim.Raft;
 using RaftSim.Runtime;
@@ -21,6 +22,13 @@ internal static class BlockingQuery
         ulong after = Strconv.TryParseUint64(query.First("index") ?? "", out ulong index, out _) ? index : 0;
         bool isInRange = parsed > Duration.Zero && wait < _waitMax;
         return (after, isInRange ? wait : _waitMax);
+    }
+
+    /// <summary>Lets a request begin to wait. Returns the response if too many others wait; otherwise null.</summary>
+    public static ApiResult? Admit(HttpContext context, ClientIdentity client)
+    {
+        context.DisableRequestTimeout();
+        return ConnectionLimiter.AdmitBlockingQuery(context, client);
     }
 
     /// <summary>Creates a token source that is cancelled when the client disconnects or the application stops.</summary>

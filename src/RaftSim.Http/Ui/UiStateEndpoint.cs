@@ -33,7 +33,7 @@ internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, Can
 
         if (context.Request.Headers.Accept.ToString().Contains(EventStream, StringComparison.Ordinal))
         {
-            return ConnectionLimiter.AdmitBlockingQuery(context, api.Access.Identify(context))
+            return BlockingQuery.Admit(context, api.Access.Identify(context))
                 ?? ApiResult.Stream(EventStream, (response, aborted) => StreamAsync(request, response, aborted));
         }
 
@@ -46,8 +46,6 @@ internal sealed class UiStateEndpoint(ApiPipeline api, ClusterPoller poller, Can
 
     private async Task StreamAsync(ApiRequest request, HttpResponse response, CancellationToken aborted)
     {
-        response.Headers.CacheControl = "no-store";
-
         // Otherwise nginx delays the events until its buffer is full.
         response.Headers["X-Accel-Buffering"] = "no";
         using CancellationTokenSource linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, stopping);

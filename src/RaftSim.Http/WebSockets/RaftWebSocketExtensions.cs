@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -29,6 +30,7 @@ public static class RaftWebSocketExtensions
         SharedWebServer.Register(services);
         services.AddOptions<RaftServerOptions>()
             .PostConfigure<WebSocketEndpoint>(static (options, endpoint) => endpoint.Configure(options));
+        services.AddOptions<OutputCacheOptions>().PostConfigure<WebSocketEndpoint>(ExemptPeers);
         return services;
     }
 
@@ -43,6 +45,11 @@ public static class RaftWebSocketExtensions
             ?? throw new InvalidOperationException($"{nameof(MapRaftWebSockets)} needs services.{nameof(AddRaftWebSockets)}");
         string path = endpoints.ServiceProvider.GetRequiredService<WebSocketSettings>().Path;
         return endpoints.Map(path, endpoint.Pipeline)
-            .AllowAnonymous().DisableRequestTimeout().WithDisplayName("Raft").WithMetadata(endpoint);
+            .AllowAnonymous().DisableRequestTimeout().DisableOutputCache().WithDisplayName("Raft").WithMetadata(endpoint);
     }
+
+    // An output cache before routing does not see the endpoint's metadata. It would hold every upgrade until the first has ended.
+    private static void ExemptPeers(OutputCacheOptions cache, WebSocketEndpoint endpoint) => cache.AddBasePolicy(
+        policy => policy.With(context => endpoint.IsPeerRequest(context.HttpContext.Request)).NoCache(),
+        excludeDefaultPolicy: true);
 }

@@ -47,6 +47,7 @@ public sealed class KestrelTests : IAsyncLifetime
         string[] expected =
         [
             $"Content-Length: {Encoding.UTF8.GetByteCount(body)}",
+            "Cache-Control: no-store",
             "Connection: close",
             "Date: *",
             "Vary: Accept-Encoding",

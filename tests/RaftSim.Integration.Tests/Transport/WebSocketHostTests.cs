@@ -167,6 +167,32 @@ public sealed class WebSocketHostTests
         });
     }
 
+    // The cache lets one request at a time fetch a URL, and a WebSocket's request lasts as long as its connection.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Servers_connect_through_the_output_cache_and_despite_a_fallback_policy(bool isBeforeRouting)
+    {
+        await using WebHosts hosts = new();
+
+        await hosts.StartAllAsync(new()
+        {
+            // Without a secret, no connection bypasses the middleware while its host starts.
+            WebSockets = _anonymous.WebSockets,
+            Builder = builder => builder.Services
+                .AddAuthorization(static options => options.FallbackPolicy = options.DefaultPolicy)
+                .AddOutputCache(cache => cache.AddBasePolicy(policy => policy.With(_ => isBeforeRouting))),
+            Map = app =>
+            {
+                _ = isBeforeRouting ? app.UseOutputCache().UseRouting() : app.UseRouting().UseOutputCache();
+                app.UseAuthorization();
+                app.MapGroup("").CacheOutput().MapRaftWebSockets();
+            },
+        });
+
+        await hosts.StabilizeAsync();
+    }
+
     [Theory]
     [InlineData("mapped port", "set UseTls to false")]
     [InlineData("not mapped", "must call MapRaftWebSockets; if the path has another prefix, set PeerPath")]

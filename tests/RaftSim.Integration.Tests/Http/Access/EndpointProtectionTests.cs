@@ -1,6 +1,3 @@
-using System.Security.Claims;
-using System.Text.Encodings.Web;
-using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
@@ -21,7 +18,7 @@ namespace RaftSim.Integration.Tests.Http.Access;
 public sealed class EndpointProtectionTests
 {
     private const string Configuration = "/v1/operator/raft/configuration";
-    private const string Secret = "a-secret-with-more-than-16-characters";
+    private const string Secret = SecretAuthentication.OperatorSecret;
 
     public static TheoryData<string, string> Calls => new()
     {
@@ -96,7 +93,7 @@ public sealed class EndpointProtectionTests
     [InlineData("call", 401)]
     [InlineData("fallback", 401)]
     [InlineData("fallback before routing", 401)]
-    [InlineData("fallback and short circuit", 403)]
+    [InlineData("fallback and short circuit", 401)]
     [InlineData("tokens", 403)]
     [InlineData("tokens and anonymous", 403)]
     [InlineData("anonymous", 200)]
@@ -128,9 +125,7 @@ public sealed class EndpointProtectionTests
 
         await app.StartAsync();
 
-        // A short circuit also skips the authentication, so nobody is known.
-        int operatorGets = protection is "fallback and short circuit" ? 403 : 200;
-        Assert.Equal((strangerGets, operatorGets), (await StatusOfAsync(app), await StatusOfAsync(app, secret: Secret)));
+        Assert.Equal((strangerGets, 200), (await StatusOfAsync(app), await StatusOfAsync(app, secret: Secret)));
     }
 
     [Fact]
@@ -143,18 +138,21 @@ public sealed class EndpointProtectionTests
         await Assert.ThrowsAsync<ServerFailedException>(() => app.StartAsync());
     }
 
-    [Fact]
-    public async Task A_startup_class_is_protected_by_a_fallback_policy_only_with_the_middleware()
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    public async Task A_fallback_policy_protects_a_startup_class_even_without_middleware(bool authenticates, bool authorizes)
     {
-        using IHost guarded = BuildWithStartup(app => app.UseAuthentication().UseAuthorization());
-        using IHost bypassed = BuildWithStartup(app => app.UseAuthentication());
+        using IHost host = BuildWithStartup(app =>
+        {
+            _ = authenticates ? app.UseAuthentication() : app;
+            _ = authorizes ? app.UseAuthorization() : app;
+        });
 
-        await guarded.StartAsync();
-        ServerFailedException refusal = await Assert.ThrowsAsync<ServerFailedException>(() => bypassed.StartAsync());
+        await host.StartAsync();
 
-        Assert.Equal((401, 200), (await StatusOfAsync(guarded), await StatusOfAsync(guarded, secret: Secret)));
-        Assert.Matches("never runs for MapOperatorApi.*UseAuthorization", refusal.Message);
-        Assert.Equal(403, await StatusOfAsync(bypassed));
+        Assert.Equal((401, 200), (await StatusOfAsync(host), await StatusOfAsync(host, secret: Secret)));
     }
 
     private static IHost BuildWithStartup(Action<IApplicationBuilder> afterRouting) => new HostBuilder()
@@ -179,11 +177,11 @@ public sealed class EndpointProtectionTests
 
     private static void AddOperators(IServiceCollection services) => AddOperators(services, hasFallback: false);
 
-    // What AddRaftServer adds, but with a fake server, and a scheme that knows one secret.
+    // What AddRaftServer adds, but with a fake server, and schemes that know one secret each.
     private static void AddOperators(IServiceCollection services, bool hasFallback)
     {
         StartChecks.AddTo(services.AddSingleton<IOperator>(new FakeOperator()));
-        services.AddAuthentication().AddScheme<AuthenticationSchemeOptions, SecretAuthentication>("secret", null);
+        SecretAuthentication.AddTo(services);
         services.AddAuthorization(options => options.FallbackPolicy = hasFallback ? options.DefaultPolicy : null);
     }
 
@@ -203,15 +201,5 @@ public sealed class EndpointProtectionTests
         using HttpRequestMessage request = new(method ?? HttpMethod.Get, path) { Headers = { { "X-Nomad-Token", secret } } };
         using HttpResponseMessage response = await client.SendAsync(request).DefaultTimeout();
         return (int)response.StatusCode;
-    }
-
-    private sealed class SecretAuthentication(
-        IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
-        : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
-    {
-        protected override Task<AuthenticateResult> HandleAuthenticateAsync() => Task.FromResult(
-            Request.Headers["X-Nomad-Token"] == Secret
-                ? AuthenticateResult.Success(new(new ClaimsPrincipal(new ClaimsIdentity(Scheme.Name)), Scheme.Name))
-                : AuthenticateResult.NoResult());
     }
 }

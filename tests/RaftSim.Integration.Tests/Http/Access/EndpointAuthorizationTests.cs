@@ -1,0 +1,154 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Infrastructure;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Rewrite;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using RaftSim.Http;
+using RaftSim.Runtime;
+using static RaftSim.Integration.Tests.Http.Access.SecretAuthentication;
+
+namespace RaftSim.Integration.Tests.Http.Access;
+
+/// <summary>Tests that an endpoint's own policy decides, although the middleware has authorized a page before a rewrite.</summary>
+public sealed class EndpointAuthorizationTests
+{
+    private static readonly AuthorizationPolicy _user = new AuthorizationPolicyBuilder().RequireAuthenticatedUser().Build();
+
+    private static readonly AuthorizationPolicy _customer =
+        new AuthorizationPolicyBuilder(Customers).RequireAuthenticatedUser().Build();
+
+    [Theory]
+    [InlineData("attribute", "401 401 200")]
+    [InlineData("policy", "401 401 200")]
+    [InlineData("requirement", "401 401 200")]
+    [InlineData("role", "401 401 403")]
+    [InlineData("scheme of an attribute", "401 200 401")]
+    [InlineData("scheme of a policy", "401 200 401")]
+    public async Task Each_form_of_authorization_is_a_protection(string form, string expected)
+    {
+        object metadata = form switch
+        {
+            "attribute" => new AuthorizeAttribute(),
+            "policy" => _user,
+            "requirement" => new UserRequirement(),
+            "role" => new AuthorizeAttribute { Roles = "admin" },
+            "scheme of an attribute" => new AuthorizeAttribute { AuthenticationSchemes = Customers },
+            _ => _customer,
+        };
+        await using WebApplication app = Build();
+        app.MapFallback(static () => "a page").AllowAnonymous();
+        app.MapOperatorApi().WithMetadata(metadata);
+
+        Assert.Equal(expected, await StatusesAsync(app));
+    }
+
+    [Fact]
+    public async Task The_user_of_the_other_endpoint_is_not_an_operator()
+    {
+        await using WebApplication app = Build();
+        app.MapFallback(static () => "a page for customers").RequireAuthorization(_customer);
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal("401 401 401", await StatusesAsync(app));
+        Assert.Equal(200, await StatusAsync(app, OperatorSecret, prefix: ""));
+    }
+
+    [Theory]
+    [InlineData("admits", "200 200 200")]
+    [InlineData("signs out", "401 401 401")]
+    public async Task A_user_that_the_application_has_set_stays(string change, string expected)
+    {
+        await using WebApplication app = Build();
+        app.UseAuthentication().Use((context, next) =>
+        {
+            context.User = new(new ClaimsIdentity(change is "admits" ? "an API key" : null));
+            return next(context);
+        });
+        app.UseAuthorization();
+        app.MapFallback(static () => "a page").AllowAnonymous();
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal(expected, await StatusesAsync(app));
+    }
+
+    [Fact]
+    public async Task A_default_scheme_may_forward_to_others()
+    {
+        await using WebApplication app = Build(static services => services.AddAuthentication("any").AddPolicyScheme(
+            "any",
+            null,
+            static any => any.ForwardDefaultSelector =
+                static context => context.Request.Headers["X-Nomad-Token"] == CustomerSecret ? Customers : Operators));
+        app.MapFallback(static () => "a page").AllowAnonymous();
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal("401 200 200", await StatusesAsync(app));
+    }
+
+    [Fact]
+    public async Task A_denied_client_gets_the_challenge_of_the_application()
+    {
+        await using WebApplication app = Build(static services => services.AddAuthentication("cookie").AddCookie("cookie"));
+        app.MapFallback(static () => "a page").AllowAnonymous();
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal("302 302 302", await StatusesAsync(app));
+    }
+
+    [Fact]
+    public async Task A_policy_without_the_services_of_authorization_admits_nobody()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseTestServer();
+        builder.Logging.ClearProviders();
+        await using WebApplication app = builder.Build();
+        app.MapOperatorApi(new FakeOperator()).WithMetadata(_user);
+        await app.StartAsync();
+
+        InvalidOperationException refusal =
+            await Assert.ThrowsAsync<InvalidOperationException>(() => StatusAsync(app, OperatorSecret, prefix: ""));
+
+        Assert.Contains("AddAuthorization", refusal.Message, StringComparison.Ordinal);
+    }
+
+    private static WebApplication Build(Action<IServiceCollection>? add = null)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.WebHost.UseTestServer();
+        builder.Logging.ClearProviders();
+        StartChecks.AddTo(builder.Services.AddSingleton<IOperator>(new FakeOperator()).AddAuthorization());
+        AddTo(builder.Services);
+        add?.Invoke(builder.Services);
+        return builder.Build();
+    }
+
+    // Starts the application, and returns what a stranger, a customer and an operator get.
+    private static async Task<string> StatusesAsync(WebApplication app)
+    {
+        app.UseRewriter(new RewriteOptions().AddRewrite("^ops/(.*)", "$1", skipRemainingRules: true));
+        await app.StartAsync();
+        return $"{await StatusAsync(app, "")} {await StatusAsync(app, CustomerSecret)} {await StatusAsync(app, OperatorSecret)}";
+    }
+
+    private static async Task<int> StatusAsync(WebApplication app, string secret, string prefix = "/ops")
+    {
+        HttpContext done = await app.GetTestServer().SendAsync(context =>
+        {
+            context.Request.Path = prefix + "/v1/operator/raft/configuration";
+            context.Request.Headers["X-Nomad-Token"] = secret;
+        }).DefaultTimeout();
+
+        // The page has the status 200, too.
+        Assert.True(done.Response.StatusCode != 200 || done.Response.ContentType is "application/json");
+        return done.Response.StatusCode;
+    }
+
+    private sealed class UserRequirement : IAuthorizationRequirementData
+    {
+        public IEnumerable<IAuthorizationRequirement> GetRequirements() => [new DenyAnonymousAuthorizationRequirement()];
+    }
+}
