@@ -32,7 +32,7 @@ BODIES = {
     "/v1/acl/token": '{"Type":"management"}', "/autopilot/configuration": '{"CleanupDeadServers":false,"LastContactThreshold":"30s"}'}
 
 # Each case that breaks on purpose, with words of its upgrade step in the changelog.
-UPGRADE_STEPS = {"PUT /v1/acl/bootstrap (no token)": "If the server's settings have a management token, send that token."}
+UPGRADE_STEPS: dict[str, str] = {}
 
 
 def program_of(tree):
@@ -174,7 +174,9 @@ def breaks(old, new):
 
 def missing_upgrade_steps():
     changelog = " ".join((NEW / "CHANGELOG.md").read_text().split())
-    return [f"{what}: the changelog lacks its upgrade step" for what, step in UPGRADE_STEPS.items() if step not in changelog]
+    last_release = (NEW / "tests/compat/last-release").read_text().strip()
+    since_release = changelog[:changelog.index(f"commit {last_release})")]
+    return [f"{what}: the changelog lacks its upgrade step" for what, step in UPGRADE_STEPS.items() if step not in since_release]
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
