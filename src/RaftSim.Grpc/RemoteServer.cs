@@ -27,7 +27,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
 
     /// <summary>Prepares a connection. Nothing is sent before the first request.</summary>
     /// <param name="address">The address of the server's gRPC port, such as <c>http://10.0.0.1:4650</c>.</param>
-    /// <exception cref="ArgumentException">The address is not an absolute http or https URL.</exception>
+    /// <exception cref="ArgumentException">The address is not an absolute http or https URL, or its proxy is invalid.</exception>
     public RemoteServer(string address)
         : this(address, new SslClientAuthenticationOptions())
     {
@@ -36,11 +36,10 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     /// <summary>Prepares a connection with TLS settings, such as a client certificate (mTLS) or a private CA.</summary>
     /// <param name="address">The address of the server's gRPC port, such as <c>https://10.0.0.1:4650</c>.</param>
     /// <param name="tls">The settings.</param>
-    /// <exception cref="ArgumentException">The address is not an absolute http or https URL.</exception>
+    /// <exception cref="ArgumentException">The address is not an absolute http or https URL, or its proxy is invalid.</exception>
     public RemoteServer(string address, SslClientAuthenticationOptions tls)
-        : this(ChannelTo(address, tls ?? throw new ArgumentNullException(nameof(tls))), address)
+        : this(address, tls ?? throw new ArgumentNullException(nameof(tls)), Environment.GetEnvironmentVariable)
     {
-        _ownsChannel = true;
     }
 
     /// <summary>
@@ -54,6 +53,13 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     public RemoteServer(GrpcChannel channel)
         : this(channel ?? throw new ArgumentNullException(nameof(channel)), channel.Target)
     {
+    }
+
+    /// <summary>Prepares a connection whose proxy comes from the given environment.</summary>
+    internal RemoteServer(string address, SslClientAuthenticationOptions tls, Func<string, string?> getEnv)
+        : this(ChannelTo(address, tls, new(getEnv)), address)
+    {
+        _ownsChannel = true;
     }
 
     private RemoteServer(GrpcChannel channel, string name)
@@ -110,12 +116,17 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         }
     }
 
-    private static GrpcChannel ChannelTo(string address, SslClientAuthenticationOptions tls)
+    private static GrpcChannel ChannelTo(string address, SslClientAuthenticationOptions tls, ProxyRules proxies)
     {
         ArgumentNullException.ThrowIfNull(address);
         if (!Uri.TryCreate(address, UriKind.Absolute, out Uri? uri) || uri is not { Scheme: "http" or "https" })
         {
             throw new ArgumentException($"\"{address}\" is not an address such as http://10.0.0.1:4650.", nameof(address));
+        }
+
+        if (proxies.ProblemFor(uri) is { } problem)
+        {
+            throw new ArgumentException(problem, nameof(address));
         }
 
         SocketsHttpHandler handler = new()
@@ -129,6 +140,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             // Each watch uses one of the concurrent HTTP/2 streams that the server allows per connection.
             EnableMultipleHttp2Connections = true,
         };
+        GrpcProxy.Configure(handler, uri, proxies);
         RedirectHandler redirects = new(handler, [uri]) { IsRestricted = true };
 
         // Wrapped in an HttpClient: given the handler directly, the channel would reject calls for up to two minutes after the

@@ -2,9 +2,11 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using OpenTelemetry;
+using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using RaftSim.Cli.Settings;
+using RaftSim.Client;
 using RaftSim.Runtime;
 using RaftSim.Server;
 
@@ -24,7 +26,7 @@ internal static class MetricsExport
 
     /// <summary>
     /// Starts the export if <c>--otlp</c> or the OpenTelemetry environment variables enable it. Disposing the result stops it.
-    /// Throws <see cref="UsageException"/> if the endpoint, the headers or the TLS files are unusable.
+    /// Throws <see cref="UsageException"/> if the endpoint, the headers, the TLS files or the proxy are unusable.
     /// </summary>
     public static IDisposable? Start(SettingValues values, Terminal terminal)
     {
@@ -107,9 +109,31 @@ internal static class MetricsExport
                 {
                     options.Endpoint = new Uri(url);
                 }
+
+                UseProxies(options, new(terminal.EnvVar));
             })
             .Build();
         return new(provider, protocol, terminal);
+    }
+
+    private static void UseProxies(OtlpExporterOptions options, ProxyRules proxies)
+    {
+        if (proxies.ProblemFor(options.Endpoint) is { } problem)
+        {
+            throw new UsageException(problem);
+        }
+
+        // Only the SDK's own client loads the TLS files, and it has no setting for a proxy.
+        HttpClient.DefaultProxy = proxies;
+        if (options is { Protocol: OtlpExportProtocol.Grpc, Endpoint.Scheme: "http" })
+        {
+            options.HttpClientFactory = () =>
+            {
+                SocketsHttpHandler handler = new();
+                GrpcProxy.Configure(handler, options.Endpoint, proxies);
+                return new(handler) { Timeout = TimeSpan.FromMilliseconds(options.TimeoutMilliseconds) };
+            };
+        }
     }
 
     private static bool IsUrl(string text) =>

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -14,6 +13,7 @@ internal sealed class EndpointClient : IDisposable
 {
     private readonly ClusterClientOptions _options;
     private readonly ApiCertificates _certificates;
+    private readonly ProxyRules _proxies;
     private readonly ReconnectingHandler _handler;
     private readonly RedirectHandler _redirects;
     private readonly HttpClient _http;
@@ -34,8 +34,13 @@ internal sealed class EndpointClient : IDisposable
         _certificates = certificates;
         _baseUrl = address.SocketFile is null ? address.Url : "http://localhost";
         _parameters = Parameter("region", options.Region) + Parameter("namespace", options.Namespace);
-        Uri? proxy = new ProxyRules(options.LookupEnv).ProxyFor(new(_baseUrl));
-        _handler = new(options.Handler ?? (() => CreateHandler(proxy)));
+        _proxies = new(name => options.LookupEnv(name)?.Value);
+        if (_proxies.ProblemFor(new(_baseUrl)) is { } problem)
+        {
+            throw new SettingException(problem);
+        }
+
+        _handler = new(options.Handler ?? CreateHandler);
         SourcedValue? token = options.Resolve(NomadEnvironment.Token);
         _redirects = new(_handler, [new(_baseUrl), .. configured]) { IsRestricted = token is not null };
         _http = new(_redirects) { Timeout = Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = BodyBytesMax };
@@ -175,14 +180,15 @@ internal sealed class EndpointClient : IDisposable
 
         // A refused redirect keeps its status, so that it does not count as a broken connection.
         int status = isUnsent ? ApiResponse.NotSent : (int?)failure.StatusCode ?? ApiResponse.NoResponse;
+        string route = _proxies.GetProxy(new(_baseUrl)) is { } proxy ? $" through the proxy {proxy.Authority}" : "";
         string problem = Address.Url + failure.InnerException switch
         {
-            AuthenticationException cause => $" cannot be reached: TLS failed: {cause.GetBaseException().Message}",
+            AuthenticationException cause => $" cannot be reached{route}: TLS failed: {cause.GetBaseException().Message}",
 
             // With TLS 1.3, the server verifies the client certificate only after the client has completed the handshake.
             IOException when Address.IsSecure && _mayNeedCertificate => " has closed the connection; it may require a "
                 + $"{_options.NameOf(NomadEnvironment.ClientCert)} from a CA that it trusts",
-            _ => $" cannot be reached: {failure.GetBaseException().Message.TrimEnd('.')}",
+            _ => $" cannot be reached{route}: {failure.GetBaseException().Message.TrimEnd('.')}",
         };
         bool isTlsFailure = failure.InnerException is AuthenticationException;
         return new(status, problem)
@@ -225,24 +231,17 @@ internal sealed class EndpointClient : IDisposable
         }
     }
 
-    private SocketsHttpHandler CreateHandler(Uri? proxy)
+    private SocketsHttpHandler CreateHandler() => new()
     {
-        // Limit the connection lifetime, because only a new connection picks up DNS changes.
-        SocketsHttpHandler handler = new()
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = ConnectAsync,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(2),
-        };
-        if (proxy is not null)
-        {
-            UseProxy(handler, proxy);
-        }
+        Proxy = _proxies,
+        SslOptions = _certificates.OptionsFor(new Uri(_baseUrl).IdnHost),
+        UseCookies = false,
+        AllowAutoRedirect = false,
+        ConnectCallback = ConnectAsync,
 
-        return handler;
-    }
+        // Only a new connection picks up DNS changes.
+        PooledConnectionLifetime = TimeSpan.FromMinutes(2),
+    };
 
     private void SetCredentials(SourcedValue? token, string? credentials)
     {
@@ -261,17 +260,6 @@ internal sealed class EndpointClient : IDisposable
             _http.DefaultRequestHeaders.Authorization = new("Basic", encoded);
             _secrets.AddRange([encoded, userPassword.Split(':', 2)[1]]);
         }
-    }
-
-    private void UseProxy(SocketsHttpHandler handler, Uri proxy)
-    {
-        string[] credentials = Array.ConvertAll(proxy.UserInfo.Split(':', 2), Uri.UnescapeDataString);
-        handler.UseProxy = true;
-        handler.SslOptions = _certificates.OptionsFor(new Uri(_baseUrl).IdnHost);
-        handler.Proxy = new WebProxy($"{proxy.Scheme}://{proxy.Host}:{(proxy.Port < 0 ? 1080 : proxy.Port)}")
-        {
-            Credentials = credentials is [""] ? null : new NetworkCredential(credentials[0], credentials.ElementAtOrDefault(1)),
-        };
     }
 
     // Performs the TLS handshake here, because the handler would send the address's host as SNI regardless of the settings. The
@@ -294,7 +282,7 @@ internal sealed class EndpointClient : IDisposable
         }
 
         Uri target = context.InitialRequestMessage.RequestUri!;
-        bool isDirect = context.InitialRequestMessage.Method != HttpMethod.Connect && context.DnsEndPoint.Port == target.Port;
+        bool isDirect = context.InitialRequestMessage.Method != HttpMethod.Connect && _proxies.IsBypassed(target);
         return target.Scheme is "https" && isDirect
             ? await HandshakeAsync(plain, target, cancellation).ConfigureAwait(false)
             : plain;
