@@ -21,8 +21,10 @@ internal static class SizeLimitedInput
     public static string RuleOf(int bytesMax) => $"must be at most {bytesMax >> 20} MiB";
 
     /// <summary>Like <see cref="File.ReadAllText(string, Encoding)"/>, but throws above <see cref="FileBytesMax"/>.</summary>
-    public static string ReadAllText(string path, Encoding encoding) =>
-        Decode(TryRead(path, FileBytesMax) ?? throw new IOException(RuleOf(FileBytesMax)), encoding);
+    public static string ReadAllText(string path, Encoding encoding) => Decode(ReadAllBytes(path), encoding);
+
+    /// <summary>Like <see cref="File.ReadAllBytes"/>, but throws above <see cref="FileBytesMax"/>.</summary>
+    public static byte[] ReadAllBytes(string path) => TryRead(path, FileBytesMax) ?? throw new IOException(RuleOf(FileBytesMax));
 
     /// <summary>Returns the text of the bytes. A byte order mark overrides the encoding.</summary>
     public static string Decode(byte[] bytes, Encoding encoding)

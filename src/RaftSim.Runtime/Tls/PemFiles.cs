@@ -15,32 +15,47 @@ namespace RaftSim.Client.Tls;
 /// </summary>
 internal static partial class PemFiles
 {
+    private const string CertificateForm = "from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----";
+
     [GeneratedRegex("-----(BEGIN|END) [A-Z ]+-----", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: -1)]
     private static partial Regex Boundary { get; }
 
-    /// <summary>
-    /// Returns the text with each boundary on a line of its own. Otherwise .NET would silently skip certificates in files that
-    /// were concatenated, if one lacks its last line end or starts with a byte order mark.
-    /// </summary>
-    public static string ReadText(string path) => Boundary.Replace(SizeLimitedInput.ReadAllText(path, Encoding.UTF8), "\n$0\n");
+    // A boundary of a block with certificates, unless it is commented out.
+    [GeneratedRegex("-----(?<!# *-----)(BEGIN|END) ([A-Z0-9 ]*CERTIFICATE|PKCS7)-----", RegexOptions.ExplicitCapture,
+        matchTimeoutMilliseconds: -1)]
+    private static partial Regex CertificateBoundary { get; }
 
-    /// <summary>Returns the certificates in the order of the file, at least one.</summary>
+    /// <summary>
+    /// Returns the bytes of a file as characters, without the zeros. PEM is ASCII, so this is the same for a block in UTF-8 and
+    /// in UTF-16. A file has both after Windows PowerShell has appended to it.
+    /// </summary>
+    public static string ReadText(string path) =>
+        Encoding.Latin1.GetString(SizeLimitedInput.ReadAllBytes(path)).Replace("\0", "", StringComparison.Ordinal);
+
+    /// <summary>Returns all certificates in the order of the file, at least one.</summary>
     public static X509Certificate2Collection Certificates(string path)
     {
+        string text = ReadText(path);
         X509Certificate2Collection certificates = [];
         try
         {
-            certificates.ImportFromPem(ReadText(path));
+            certificates.ImportFromPem(SeparateBlocks(text));
         }
         catch (CryptographicException e)
         {
             throw new CryptographicException("must not contain a corrupt certificate; remove or replace it", e);
         }
 
-        return certificates.Count > 0
-            ? certificates
-            : throw new CryptographicException(
-                "must contain a certificate in PEM form, from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----");
+        if (certificates.Count == 0)
+        {
+            throw new CryptographicException($"must contain a certificate in PEM form, {CertificateForm}");
+        }
+
+        // .NET silently skips a block that is malformed or has another label.
+        return CertificateBoundary.Count(text) > 2 * certificates.Count
+            ? throw new CryptographicException(
+                $"must have each certificate as complete Base64 {CertificateForm}; remove or replace the one that is not")
+            : certificates;
     }
 
     /// <summary>Returns a certificate combined with its private key.</summary>
@@ -53,7 +68,7 @@ internal static partial class PemFiles
             ?? certificate.GetECDsaPublicKey()
             ?? throw new CryptographicException(
                 $"must be an RSA or ECDSA key that may sign, as .NET requires for TLS; {source} is for another kind");
-        string key = ReadText(keyPath);
+        string key = SeparateBlocks(ReadText(keyPath));
         X509Certificate2 withKey;
         try
         {
@@ -69,6 +84,10 @@ internal static partial class PemFiles
             ? X509CertificateLoader.LoadPkcs12(withKey.Export(X509ContentType.Pkcs12), null)
             : withKey;
     }
+
+    // Puts each boundary on a line of its own. Otherwise .NET would skip blocks in files that were concatenated, if one lacks its
+    // last line end or starts with a byte order mark.
+    private static string SeparateBlocks(string text) => Boundary.Replace(text, "\n$0\n");
 
     // .NET has one message for all of these causes.
     private static string KeyRule(string key, string source) => key switch

@@ -35,6 +35,70 @@ public sealed class TlsFileTests : IDisposable
         using TlsCertificates certificates = TlsCertificates.Open(options);
     }
 
+    // Windows PowerShell writes and appends UTF-16, and other tools UTF-8.
+    [Theory]
+    [InlineData("utf-8", "utf-16")]
+    [InlineData("utf-8", "utf-16BE")]
+    [InlineData("utf-16", "utf-8")]
+    [InlineData("utf-16BE", "utf-8")]
+    [InlineData("utf-16", "utf-16BE")]
+    [InlineData("utf-16", "utf-16")]
+    public void Every_block_is_read_in_a_file_of_two_encodings(string first, string second) => AssertEach(["", "\uFEFF"], mark =>
+    {
+        using TestAuthority other = new("other authority");
+        using TestAuthority intermediate = new("intermediate authority", _authority);
+        TlsOptions options = intermediate.Issue();
+        options.CaFile = _authority.PathOf("both.pem");
+        Join(options.CaFile, other.CaFile, _authority.CaFile);
+        Join(options.KeyFile, options.CertFile, options.KeyFile);
+        Join(options.CertFile, options.CertFile, intermediate.CaFile);
+
+        Assert.Empty(options.Problems());
+        Assert.Equal(2, PemFiles.Certificates(options.CaFile).Count);
+
+        void Join(string target, string one, string next) =>
+            File.WriteAllBytes(target, [.. Encode(one, first), .. Encode(next, second)]);
+
+        byte[] Encode(string file, string encoding) =>
+            Encoding.GetEncoding(encoding).GetBytes(mark + File.ReadAllText(file).ReplaceLineEndings("\r\n"));
+    });
+
+    [Theory]
+    [InlineData("-----END CERTIFICATE-----", "")]
+    [InlineData("-----BEGIN CERTIFICATE-----", "")]
+    [InlineData("\nMII", "\nM?I")]
+    [InlineData("CERTIFICATE", "TRUSTED CERTIFICATE")]
+    [InlineData("CERTIFICATE", "PKCS7")]
+    public void A_certificate_that_cannot_be_read_is_not_skipped(string text, string replacement)
+    {
+        TlsOptions options = _authority.Issue();
+        string good = File.ReadAllText(options.CaFile);
+        string bad = good.Replace(text, replacement, StringComparison.Ordinal);
+        AssertEach([good + bad, bad + good], content =>
+        {
+            File.WriteAllText(options.CaFile, content);
+            Assert.Equal(
+                [
+                    $"CaFile \"{options.CaFile}\": must have each certificate as complete Base64 from -----BEGIN CERTIFICATE----- "
+                    + "to -----END CERTIFICATE-----; remove or replace the one that is not",
+                ],
+                options.Problems());
+        });
+    }
+
+    [Fact]
+    public void Comments_and_blocks_without_a_certificate_are_ignored()
+    {
+        TlsOptions options = _authority.Issue();
+        string[] commentedOut = [.. File.ReadAllLines(options.CertFile).Select(static line => "# " + line)];
+        File.AppendAllLines(
+            options.CaFile,
+            [.. commentedOut, PemEncoding.WriteString("CERTIFICATE REQUEST", [1]), PemEncoding.WriteString("X509 CRL", [1])]);
+
+        Assert.Empty(options.Problems());
+        Assert.Single(PemFiles.Certificates(options.CaFile));
+    }
+
     [Theory]
     [InlineData("PRIVATE KEY", null)]
     [InlineData("EC PRIVATE KEY", null)]
