@@ -71,7 +71,7 @@ internal sealed class ApiCertificates
         // The peer may also be an HTTPS proxy.
         string name = _serverName ?? connection.TargetHostName;
         string? untrusted = _trust is null
-            ? SystemTrustError(chain, errors)
+            ? SystemTrustError(certificate, chain, errors)
             : _trust.TrustError(
                 certificate, chain.ChainPolicy.ExtraStore, TlsChain.ServerAuthentication, _options.Time.GetUtcNow());
         return untrusted ?? (TlsTrust.HostnameError(certificate, name, allowCommonName: true) is { } nameMismatch
@@ -79,9 +79,10 @@ internal sealed class ApiCertificates
             : null);
     }
 
-    private string? SystemTrustError(X509Chain chain, SslPolicyErrors errors) =>
+    private string? SystemTrustError(X509Certificate2 certificate, X509Chain chain, SslPolicyErrors errors) =>
         errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
-            ? "this system does not trust its certificate "
+            ? TlsTrust.SameSubjectError(certificate, chain.ChainPolicy.ExtraStore)
+                ?? "this system does not trust its certificate "
                 + $"({string.Join(", ", chain.ChainStatus.Select(static one => one.StatusInformation.Trim()))}); "
                 + $"{_options.NameOf(NomadEnvironment.CaCert)} specifies its CA"
             : null;

@@ -125,7 +125,8 @@ internal sealed class WebSocketCredentials
         string status = string.Join(", ", (chain?.ChainStatus ?? []).Select(static one => one.Status));
         return errors == SslPolicyErrors.None
             ? null
-            : $"its HTTPS certificate is not trusted ({status}); for a private CA, set CertificateAuthority";
+            : TlsTrust.SameSubjectError(presented, chain?.ChainPolicy.ExtraStore ?? [])
+                ?? $"its HTTPS certificate is not trusted ({status}); for a private CA, set CertificateAuthority";
     }
 
     private string? TrustError(X509Certificate2 certificate, IEnumerable<X509Certificate2> sent, string usage) =>

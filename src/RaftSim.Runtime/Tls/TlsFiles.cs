@@ -68,9 +68,9 @@ internal sealed class TlsFiles
 
         Context = TryLoad(nameof(options.CertFile), options.CertFile, _ =>
         {
-            SslStreamCertificateContext context =
-                SslStreamCertificateContext.Create(certificate!, [.. all!.Skip(1)], offline: true);
-            CheckChain(options, region, context);
+            X509Certificate2Collection others = [.. all!.Skip(1)];
+            SslStreamCertificateContext context = SslStreamCertificateContext.Create(certificate!, others, offline: true);
+            CheckChain(options, region, context, others);
             return TlsSelfTest.FindError(context) is { } reason
                 ? throw new CryptographicException($"must have a key and a signature that this system's TLS accepts: {reason}")
                 : context;
@@ -99,7 +99,7 @@ internal sealed class TlsFiles
 
     // Applies the checks that peers will apply to this server's chain, except for the validity period: the log warns about
     // expiry, and a server must be able to start with an expired certificate, so that it can at least respond.
-    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext local)
+    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext local, X509Certificate2Collection others)
     {
         X509Certificate2 certificate = local.TargetCertificate;
         TlsChain? trusted = Trust.ChainsOf(certificate, [.. local.IntermediateCertificates])
@@ -114,9 +114,11 @@ internal sealed class TlsFiles
         }
 
         string name = ServerName(region);
+        string? chainError = trusted is null ? TlsTrust.SameSubjectError(certificate, others) : trusted.ChainError();
         Require(
-            $"must be signed by a CA in {options.CaFile}, and contain all intermediate certificates", trusted is not null);
-        RequireNoError("must be accepted by other servers", Chain.ChainError());
+            $"must be signed by a CA in {options.CaFile}, and contain all intermediate certificates",
+            trusted is not null || chainError is not null);
+        RequireNoError("must be accepted by other servers", chainError);
         Require($"must be a certificate for {name}",
             !options.VerifyServerHostname || TlsTrust.HostnameError(certificate, name) is null);
         RequireNoError(

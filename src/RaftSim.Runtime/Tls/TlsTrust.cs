@@ -42,6 +42,17 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
             : $"its certificate, {certificate.Subject}, has no subject alternative name {host}";
     }
 
+    /// <summary>
+    /// Returns why no chain can be built if a certificate has the same subject as its issuer; otherwise <see langword="null"/>.
+    /// </summary>
+    /// <param name="certificate">A certificate that is not trusted.</param>
+    /// <param name="others">The other certificates of its chain.</param>
+    public static string? SameSubjectError(X509Certificate2 certificate, X509Certificate2Collection others) =>
+        others.Prepend(certificate).FirstOrDefault(IsMistakenForSelfSigned) is { } found
+            ? $"its {(AreSame(found, certificate) ? "certificate" : "CA")} has the same subject as its issuer, {found.Issuer}, "
+                + "and so counts as self-signed; issue it again with another subject"
+            : null;
+
     /// <summary>Returns why the peer's certificate is not accepted; <see langword="null"/> if it is.</summary>
     /// <param name="certificate">The peer's certificate.</param>
     /// <param name="others">The other certificates that it has sent.</param>
@@ -54,7 +65,9 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
                 .Select(chain => chain.ChainError() ?? chain.ValidityError(now) ?? chain.UsageError(usage))];
         return reasons.Contains(null)
             ? null
-            : reasons.FirstOrDefault() ?? $"its certificate is not signed by a CA in {source}";
+            : reasons.FirstOrDefault()
+                ?? SameSubjectError(certificate, others)
+                ?? $"its certificate is not signed by a CA in {source}";
     }
 
     /// <summary>Returns a chain to each CA that has signed a certificate, directly or through intermediates.</summary>
@@ -84,6 +97,23 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
             [.. elements[..(end + 1)].Select(static element => TlsCertInfo.Of(element.Certificate, ErrorsOf(element)))];
         Array.ForEach(elements, static element => element.Certificate.Dispose());
         return end < 0 ? null : new(links);
+    }
+
+    // OpenSSL ends a chain at a certificate whose subject is its issuer, unless its key identifiers differ. It then checks the
+    // signature with the certificate's own key.
+    private static bool IsMistakenForSelfSigned(X509Certificate2 certificate)
+    {
+        if (!AreSame(certificate.Subject, certificate.Issuer))
+        {
+            return false;
+        }
+
+        using X509Chain chain = new() { ChainPolicy = NewPolicy() };
+        _ = chain.Build(certificate);
+        X509ChainElement[] elements = [.. chain.ChainElements];
+        bool isMistaken = elements is [var only] && ErrorsOf(only).HasFlag(X509ChainStatusFlags.NotSignatureValid);
+        Array.ForEach(elements, static element => element.Certificate.Dispose());
+        return isMistaken;
     }
 
     // The chain is known to reach a trust anchor. The platform does not check the validity period of a non-root anchor, so

@@ -149,6 +149,71 @@ public sealed class TlsTrustTests : IDisposable
             StringComparison.Ordinal);
     }
 
+    // Like openssl verify, .NET on Linux takes such a certificate for self-signed, unless it has both key identifiers.
+    [FactOn(Systems.Linux)]
+    public async Task A_certificate_with_the_subject_of_its_CA_is_refused_for_that()
+    {
+        const string Cause = "its certificate has the same subject as its issuer, CN=root, and so counts as self-signed; ";
+        TlsOptions options = _root.Issue("root");
+        options.VerifyServerHostname = false;
+
+        Assert.Contains(Cause, Assert.Single(options.Problems()), StringComparison.Ordinal);
+        options.Rpc = false;
+        using TlsCertificates certificates = TlsCertificates.Open(options);
+        await using WebApplication api = await ServeAsync(certificates);
+        string[] command = ["server", "members", "-address", api.Urls.Single()];
+        Assert.Contains(Cause, await InProcess.FailAsync(_root.PathOf(""), null, command), StringComparison.Ordinal);
+        Assert.Contains(
+            Cause, await InProcess.FailAsync(_root.PathOf(""), null, [.. command, "-ca-cert", options.CaFile]),
+            StringComparison.Ordinal);
+    }
+
+    [FactOn(Systems.Linux)]
+    public void An_intermediate_with_the_subject_of_its_root_is_refused_for_that_unless_it_is_trusted()
+    {
+        using TestAuthority namesake = new("root", _root);
+        TlsOptions options = namesake.Issue();
+        File.AppendAllText(options.CertFile, File.ReadAllText(namesake.CaFile));
+        Assert.Empty(options.Problems());
+
+        options.CaFile = _root.CaFile;
+
+        Assert.Contains(
+            "its CA has the same subject as its issuer, CN=root, ", Assert.Single(options.Problems()), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_self_signed_certificate_with_the_subject_of_the_CA_is_not_signed_by_it()
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        TlsOptions options = SelfSigned(new("CN=root", key, HashAlgorithmName.SHA256), key);
+        options.CaFile = _root.CaFile;
+        options.Rpc = true;
+        options.VerifyServerHostname = false;
+
+        Assert.Contains("must be signed by a CA in ", Assert.Single(options.Problems()), StringComparison.Ordinal);
+    }
+
+    [FactOn(Systems.Linux)]
+    public async Task A_certificate_with_key_identifiers_may_have_the_subject_of_its_CA()
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        CertificateRequest request = new("CN=server.global.nomad", key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        TlsOptions authority = SelfSigned(request, key);
+
+        await InProcess.EndAsync(
+            0, _root.PathOf(""), null, "tls", "cert", "create", "-server", "-ca", authority.CertFile, "-key", authority.KeyFile);
+
+        await UseEverywhereAsync(new()
+        {
+            CaFile = authority.CertFile,
+            CertFile = _root.PathOf("global-server-nomad.pem"),
+            KeyFile = _root.PathOf("global-server-nomad-key.pem"),
+        });
+    }
+
     // A server does not start with a key that no handshake would succeed with.
     [FactOn(Systems.Linux)]
     public void A_curve_that_TLS_lacks_is_refused_at_the_start()
