@@ -12,6 +12,9 @@ internal sealed class PolicyApi(AccessPipeline api)
 {
     private static readonly RecordWrite _deletionMarker = new(PolicyDeleted, ReadOnlyMemory<byte>.Empty);
 
+    // Parsing a policy of 1 MiB can take tens of MiB, so a process parses one request at a time.
+    private static readonly SemaphoreSlim _parsing = new(1);
+
     /// <summary>Maps the routes and their required permissions.</summary>
     public void MapTo(RouteGroupBuilder group)
     {
@@ -65,8 +68,24 @@ internal sealed class PolicyApi(AccessPipeline api)
     private static bool MayRead(ClientIdentity client, string policy) =>
         client.Has(AclPermissions.Management) || client.Token!.Value.Policies.Contains(policy, StringComparer.Ordinal);
 
-    private static Task<ApiResult> PutAsync(ApiRequest request, string name, PolicyRequest body) =>
-        string.Equals(body.Name, name, StringComparison.Ordinal)
-            ? WriteAsync(request, [new(PolicyPrefix + name, Serialize(body.ToPolicy()))], static _ => Ok)
-            : ApiPipeline.BadRequest("ACL policy name does not match request path");
+    private static async Task<ApiResult> PutAsync(ApiRequest request, string name, PolicyRequest body)
+    {
+        if (!string.Equals(body.Name, name, StringComparison.Ordinal))
+        {
+            return BadRequest("ACL policy name does not match request path");
+        }
+
+        byte[] record;
+        await _parsing.WaitAsync(request.Context.RequestAborted).ConfigureAwait(false);
+        try
+        {
+            record = Serialize(body.ToPolicy());
+        }
+        finally
+        {
+            _parsing.Release();
+        }
+
+        return await WriteAsync(request, [new(PolicyPrefix + name, record)], static _ => Ok).ConfigureAwait(false);
+    }
 }

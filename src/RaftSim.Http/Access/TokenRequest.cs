@@ -17,11 +17,17 @@ internal sealed record TokenRequest(
         Duration Ttl)
 {
     private const int NameBytesMax = 256;
+    private const int PoliciesMax = 10_000;
 
-    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type is wrong.</summary>
+    /// <summary>Reads a valid JSON value. Throws <see cref="FormatException"/> if a type or a size is wrong.</summary>
     public static TokenRequest Read(RawJson json)
     {
         RequestFields fields = new(json, "ACLToken");
+        if (fields.ValueOf("Policies").Members().Skip(PoliciesMax).Any())
+        {
+            throw new FormatException($"token 0 invalid: must have at most {PoliciesMax} policies");
+        }
+
         RequestFields? role = fields.First("Roles");
         return new(
             fields.Text("AccessorID"),

@@ -12,6 +12,7 @@ internal sealed partial class HclParser
 
     private readonly string _text;
     private readonly bool _isStored;
+    private readonly HclLimits _limits;
     private readonly List<string> _keys = [];
     private readonly StringBuilder _string = new();
     private readonly List<byte> _bytes = [];
@@ -21,13 +22,14 @@ internal sealed partial class HclParser
     {
         _text = text;
         _isStored = isStored;
+        _limits = new(isStored);
     }
 
     private char Current => _pos < _text.Length ? _text[_pos] : End;
 
-    /// <summary>Parses a document. Throws <see cref="FormatException"/> with the line number if it is invalid.</summary>
+    /// <summary>Parses a document. Throws <see cref="FormatException"/> if it is invalid or exceeds a limit.</summary>
     /// <param name="text">The document.</param>
-    /// <param name="isStored">Whether it is a stored policy, whose comments may contain carriage returns.</param>
+    /// <param name="isStored">Whether it is a stored policy, to which the rules for comments and size do not apply.</param>
     public static IReadOnlyList<HclItem> Read(string text, bool isStored = false) => text.Contains(End, StringComparison.Ordinal)
         ? throw new FormatException("the text has a null character: save it as UTF-8")
         : new HclParser(text, isStored).ReadItems(End, depth: 0);
@@ -54,6 +56,7 @@ internal sealed partial class HclParser
         while (Next() is '"' or '_' || char.IsLetter(Current))
         {
             _keys.Add(Current == '"' ? ReadString() : ReadName());
+            _limits.CheckKeys(_keys);
         }
 
         string[] keys = _keys.Count > 0 ? [.. _keys] : throw SyntaxError("a name");
@@ -69,6 +72,7 @@ internal sealed partial class HclParser
             throw SyntaxError($"at most {HclItem.DepthMax} levels of blocks and lists");
         }
 
+        _limits.CountValue();
         return Current switch
         {
             '{' when Skip('{') => new(Items: ReadItems('}', depth + 1)),

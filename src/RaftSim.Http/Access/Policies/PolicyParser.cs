@@ -1,3 +1,5 @@
+using System.Text;
+using RaftSim.Runtime;
 using static RaftSim.Http.Access.UserText;
 
 namespace RaftSim.Http.Access.Policies;
@@ -9,6 +11,10 @@ namespace RaftSim.Http.Access.Policies;
 internal static class PolicyParser
 {
     private const int NameLengthMax = 128;
+    private const int BytesMax = 1 << 20;
+
+    // Every server keeps each path's rule in memory. A policy of 1 MiB has room for fewer paths with a capability.
+    private const int PathsMax = 40_000;
 
     /// <summary>
     /// Returns the rules of a policy. Throws <see cref="FormatException"/> with a one-line message if it is invalid.
@@ -17,6 +23,11 @@ internal static class PolicyParser
     /// <param name="isStored">Whether the cluster has stored it, so that it must keep its meaning.</param>
     public static PolicyRules Read(string text, bool isStored = false)
     {
+        if (!isStored && Encoding.UTF8.GetByteCount(text) > BytesMax)
+        {
+            throw new FormatException($"the text {SizeLimitedInput.RuleOf(BytesMax)}");
+        }
+
         IReadOnlyList<HclItem> blocks = BlocksOf(text, isStored);
         if (blocks.Count == 0 && text.Length > 0)
         {
@@ -33,7 +44,9 @@ internal static class PolicyParser
             rules = rules.With(RulesOf(kind, block.Value.Items ?? throw new FormatException($"{kind.Type} must be a block")));
         }
 
-        return rules;
+        return isStored || Named(blocks, "namespace").Sum(static block => PathsOf("", block.Value.Items!).Count) <= PathsMax
+            ? rules
+            : throw new FormatException($"the text must have at most {PathsMax} paths");
     }
 
     /// <summary>
@@ -57,7 +70,7 @@ internal static class PolicyParser
     }
 
     private static IReadOnlyList<HclItem> BlocksOf(string text, bool isStored) =>
-        text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text) : HclParser.Read(text, isStored);
+        text.AsSpan().TrimStart().StartsWith('{') ? HclJson.Read(text, isStored) : HclParser.Read(text, isStored);
 
     private static void CheckKeys(HclItem block, BlockKind kind, bool isRepeated)
     {

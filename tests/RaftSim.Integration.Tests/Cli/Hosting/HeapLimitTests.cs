@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Http.Json;
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
@@ -6,7 +8,10 @@ using RaftSim.Variables;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests a server whose heap has no room for a second copy of its state. Source: hashicorp/consul#5356.</summary>
+/// <summary>
+/// Tests a server whose heap has no room for a second copy of its state, or for several parsed policies. Source:
+/// hashicorp/consul#5356.
+/// </summary>
 [TestGroup(TestGroup.CpuBound)]
 public sealed class HeapLimitTests : IDisposable
 {
@@ -85,6 +90,41 @@ public sealed class HeapLimitTests : IDisposable
             await client.PutVariableAsync("after", new Dictionary<string, string> { ["k"] = "v" }).DefaultTimeout();
             Assert.Equal(1, await client.ListVariablesAsync().CountAsync());
         }
+    }
+
+    [Theory]
+    [InlineData("", "a=1 ", 260_000, "", "at most 150000 attributes, blocks and list elements")]
+    [InlineData("", "a=1 ", 150_000, "", "\"a\" must be one of operator")]
+    [InlineData("{\"a\":[", "{},", 340_000, "]}", "at most 150000 attributes, blocks and list elements")]
+    public async Task Dense_policies_at_the_same_time_are_refused_and_the_server_runs_on(
+        string start, string repeated, int count, string end, string rule)
+    {
+        int[] ports = ChildServer.FreePorts(2);
+        string address = $"127.0.0.1:{ports[0]}";
+        Dictionary<string, string> runtime = new() { ["DOTNET_GCHeapHardLimit"] = $"{128 << 20:x}" };
+        await using ChildServer server = ChildServer.Start(
+            "raftsim.dll", _directory.Path, runtime,
+            [
+                "server", "--name", "s1", "--data-dir", "s1", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}",
+                "--request-timeout", "10m", "--single-server", "--acl",
+            ]);
+        await server.Out.WaitForAsync("Engine");
+        const string Manager = Http.Access.GuardedApi.Manager;
+        using HttpClient http = new() { BaseAddress = new($"http://{address}/v1/acl/") };
+        http.DefaultRequestHeaders.Add("X-Nomad-Token", Manager);
+        using HttpResponseMessage first = await http.PutAsJsonAsync("bootstrap", new { BootstrapSecret = Manager });
+        first.EnsureSuccessStatusCode();
+        string rules = start + string.Concat(Enumerable.Repeat(repeated, count)) + end;
+
+        await Task.WhenAll(Enumerable.Range(0, 6).Select(async _ =>
+        {
+            using HttpResponseMessage response = await http.PutAsJsonAsync("policy/p", new { Name = "p", Rules = rules });
+            Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+            Assert.Contains(rule, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        }));
+
+        Assert.Equal("[]", (await http.GetStringAsync(new Uri("policies", UriKind.Relative))).Trim());
+        await server.StopAsync();
     }
 
     private async Task SaveOversizedStateAsync(string file)
