@@ -13,7 +13,7 @@ public sealed class ClusterClientOptions
     /// </summary>
     public string? Address { get => Resolve(NomadEnvironment.Address)?.Value; set => Set(NomadEnvironment.Address, value); }
 
-    /// <summary>The secret of an ACL token. <c>NOMAD_TOKEN</c>.</summary>
+    /// <summary>The secret of an ACL token. White space around it is ignored. <c>NOMAD_TOKEN</c>.</summary>
     public string? Token { get => Resolve(NomadEnvironment.Token)?.Value; set => Set(NomadEnvironment.Token, value); }
 
     /// <summary>The region, if it is not the server's own. <c>NOMAD_REGION</c>.</summary>

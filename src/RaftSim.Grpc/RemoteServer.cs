@@ -68,8 +68,15 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     /// <summary>Empty: the region is not known here.</summary>
     public string Region => "";
 
-    /// <summary>The secret of a token, for a server with access control.</summary>
-    public string? Token { get; init; }
+    /// <summary>The secret of a token, for a server with access control. White space around it is ignored.</summary>
+    /// <exception cref="ArgumentException">It is only white space, or is not printable ASCII.</exception>
+    public string? Token
+    {
+        get;
+        init => field = value is { Length: > 0 } && TokenSecret.FindHeaderError(value) is { } rule
+            ? throw new ArgumentException($"{nameof(Token)}: {rule}")
+            : value;
+    }
 
     /// <inheritdoc/>
     public async Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default)
@@ -181,7 +188,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
         }
     }
 
-    private Metadata Headers() => Token is { Length: > 0 } token ? new() { { "x-nomad-token", token } } : [];
+    private Metadata Headers() => Token is { Length: > 0 } token ? new() { { "x-nomad-token", TokenSecret.Trim(token) } } : [];
 
     private PipelineClient GetPipeline()
     {

@@ -248,10 +248,11 @@ internal sealed class EndpointClient : IDisposable
     {
         if (token is not null)
         {
-            _http.DefaultRequestHeaders.Add("X-Nomad-Token", token.Value.AsSpan().ContainsAnyExceptInRange(' ', '~')
-                ? throw new SettingException($"{token.Source}: must be printable ASCII characters")
-                : token.Value);
-            _secrets.Add(token.Value.Trim());
+            string secret = TokenSecret.FindHeaderError(token.Value) is { } rule
+                ? throw new SettingException($"{token.Source}: {rule}")
+                : TokenSecret.Trim(token.Value);
+            _http.DefaultRequestHeaders.Add("X-Nomad-Token", secret);
+            _secrets.Add(secret);
         }
 
         if (credentials is not null)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands.Acl;
 
@@ -112,7 +113,7 @@ internal static class TokenCommands
     private static async Task BootstrapAsync(AclCall call)
     {
         const string ErrorPrefix = "Error reading provided token: ";
-        string secret = call.Parsed.GetValue<string?>("file") switch
+        string given = call.Parsed.GetValue<string?>("file") switch
         {
             null or "" => "",
 
@@ -120,8 +121,14 @@ internal static class TokenCommands
             string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.CurrentDirectory, file)) =>
                 throw UsageException.Verbatim(
                     ErrorPrefix + "the argument must be a file with the secret, or - for the standard input"),
-            string file => AclInput.Read(file, call.Terminal, ErrorPrefix).Trim(),
+            string file => AclInput.Read(file, call.Terminal, ErrorPrefix),
         };
+        string secret = TokenSecret.Trim(given);
+        if (secret.Length == 0 && given.Length > 0)
+        {
+            throw UsageException.Verbatim($"{ErrorPrefix}the secret {TokenSecret.BlankRule}");
+        }
+
         AclText.Token(call, await call.ObjectAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
     }
 

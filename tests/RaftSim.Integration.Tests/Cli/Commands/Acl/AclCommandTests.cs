@@ -68,6 +68,20 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Bootstrap_refuses_a_secret_of_white_space()
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "secret.txt"), " \r\n");
+
+        Assert.Equal(
+            "Error reading provided token: the secret must not be only white space", await FailAsync("bootstrap secret.txt"));
+        using HttpClient http = new();
+        using StringContent body = new("""{"BootstrapSecret":" \r\n"}""");
+        using HttpResponseMessage response = await http.PutAsync(new Uri(_api.Urls.Single() + "/v1/acl/bootstrap"), body);
+        Assert.Equal("invalid acl token", await response.Content.ReadAsStringAsync());
+        Assert.Contains("Bootstrap Token", await RunAsync("bootstrap"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Policies_are_managed()
     {
         await RunAsync("bootstrap -", Manager);
