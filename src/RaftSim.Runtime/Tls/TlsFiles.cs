@@ -99,7 +99,8 @@ internal sealed class TlsFiles
 
     // Applies the checks that peers will apply to this server's chain, except for the validity period: the log warns about
     // expiry, and a server must be able to start with an expired certificate, so that it can at least respond.
-    private void CheckChain(TlsOptions options, string region, SslStreamCertificateContext local, X509Certificate2Collection others)
+    private void CheckChain(
+        TlsOptions options, string region, SslStreamCertificateContext local, X509Certificate2Collection others)
     {
         X509Certificate2 certificate = local.TargetCertificate;
         TlsChain? trusted = Trust.ChainsOf(certificate, [.. local.IntermediateCertificates])

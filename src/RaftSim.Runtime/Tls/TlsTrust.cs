@@ -47,11 +47,20 @@ internal sealed class TlsTrust(X509Certificate2Collection anchors, string source
     /// </summary>
     /// <param name="certificate">A certificate that is not trusted.</param>
     /// <param name="others">The other certificates of its chain.</param>
-    public static string? SameSubjectError(X509Certificate2 certificate, X509Certificate2Collection others) =>
-        others.Prepend(certificate).FirstOrDefault(IsMistakenForSelfSigned) is { } found
-            ? $"its {(AreSame(found, certificate) ? "certificate" : "CA")} has the same subject as its issuer, {found.Issuer}, "
-                + "and so counts as self-signed; issue it again with another subject"
+    public static string? SameSubjectError(X509Certificate2 certificate, X509Certificate2Collection others)
+    {
+        if (IsMistakenForSelfSigned(certificate))
+        {
+            return $"its certificate {Cause(certificate)}; issue it again with another subject";
+        }
+
+        return others.FirstOrDefault(IsMistakenForSelfSigned) is { } authority
+            ? $"its CA {Cause(authority)}; issue that CA again with another subject, and then the certificates below it"
             : null;
+
+        static string Cause(X509Certificate2 one) =>
+            $"has the same subject as its issuer, {one.Issuer}, and so counts as self-signed";
+    }
 
     /// <summary>Returns why the peer's certificate is not accepted; <see langword="null"/> if it is.</summary>
     /// <param name="certificate">The peer's certificate.</param>

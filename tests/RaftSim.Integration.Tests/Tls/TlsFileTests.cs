@@ -79,8 +79,8 @@ public sealed class TlsFileTests : IDisposable
             File.WriteAllText(options.CaFile, content);
             Assert.Equal(
                 [
-                    $"CaFile \"{options.CaFile}\": must have each certificate as complete Base64 from -----BEGIN CERTIFICATE----- "
-                    + "to -----END CERTIFICATE-----; remove or replace the one that is not",
+                    $"CaFile \"{options.CaFile}\": must have each certificate as complete Base64 "
+                    + "from -----BEGIN CERTIFICATE----- to -----END CERTIFICATE-----; remove or replace the one that is not",
                 ],
                 options.Problems());
         });
