@@ -113,7 +113,7 @@ internal static class TokenCommands
     private static async Task BootstrapAsync(AclCall call)
     {
         const string ErrorPrefix = "Error reading provided token: ";
-        string given = call.Parsed.GetValue<string?>("file") switch
+        string secret = call.Parsed.GetValue<string?>("file") switch
         {
             null or "" => "",
 
@@ -121,14 +121,10 @@ internal static class TokenCommands
             string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.CurrentDirectory, file)) =>
                 throw UsageException.Verbatim(
                     ErrorPrefix + "the argument must be a file with the secret, or - for the standard input"),
-            string file => AclInput.Read(file, call.Terminal, ErrorPrefix),
+            string file => TokenSecret.Trim(AclInput.Read(file, call.Terminal, ErrorPrefix)) is { Length: > 0 } chosen
+                ? chosen
+                : throw UsageException.Verbatim(ErrorPrefix + "the secret must not be empty or only white space"),
         };
-        string secret = TokenSecret.Trim(given);
-        if (secret.Length == 0 && given.Length > 0)
-        {
-            throw UsageException.Verbatim($"{ErrorPrefix}the secret {TokenSecret.BlankRule}");
-        }
-
         AclText.Token(call, await call.ObjectAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
     }
 

@@ -67,13 +67,21 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             "Error bootstrapping: Unexpected response code: 400 (ACL bootstrap already done)", await FailAsync("bootstrap"));
     }
 
-    [Fact]
-    public async Task Bootstrap_refuses_a_secret_of_white_space()
+    [Theory]
+    [InlineData("")]
+    [InlineData(" \r\n")]
+    public async Task Bootstrap_refuses_a_file_without_a_secret(string text)
     {
-        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "secret.txt"), " \r\n");
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "secret.txt"), text);
 
         Assert.Equal(
-            "Error reading provided token: the secret must not be only white space", await FailAsync("bootstrap secret.txt"));
+            "Error reading provided token: the secret must not be empty or only white space",
+            await FailAsync("bootstrap secret.txt"));
+    }
+
+    [Fact]
+    public async Task A_server_refuses_a_bootstrap_secret_of_white_space()
+    {
         using HttpClient http = new();
         using StringContent body = new("""{"BootstrapSecret":" \r\n"}""");
         using HttpResponseMessage response = await http.PutAsync(new Uri(_api.Urls.Single() + "/v1/acl/bootstrap"), body);
