@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Runtime;
 
 namespace RaftSim.Cli.Commands.Acl;
 
@@ -120,7 +121,9 @@ internal static class TokenCommands
             string file when Guid.TryParse(file, out _) && !File.Exists(Path.Combine(call.Terminal.CurrentDirectory, file)) =>
                 throw UsageException.Verbatim(
                     ErrorPrefix + "the argument must be a file with the secret, or - for the standard input"),
-            string file => AclInput.Read(file, call.Terminal, ErrorPrefix).Trim(),
+            string file => TokenSecret.Trim(AclInput.Read(file, call.Terminal, ErrorPrefix)) is { Length: > 0 } chosen
+                ? chosen
+                : throw UsageException.Verbatim(ErrorPrefix + "the secret must not be empty or only white space"),
         };
         AclText.Token(call, await call.ObjectAsync("bootstrap", "Error bootstrapping: ", new() { ["BootstrapSecret"] = secret }));
     }

@@ -67,6 +67,28 @@ public sealed partial class AclCommandTests : IAsyncLifetime, IDisposable
             "Error bootstrapping: Unexpected response code: 400 (ACL bootstrap already done)", await FailAsync("bootstrap"));
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData(" \r\n")]
+    public async Task Bootstrap_refuses_a_file_without_a_secret(string text)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "secret.txt"), text);
+
+        Assert.Equal(
+            "Error reading provided token: the secret must not be empty or only white space",
+            await FailAsync("bootstrap secret.txt"));
+    }
+
+    [Fact]
+    public async Task A_server_refuses_a_bootstrap_secret_of_white_space()
+    {
+        using HttpClient http = new();
+        using StringContent body = new("""{"BootstrapSecret":" \r\n"}""");
+        using HttpResponseMessage response = await http.PutAsync(new Uri(_api.Urls.Single() + "/v1/acl/bootstrap"), body);
+        Assert.Equal("invalid acl token", await response.Content.ReadAsStringAsync());
+        Assert.Contains("Bootstrap Token", await RunAsync("bootstrap"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Policies_are_managed()
     {
