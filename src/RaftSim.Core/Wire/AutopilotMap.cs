@@ -70,6 +70,7 @@ internal static class AutopilotMap
         FreeBytesPlusOne = reply.FreeBytes is { } free ? free + 1 : 0,
         Restore = reply.Restore is { } status ? SnapshotMap.To(status) : null,
         Availability = reply.Availability is { } report ? AvailabilityMap.To(report) : null,
+        FailedTrial = reply.FailedTrial is { } trial ? AvailabilityMap.To(trial) : null,
         RosterVersion = reply.RosterVersion,
     };
 
@@ -80,6 +81,7 @@ internal static class AutopilotMap
         FreeBytes = reply.FreeBytesPlusOne > 0 ? reply.FreeBytesPlusOne - 1 : null,
         Restore = reply.Restore is { } status ? SnapshotMap.From(status) : null,
         Availability = reply.Availability is { } report ? AvailabilityMap.From(report) : null,
+        FailedTrial = reply.FailedTrial is { } trial ? AvailabilityMap.From(trial) : null,
         RosterVersion = reply.RosterVersion,
     };
 

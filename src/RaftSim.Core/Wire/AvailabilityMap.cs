@@ -12,6 +12,7 @@ internal static class AvailabilityMap
             SentAt = query.SentAt.Nanos, ProbesDisk = query.ProbesDisk, ChosenForTerm = query.ChosenForTerm.Value,
         };
         UpgradeMap.Add(result.Peers, query.Peers);
+        UpgradeMap.Add(result.TrialPeers, query.TrialPeers);
         UpgradeMap.Add(result.Reserved, query.Reserved);
         return result;
     }
@@ -19,7 +20,7 @@ internal static class AvailabilityMap
     public static AvailabilityQuery From(Proto.AvailabilityQuery query) => new(new MonoTime(query.SentAt))
     {
         ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers), Reserved = UpgradeMap.Ids(query.Reserved),
-        ChosenForTerm = new(query.ChosenForTerm),
+        ChosenForTerm = new(query.ChosenForTerm), TrialPeers = UpgradeMap.Ids(query.TrialPeers),
     };
 
     public static Proto.AvailabilityReport To(AvailabilityReport report)
@@ -30,6 +31,8 @@ internal static class AvailabilityMap
             Durable = report.Durable.Value,
             Sync = report.Sync is { } sync ? To(sync) : null,
             RoundTrips = { report.RoundTrips.Select(To) },
+            MakesTrials = report.Trials is not null,
+            Trials = { (report.Trials ?? []).Select(To) },
             CertificateProblem = report.CertificateProblem,
         };
         UpgradeMap.Add(result.Stopping, report.Stopping);
@@ -39,14 +42,23 @@ internal static class AvailabilityMap
     public static AvailabilityReport From(Proto.AvailabilityReport report)
     {
         WireStrings.CheckCount(report.RoundTrips.Count, "round trips");
+        WireStrings.CheckCount(report.Trials.Count, "trial connections");
         return new(new(report.QuerySentAt), new(report.Durable))
         {
             Stopping = UpgradeMap.Ids(report.Stopping),
             Sync = report.Sync is { } sync ? From(sync) : null,
             RoundTrips = [.. report.RoundTrips.Select(From)],
+            Trials = report.MakesTrials ? [.. report.Trials.Select(From)] : null,
             CertificateProblem = report.CertificateProblem,
         };
     }
+
+    public static Proto.TrialResult To(TrialResult trial) =>
+        new() { Peer = trial.Peer.ToString(), Age = trial.Age.Nanos, Failure = trial.Failure };
+
+    public static TrialResult From(Proto.TrialResult trial) => trial.Age >= 0
+        ? new(WireStrings.Id(trial.Peer), new(trial.Age), trial.Failure)
+        : throw new WireFormatException("the age of a trial connection is negative");
 
     private static Proto.PeerRoundTrip To(PeerRoundTrip trip) => new() { Peer = trip.Peer.ToString(), Sample = To(trip.Sample) };
 

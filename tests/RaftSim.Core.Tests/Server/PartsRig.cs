@@ -43,7 +43,8 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         Compatibility compatibility = new(Self, members, callers, _applier.State);
         Compatibility = compatibility;
         Discovery = new Discovery(Self, events, identities, members, outbox, log, departure, compatibility, shutdown);
-        StatusReports reports = new(Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier);
+        StatusReports reports = new(
+            Self, members, outbox, log, new LocalChecksums(Self, events, this), _applier, new TrialConnections(Self, members));
         Leadership = new Leadership(
             Self, events, identities, members, outbox, callers, reports, _applier, compatibility, Discovery,
             new AvailabilityProbe(Self, members, outbox, log, shutdown, reports));

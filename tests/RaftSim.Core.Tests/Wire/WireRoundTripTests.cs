@@ -68,20 +68,27 @@ public sealed class WireRoundTripTests
     {
         AvailabilityQuery query = new(new MonoTime(1))
         {
-            ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")], ChosenForTerm = new(7),
+            ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")], ChosenForTerm = new(7), TrialPeers = [new("e")],
         };
         AvailabilityReport report = new(new(2), new(3))
         {
             Stopping = [new("c")], Sync = new(new(4), new(5)), RoundTrips = [new(new("d"), new(new(6), new(7)))],
+            Trials = [new(new("e"), new(8), ""), new(new("f"), new(9), "refused")],
         };
 
         var request = (StatsRequest)RoundTrip(ServerMessage.Of(new StatsRequest(0) { Availability = query }));
         var reply = (StatsReply)RoundTrip(
-            ServerMessage.Of(new StatsReply(0, new() { IsDiskStalled = true }) { Availability = report }));
+            ServerMessage.Of(new StatsReply(0, new() { IsDiskStalled = true })
+            {
+                Availability = report, FailedTrial = report.Trials[1],
+            }));
 
         Assert.Equal(ValueText.Of(query), ValueText.Of(request.Availability));
         Assert.Equal(ValueText.Of(report), ValueText.Of(reply.Availability));
         Assert.True(reply.Stats.IsDiskStalled);
+        Assert.Equal(report.Trials[1], reply.FailedTrial);
+        Assert.Null(AvailabilityMap.From(AvailabilityMap.To(report with { Trials = null })).Trials);
+        Assert.Empty(AvailabilityMap.From(AvailabilityMap.To(report with { Trials = [] })).Trials!);
 
         static object RoundTrip(ServerMessage message)
         {

@@ -2,6 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
+using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Tls;
 using RaftSim.Runtime;
@@ -118,6 +119,37 @@ public sealed class WebSocketCertificateTests : IDisposable
         await hosts.RestartEachAsync(MutualTls(_other, _other));
 
         Assert.Null(hosts.Log.Find(Untrusted));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task No_stop_is_safe_while_open_connections_hide_an_untrusted_HTTPS_certificate(string engine)
+    {
+        using X509Certificate2 trusted = TestAuthority.Load(_authority.Issue());
+        using X509Certificate2 untrusted = TestAuthority.Load(_other.Issue());
+        X509Certificate2[] served = [trusted, trusted, trusted];
+        await using WebHosts hosts = new(engine: engine);
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(server => hosts.StartAsync(server, MutualTls(_authority, _authority) with
+        {
+            Listen = listen => listen.UseHttps(new HttpsConnectionAdapterOptions
+            {
+                ServerCertificateSelector = (_, _) => Volatile.Read(ref served[server]),
+                ClientCertificateMode = ClientCertificateMode.AllowCertificate,
+                ClientCertificateValidation = static (_, _, _) => true,
+            }),
+        })));
+        await hosts.StabilizeAsync();
+        await StopCommands.WaitUntilSafeAsync(hosts.ServerOf(0), "s0");
+
+        Volatile.Write(ref served[2], untrusted);
+        await StopCommands.WaitForRefusalAsync(
+            hosts.ServerOf(0), "s0", $"s1.global cannot open a new connection to s2.global: its certificate is {Untrusted}");
+        await StopCommands.WaitForNoteAsync(hosts.ServerOf(1), Untrusted);
+
+        Volatile.Write(ref served[2], trusted);
+        await StopCommands.WaitForNoNoteAsync(hosts.ServerOf(1));
+        await StopCommands.WaitUntilSafeAsync(hosts.ServerOf(0), "s0");
+        Assert.DoesNotContain(hosts.WebServerLog.Lines, static line => line.StartsWith("Error", StringComparison.Ordinal));
     }
 
     private WebHostSetup WithName(string name, Action<RaftServerOptions> configure)

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using RaftSim.Http;
+using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -250,6 +251,23 @@ public sealed class WebSocketSecretTests
             settings[key] = value;
             ((IConfigurationRoot)settings).Reload();
         }
+    }
+
+    [Fact]
+    public async Task A_stop_check_names_the_voters_that_have_no_common_secret()
+    {
+        await using WebHosts hosts = new(usesDisk: true);
+        WebHostSetup both = With(NewSecret, WebHosts.Secret);
+        await hosts.StartAllAsync(both);
+        int leader = await hosts.StabilizeAsync();
+
+        await hosts.StartAsync((leader + 1) % 3, With(WebHosts.Secret));
+        await hosts.StartAsync((leader + 2) % 3, With(NewSecret));
+        await StopCommands.WaitForRefusalAsync(
+            hosts.ServerOf(leader), $"s{leader}", "cannot open a new connection to", "does not accept this server's credentials");
+
+        await hosts.StartAsync((leader + 1) % 3, both);
+        await StopCommands.WaitUntilSafeAsync(hosts.ServerOf(leader), $"s{leader}");
     }
 
     private static WebHostSetup With(params string[] secrets) =>

@@ -5,7 +5,7 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Tests.Worlds;
 
 /// <summary>Tests that neither an operator who follows the stop rule nor autopilot loses the quorum.</summary>
-public sealed class StopRuleTests
+public sealed partial class StopRuleTests
 {
     [Theory]
     [InlineData("crash", "does not respond")]

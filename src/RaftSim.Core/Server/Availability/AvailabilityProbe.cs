@@ -52,10 +52,11 @@ internal sealed class AvailabilityProbe(
         outbox.Respond(envelope, Lane.Datagram, ServerMessage.Of(Describe(request, now)));
     }
 
-    /// <summary>Records a response, unless that to a later query has overtaken it.</summary>
+    /// <summary>Records a server's failed trial, and its response unless that to a later query has overtaken it.</summary>
     public void Record(in Envelope envelope, StatsReply reply, MonoTime now)
     {
         Member sender = members.SenderOf(envelope)!;
+        sender.FailedTrial = reply.FailedTrial is { } trial ? (trial, now) : null;
 
         // A later time than now is from a query of an earlier incarnation.
         if (reply is { Round: 0, Availability.QuerySentAt: var sentAt } && sentAt <= now
@@ -123,6 +124,7 @@ internal sealed class AvailabilityProbe(
             log.ProbeDisk(now);
         }
 
+        reports.Trials.Start(query.TrialPeers, now);
         foreach (ServerId peer in OtherVoters().Where(query.Peers.Contains))
         {
             Send(peer, new AvailabilityQuery(now));
@@ -148,7 +150,7 @@ internal sealed class AvailabilityProbe(
 
         AvailabilityReport report = new(request.Availability?.SentAt ?? default, self.Raft.Status.DurableIndex)
         {
-            Stopping = [.. stopping], Sync = log.LatestProbe(now), RoundTrips = roundTrips,
+            Stopping = [.. stopping], Sync = log.LatestProbe(now), RoundTrips = roundTrips, Trials = reports.Trials.Report(now),
             CertificateProblem = self.Options.FindCertificateProblem?.Invoke() ?? "",
         };
         return reports.DescribeStats(request, now) with { Availability = report };

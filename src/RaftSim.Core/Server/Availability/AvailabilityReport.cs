@@ -10,6 +10,9 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
     /// <summary>The servers to which the receiver should make a round trip.</summary>
     public IReadOnlyList<ServerId> Peers { get; init; } = [];
 
+    /// <summary>The servers to which the receiver should make a trial connection.</summary>
+    public IReadOnlyList<ServerId> TrialPeers { get; init; } = [];
+
     /// <summary>The sender's <see cref="StopReservations"/>.</summary>
     public IReadOnlyList<ServerId> Reserved { get; init; } = [];
 
@@ -30,6 +33,9 @@ internal sealed record AvailabilityReport(MonoTime QuerySentAt, LogIndex Durable
 
     /// <summary>Its latest round trip to each other voter.</summary>
     public IReadOnlyList<PeerRoundTrip> RoundTrips { get; init; } = [];
+
+    /// <summary>Its latest trial to each server; <see langword="null"/> if its release or its transport makes none.</summary>
+    public IReadOnlyList<TrialResult>? Trials { get; init; }
 
     /// <summary>Why its certificate is not valid now; empty if it is, or is unknown. Open connections outlive it.</summary>
     public string CertificateProblem { get; init; } = "";

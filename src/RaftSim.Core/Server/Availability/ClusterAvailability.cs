@@ -56,9 +56,12 @@ internal sealed class ClusterAvailability(
 
     /// <summary>
     /// Returns voters that can all elect each other. One that reaches all others is not enough, because its log may be shorter
-    /// than theirs. The search is greedy, so it may miss a larger group.
+    /// than theirs.
     /// </summary>
-    public List<ServerId> FindElectorate(IEnumerable<ServerId> candidates)
+    public List<ServerId> FindElectorate(IEnumerable<ServerId> candidates) => FindGroup(candidates, CanElectEachOther);
+
+    /// <summary>Returns servers of which every pair is linked. The search is greedy, so it may miss a larger group.</summary>
+    public static List<ServerId> FindGroup(IEnumerable<ServerId> candidates, Func<ServerId, ServerId, bool> areLinked)
     {
         List<ServerId> group = [.. candidates];
         while (group.Exists(server => CountMissingLinks(server) > 0))
@@ -68,7 +71,7 @@ internal sealed class ClusterAvailability(
 
         return group;
 
-        int CountMissingLinks(ServerId server) => group.Count(other => other != server && !CanElectEachOther(server, other));
+        int CountMissingLinks(ServerId server) => group.Count(other => other != server && !areLinked(server, other));
     }
 
     /// <summary>Returns the query for a server's measurements that are missing, or that were slow and may be outliers.</summary>

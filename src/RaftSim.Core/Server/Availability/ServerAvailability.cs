@@ -36,6 +36,9 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
 
     public bool Responds => response is not null;
 
+    /// <summary>Whether it responds, and its release and its transport make trial connections.</summary>
+    public bool MakesTrials => response?.Reply.Availability?.Trials is not null;
+
     public bool HearsFromLeader =>
         response?.Reply.Stats.LastContact is { } contact && contact >= Duration.Zero && contact <= electionTimeout;
 
@@ -69,7 +72,13 @@ internal sealed class ServerAvailability(ProbeResponse? response, MonoTime start
     public Duration? RoundTripTo(ServerId peer) =>
         LatencyIfRecent(response?.Reply.Availability?.RoundTrips.FirstOrDefault(trip => trip.Peer == peer)?.Sample);
 
-    // The report was made after its query was sent, so this never accepts an operation that began before the check.
+    /// <summary>Returns its trial connection to a server; <see langword="null"/> if none has completed.</summary>
+    public TrialResult? TrialTo(ServerId peer) =>
+        response?.Reply.Availability?.Trials?.FirstOrDefault(trial => trial.Peer == peer && IsRecent(trial.Age));
+
     private Duration? LatencyIfRecent(LatencySample? sample) =>
-        sample is not null && response is not null && sample.Age <= response.SentAt - startedAt ? sample.Latency : null;
+        sample is not null && IsRecent(sample.Age) ? sample.Latency : null;
+
+    // The report was made after its query was sent, so this never accepts an operation that began before the check.
+    private bool IsRecent(Duration age) => response is not null && age <= response.SentAt - startedAt;
 }

@@ -35,8 +35,12 @@ internal sealed class StopChecks(StatusReports reports, AvailabilityProbe probe)
         (ServerId, Suffrage)[] members = [.. check.Raft.Servers.Select(static server => (server.Id, server.Suffrage))];
         ClusterAvailability servers = probe.Observe(members, check.Raft.Commit, check.Health, pending.ReceivedAt, now);
         AgentReply agent = reports.DescribeAgent(now);
-        bool isFinal = probe.HasExpired(servers, pending.ReceivedAt, now) || now - pending.ReceivedAt >= _waitMax;
-        StopVerdict verdict = new StopRule(check, agent, servers, isFinal).Decide();
+        ClusterTrials trials = new(check, servers);
+
+        // A trial has the transport's own timeout, which does not depend on the election timeout.
+        bool hasExpired = probe.HasExpired(servers, pending.ReceivedAt, now) && !trials.IsAnyPending;
+        bool isFinal = hasExpired || now - pending.ReceivedAt >= _waitMax;
+        StopVerdict verdict = new StopRule(check, agent, servers, trials, isFinal).Decide();
         if (isFinal && !verdict.AllowsStop)
         {
             probe.Reservations.Release(pending.Command);
@@ -45,7 +49,7 @@ internal sealed class StopChecks(StatusReports reports, AvailabilityProbe probe)
         // The last queries tell the others of a release.
         foreach (RaftConfigurationServer server in check.Raft.Servers)
         {
-            probe.Send(server.Id, servers.NextQueryFor(server.Id, now));
+            probe.Send(server.Id, servers.NextQueryFor(server.Id, now) with { TrialPeers = [.. trials.PendingFrom(server.Id)] });
         }
 
         return verdict.IsSafe || isFinal ? agent with { StopVerdict = verdict } : null;

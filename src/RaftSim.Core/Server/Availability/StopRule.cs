@@ -6,14 +6,15 @@ namespace RaftSim.Server;
 
 /// <summary>
 /// Decides whether servers may stop. The other available voters must form a quorum: with the leader if it stays, and otherwise
-/// with each other. That must also hold after each change that autopilot is about to make, because it continues until it notices
-/// the stop.
+/// with each other. No pair in that quorum may fail a trial connection. That must also hold after each change that autopilot is
+/// about to make, because it continues until it notices the stop.
 /// </summary>
 /// <param name="check">The question.</param>
 /// <param name="agent">What the checking server knows about the members.</param>
 /// <param name="servers">What it has found out about their availability.</param>
+/// <param name="trials">What it has found out about new connections between them.</param>
 /// <param name="isFinal">Whether the check has timed out. Before that, missing evidence may only be late.</param>
-internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailability servers, bool isFinal)
+internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailability servers, ClusterTrials trials, bool isFinal)
 {
     // An upgrade takes four: promotions, demotions, a transfer, and the demotion of the old leader.
     private const int RoundsMax = 8;
@@ -106,14 +107,15 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             ? [.. usable.Where(id => id == state.Leader || servers.CanElectEachOther(state.Leader, id))]
             : servers.FindElectorate(usable);
         int quorum = AutopilotEngine.Quorum(state.Voters.Count);
-        string count = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{connected.Count} of {state.Voters.Count} voters would be available, and the quorum is {quorum}");
         if (connected.Count < quorum)
         {
             IEnumerable<string> causes =
                 Remaining.Except(connected).Select(id => $"{NameOf(id)} {WhyNotCounted(id, state, usable)}");
-            return new(withoutQuorum, string.Join("; ", causes.Order(StringComparer.Ordinal).Prepend(count)));
+            string reason = string.Join("; ", causes.Order(StringComparer.Ordinal).Prepend(DescribeCount(connected, state)));
+
+            // Without an open connection, a failed trial explains why two servers do not reach each other.
+            string? failure = trials.DescribeFailure([.. state.Voters.Where(Remains)], NameOf);
+            return new(withoutQuorum, failure is null ? reason : $"{reason}; {failure}");
         }
 
         if (FindUnfitLeader(state) is { } unfit)
@@ -121,8 +123,31 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             return new(losesStateMachine ? StopVerdictKind.NotYet : StopVerdictKind.NoWorse, unfit);
         }
 
-        return new(StopVerdictKind.Safe, count);
+        return CheckTrials(state, leaderStays ? connected : [.. usable]);
     }
+
+    // The candidates include a quorum whose open connections work.
+    private StopVerdict CheckTrials(AutopilotState state, List<ServerId> candidates)
+    {
+        List<ServerId> passed = Remains(state.Leader)
+            ? ClusterAvailability.FindGroup(candidates.Where(id => trials.HavePassed(state.Leader, id)), trials.HavePassed)
+            : ClusterAvailability.FindGroup(
+                candidates, (one, other) => servers.CanElectEachOther(one, other) && trials.HavePassed(one, other));
+        string count = DescribeCount(passed, state);
+        if (passed.Count >= AutopilotEngine.Quorum(state.Voters.Count))
+        {
+            return new(StopVerdictKind.Safe, count);
+        }
+
+        // A hook must not hold up a rollout that brings new certificates.
+        string? cause = trials.DescribeFailure(candidates, NameOf) ?? trials.DescribePending(candidates, NameOf);
+        return new(check.IsHook ? StopVerdictKind.Warning : StopVerdictKind.NotYet, $"{count}; {cause}");
+    }
+
+    private static string DescribeCount(List<ServerId> available, AutopilotState state) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{available.Count} of {state.Voters.Count} voters would be available, and the quorum is "
+            + $"{AutopilotEngine.Quorum(state.Voters.Count)}");
 
     // A failure or a stalled disk has lasted for seconds. A missed response alone may be the fault of the link.
     private bool IsOutOfService(ServerId id)

@@ -15,7 +15,7 @@ internal enum StopVerdictKind
     /// <summary>The cluster is too small to lose the servers, even if all others are available.</summary>
     TooFewServers,
 
-    /// <summary>Only for a hook: certificates have expired, so writes may fail, but the restart may bring new ones.</summary>
+    /// <summary>Only for a hook: new connections fail, so writes may fail, but the restart may bring new certificates.</summary>
     Warning,
 }
 

@@ -154,7 +154,7 @@ internal sealed class LeaderAutopilot(
             explanation = explanation with
             {
                 Servers = [.. NonVoterReasons.AddTo(explanation.Servers, inputs, effective, current)],
-                Notes = [.. AutopilotNotes.Of(stored, current, AddedAt)],
+                Notes = [.. reports.Trials.DescribeLastFailureInCluster(now), .. AutopilotNotes.Of(stored, current, AddedAt)],
             };
         }
 

@@ -6,11 +6,14 @@ namespace RaftSim.Server;
 
 /// <summary>Builds reports on this server, the other members and the configuration, with or without a leader.</summary>
 internal sealed class StatusReports(
-    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums, Applier applier)
+    ThisServer self, MemberDirectory members, ServerOutbox outbox, DurableLog log, LocalChecksums checksums, Applier applier,
+    TrialConnections trials)
 {
     public LocalChecksums Checksums => checksums;
 
     public DurableLog Log => log;
+
+    public TrialConnections Trials => trials;
 
     /// <summary>Describes this server and all members that it knows.</summary>
     public AgentReply DescribeAgent(MonoTime now)
@@ -94,6 +97,7 @@ internal sealed class StatusReports(
             IsDiskFull = log.IsDiskFull,
             FreeBytes = self.FreeBytes(),
             RosterVersion = members.Roster.Version,
+            FailedTrial = trials.LastFailure(now),
         };
     }
 

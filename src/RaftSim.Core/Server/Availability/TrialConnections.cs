@@ -1,0 +1,97 @@
+using RaftSim.Raft;
+
+namespace RaftSim.Server;
+
+/// <summary>
+/// Makes this server's trial connections, and keeps the latest result for each other server. An open connection outlives a
+/// change of certificates, but an election and a restart need new ones. A failed trial is repeated until it succeeds, so that
+/// a failure is reported only while it lasts.
+/// </summary>
+internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
+{
+    private static readonly Duration _retryInterval = Duration.Seconds(1);
+
+    private readonly SortedDictionary<ServerId, MonoTime> _running = [];
+    private readonly SortedDictionary<ServerId, (MonoTime StartedAt, string Failure)> _completed = [];
+
+    /// <summary>When the failed trials are repeated.</summary>
+    public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
+
+    /// <summary>Starts a trial to each of these servers, unless one is running.</summary>
+    public void Start(IEnumerable<ServerId> peers, MonoTime now)
+    {
+        if (self.Options.StartTrial is not { } start)
+        {
+            return;
+        }
+
+        foreach (ServerId peer in peers)
+        {
+            if (self.Raft.Configuration.TryFind(peer, out ConfiguredServer server) && _running.TryAdd(peer, now))
+            {
+                start(peer, members.AddressOf(server));
+            }
+        }
+    }
+
+    /// <summary>Records the end of the running trial to a server.</summary>
+    public void Complete(ServerId peer, string failure, MonoTime now)
+    {
+        _completed[peer] = (_running[peer], failure);
+        _running.Remove(peer);
+        foreach (ServerId removed in _completed.Keys.Where(id => !IsConfigured(id)).ToArray())
+        {
+            _completed.Remove(removed);
+        }
+
+        if (failure.Length > 0)
+        {
+            NextDeadline = MonoTime.Min(NextDeadline, now + _retryInterval);
+        }
+    }
+
+    public void RetryIfDue(MonoTime now)
+    {
+        if (now >= NextDeadline)
+        {
+            NextDeadline = MonoTime.Never;
+            Start(FailuresAt(now).Select(static trial => trial.Peer), now);
+        }
+    }
+
+    /// <summary>Returns the latest result for each server; <see langword="null"/> if the transport makes no trials.</summary>
+    public TrialResult[]? Report(MonoTime now) => self.Options.StartTrial is null ? null : [.. ResultsAt(now)];
+
+    /// <summary>Returns the last of this server's trials that still fail, if any.</summary>
+    public TrialResult? LastFailure(MonoTime now) => FailuresAt(now).MinBy(static trial => trial.Age);
+
+    /// <summary>Describes the last failure of this server, or of those whose stats it receives; empty if there is none.</summary>
+    public IEnumerable<string> DescribeLastFailureInCluster(MonoTime now) => (
+        from server in self.Raft.Configuration.Members
+        from trial in FailuresOf(server, now)
+        where IsConfigured(trial.Peer)
+        orderby trial.Age
+        select $"{trial.DescribeFailure(members.DisplayName(server.Id), members.DisplayName(trial.Peer))} "
+            + $"(tried {trial.Age.Rounded()} ago); {TrialResult.Remedy}").Take(1);
+
+    private IEnumerable<TrialResult> FailuresOf(ConfiguredServer server, MonoTime now)
+    {
+        if (server.Id == self.Id)
+        {
+            return FailuresAt(now);
+        }
+
+        return members.Find(server)?.FailedTrial is var (trial, receivedAt)
+            ? [trial with { Age = trial.Age + (now - receivedAt) }]
+            : [];
+    }
+
+    private IEnumerable<TrialResult> FailuresAt(MonoTime now) => ResultsAt(now).Where(static trial => trial.HasFailed);
+
+    private IEnumerable<TrialResult> ResultsAt(MonoTime now) =>
+        from trial in _completed
+        where IsConfigured(trial.Key)
+        select new TrialResult(trial.Key, now - trial.Value.StartedAt, trial.Value.Failure);
+
+    private bool IsConfigured(ServerId id) => self.Raft.Configuration.TryFind(id, out _);
+}
