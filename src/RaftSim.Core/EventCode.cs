@@ -281,6 +281,15 @@ public enum ReasonCode : byte
 
     /// <summary>The server has a higher priority than the leader.</summary>
     LeaderPriority,
+
+    /// <summary>The server has no data, has found no cluster, and no operator has asked for a new one.</summary>
+    NotInitialized,
+
+    /// <summary>The server has left, or an operator has removed it.</summary>
+    Removed,
+
+    /// <summary>A recovery has removed the server, whose data may have writes that the cluster lacks.</summary>
+    RemovedByRecovery,
 }
 
 /// <summary>

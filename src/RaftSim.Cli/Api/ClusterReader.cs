@@ -58,6 +58,7 @@ internal static class ClusterReader
             Peers = (await peers).TryRead(static addresses => addresses.Strings),
             Raft = (await raft).TryRead(RaftConfiguration.Read) is { Servers.Count: > 0 } configuration ? configuration : null,
             Members = (await members).TryRead(AgentMembers.Read),
+            NoLeaderCause = Server.ErrorPrefix.CausesOf((await members).Body),
             Settings = (await settings).TryRead(AutopilotConfiguration.Read),
             Health = hasLeader ? (await health).TryRead(ClusterHealth.Read) : null,
             Explanation = (await explanation).TryRead(static json => json),

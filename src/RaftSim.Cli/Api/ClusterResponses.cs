@@ -28,7 +28,13 @@ internal sealed record ClusterResponses
     public IReadOnlyList<ClusterMember> AllMembers => Members?.Members ?? [];
 
     /// <summary>Why the queried server is outside its cluster, most urgent first. Without that, why it refuses others.</summary>
-    public IReadOnlyList<JsonFields> Reasons => OwnReasons is [_, ..] own ? own : Members?.Reasons ?? [];
+    public IReadOnlyList<JsonFields> Reasons => OwnReasons is [_, ..] own ? own : [.. RemovedServers, .. Members?.Reasons ?? []];
+
+    /// <summary>The servers that the leader hears from, although they were removed on purpose.</summary>
+    public IReadOnlyList<JsonFields> RemovedServers => Explanation?[nameof(RemovedServers)].Items ?? [];
+
+    /// <summary>Why the queried server cannot check tokens, and the remedy; null unless only an operator can help.</summary>
+    public string? NoLeaderCause { get; init; }
 
     /// <summary>Why the queried server is outside its cluster, most urgent first.</summary>
     public JsonFields[] OwnReasons => [.. (Members?.Reasons ?? []).Where(static reason => reason["Kind"].Text is not "stranger")];
@@ -75,7 +81,8 @@ internal sealed record ClusterResponses
 
     /// <summary>Whether the queried server refuses the process at a server's address.</summary>
     public bool Refuses(ServerLabel server) => (Members?.Reasons ?? [])
-        .Any(reason => reason["Kind"].Text is "split" or "stranger" && server.HasAddress(reason["Address"].Text));
+        .Where(static reason => reason["Kind"].Text is "split" or "stranger").Concat(RemovedServers)
+        .Any(reason => server.HasAddress(reason["Address"].Text));
 
     /// <summary>Returns a server's part of <see cref="Explanation"/>, which may be missing.</summary>
     public JsonFields ExplanationOf(string id) => Explanation?["Servers"].Items

@@ -12,6 +12,7 @@ using RaftSim.Http;
 using RaftSim.Http.Control;
 using RaftSim.Http.Ui;
 using RaftSim.Runtime;
+using RaftSim.Server;
 using RaftSim.Variables;
 
 namespace RaftSim.Cli.Hosting;
@@ -117,8 +118,11 @@ internal sealed class WebServers(TlsCertificates? certificates, AccessFile acces
 
         int status = result.Status is HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
 
-        // Omit the description: it names servers, and this endpoint is unauthenticated.
-        await Results.Text($"{result.Status}", statusCode: status).ExecuteAsync(context);
+        // Any other description names servers, and this endpoint is unauthenticated.
+        string cause = result.Status is HealthStatus.Unhealthy && host?.Status.OutsideError is { } outside
+            ? $": {ErrorPrefix.CausesOf(outside.Text)}"
+            : "";
+        await Results.Text($"{result.Status}{cause}", statusCode: status).ExecuteAsync(context);
     }
 
     private async Task DeferAsync(RequestDelegate next, HttpContext context)

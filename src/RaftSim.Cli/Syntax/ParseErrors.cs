@@ -3,6 +3,7 @@ using System.CommandLine.Parsing;
 using Fastenshtein;
 using RaftSim.Cli.Api;
 using RaftSim.Cli.Output;
+using RaftSim.Server;
 
 namespace RaftSim.Cli.Syntax;
 
@@ -28,6 +29,11 @@ internal static class ParseErrors
         if (unknown.Split('=')[0].TrimStart('-') is "t" && command.Options.Any(static option => option.Name is "--json"))
         {
             return $"\"{unknown}\": templates are not supported; --json prints all the data";
+        }
+
+        if (unknown.Split('=')[0].TrimStart('-') is "single-server")
+        {
+            return $"--single-server {SettingNames.ForSingleServer}";
         }
 
         string? suggestion = Suggest(unknown, command);

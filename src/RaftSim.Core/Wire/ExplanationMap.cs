@@ -21,12 +21,15 @@ internal static class ExplanationMap
         };
         result.Servers.AddRange(explanation.Servers.Select(To));
         result.Events.AddRange(explanation.Events.Select(To));
+        result.RemovedServers.AddRange(reply.RemovedServers.Select(static server =>
+            new Proto.RemovedServer { Address = server.Address.ToString(), Message = server.Message, Remedy = server.Remedy }));
         return result;
     }
 
     public static AutopilotExplanationReply From(Proto.AutopilotExplanation explanation)
     {
         WireStrings.CheckCount(explanation.Servers.Count, "servers");
+        WireStrings.CheckCount(explanation.RemovedServers.Count, "removed servers");
         if (explanation.Events.Count > Limits.AutopilotEventsMax)
         {
             throw new WireFormatException(FormattableString.Invariant(
@@ -44,7 +47,12 @@ internal static class ExplanationMap
             Servers = [.. explanation.Servers.Select(From)],
             Events = [.. explanation.Events.Select(From)],
         };
-        return new(result) { Commits = explanation.Commits is { } commits ? From(commits) : null };
+        return new(result)
+        {
+            Commits = explanation.Commits is { } commits ? From(commits) : null,
+            RemovedServers = [.. explanation.RemovedServers.Select(static server => new MembershipReason(
+                MembershipReasonKind.Stranger, WireStrings.Address(server.Address), server.Message, server.Remedy))],
+        };
     }
 
     private static Proto.CommitFigures To(CommitStats commits) => new()

@@ -97,7 +97,7 @@ public sealed class ApiCall
         _authorized = IsAllowed(client) ? client : null;
         return _authorized is not null
             ? new(client)
-            : throw ApiRequest.ToResponse(AccessControl.DeniedError(client.Permissions)).ToException();
+            : throw _request.ToResponse(AccessControl.DeniedError(client.Permissions)).ToException();
     }
 
     /// <summary>Reads the body, which must be a JSON object within the limits of the API.</summary>

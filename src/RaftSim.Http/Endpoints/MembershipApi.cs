@@ -93,8 +93,7 @@ internal sealed class MembershipApi(ApiPipeline api)
     });
 
     /// <summary>
-    /// <c>PUT</c> or <c>POST /v1/agent/leave</c>, as in Consul: the queried server leaves the cluster and stops. It can
-    /// rejoin if it is started again.
+    /// <c>PUT</c> or <c>POST /v1/agent/leave</c>, as in Consul: the queried server leaves the cluster and stops.
     /// </summary>
     private Task LeaveAsync(HttpContext context) => WriteAsync(context, request =>
         CallAsync(request, new LeaveRequest(), (DoneReply _) => ApiResult.Empty(StatusCodes.Status200OK)));

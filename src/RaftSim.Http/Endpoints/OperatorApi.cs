@@ -125,7 +125,7 @@ internal sealed partial class OperatorApi(ApiPipeline api, BodyReader bodies, IL
         return ToResponse<AutopilotExplanationReply>(
             explain,
             reply,
-            found => ApiResult.Json(AutopilotExplanationBody.Encode(found.Explanation, skip, request.IsPretty)),
+            found => ApiResult.Json(AutopilotExplanationBody.Encode(found, skip, request.IsPretty)),
 
             // Nomad has no such endpoint, so the message need not match Nomad's and can include the cause.
             failure => ErrorPrefix.ExplainsNoLeader(failure)

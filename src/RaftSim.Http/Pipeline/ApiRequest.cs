@@ -34,9 +34,9 @@ internal sealed class ApiRequest(HttpContext context, IOperator server, AclPermi
     public ApiResult? Denial => AccessControl.Denial(granted, RequiredBy(context)) is { } denial ? ToResponse(denial) : null;
 
     /// <summary>Returns the response to a client whose permissions are insufficient or unknown.</summary>
-    public static ApiResult ToResponse(ErrorReply denial) => ApiResult.Error(
-        denial.Kind == ServerErrorKind.Refused ? StatusCodes.Status403Forbidden : StatusCodes.Status500InternalServerError,
-        denial.Text);
+    public ApiResult ToResponse(ErrorReply denial) => denial.Kind == ServerErrorKind.Refused
+        ? ApiResult.Error(StatusCodes.Status403Forbidden, denial.Text)
+        : ApiResult.Error(StatusCodes.Status500InternalServerError, (AccessControl.OutsideErrorOf(Server) ?? denial).Text);
 
     /// <summary>Whether the client has all of these permissions.</summary>
     public bool Has(AclPermissions required) => (granted & required) == required;

@@ -109,7 +109,7 @@ public static class OperatorExtensions
     }
 
     /// <summary>
-    /// Removes this server from its cluster, and stops it. It can rejoin if it is started again, so disable whatever starts it.
+    /// Removes this server from its cluster, and stops it. It returns only by a join request, or with an empty data directory.
     /// </summary>
     /// <exception cref="RaftRequestException">The server must stay, or the outcome is unknown.</exception>
     public static Task LeaveAsync(this IOperator server, CancellationToken cancellationToken = default) =>

@@ -84,8 +84,7 @@ internal static class EngineMarker
     }
 
     private static string AdviceFor(string owner) =>
-        $"; to keep its data, use that Engine (--engine {owner}); to start without it, use another {SettingNames.DataFolder}. "
-        + $"A server of a running cluster then needs {SettingNames.JoinInPlaceOfPeers}";
+        $"; to keep its data, use that Engine (--engine {owner}); to start without it, use another {SettingNames.DataFolder}";
 
     private static void Write(string directory, string engine)
     {

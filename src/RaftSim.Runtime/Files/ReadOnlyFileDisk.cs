@@ -20,9 +20,22 @@ internal sealed class ReadOnlyFileDisk : IDisk, IDisposable
     /// <param name="directory">The path of the directory.</param>
     /// <param name="isExclusive">Whether other readers are locked out, too. That creates the lock file if it is missing.</param>
     public ReadOnlyFileDisk(string directory, bool isExclusive = false)
+        : this(directory, OpenDirectory(Path.GetFullPath(directory), isExclusive))
+    {
+    }
+
+    private ReadOnlyFileDisk(string directory, SafeFileHandle? directoryLock)
     {
         _directory = Path.GetFullPath(directory);
-        _lock = OpenDirectory(_directory, isExclusive);
+        _lock = directoryLock;
+    }
+
+    /// <summary>Opens a directory whose server may run or start, so that its files can change while they are read.</summary>
+    public static ReadOnlyFileDisk WithoutLock(string directory)
+    {
+        // Throws if the directory cannot be read, which must not look like a corrupt log.
+        FileDisk.List(directory);
+        return new(directory, directoryLock: null);
     }
 
     /// <inheritdoc/>

@@ -59,6 +59,9 @@ public sealed record ServerStatus
     /// <summary>Why its state machine has failed the latest snapshot; <see langword="null"/> if it has not.</summary>
     internal string? SnapshotFailure { get; init; }
 
+    /// <inheritdoc cref="Server.MembershipReasons.OutsideError"/>
+    internal Server.ErrorReply? OutsideError { get; init; }
+
     /// <summary>Whether it is taking, fetching or restoring a snapshot.</summary>
     internal bool HasPendingSnapshot { get; init; }
 

@@ -27,8 +27,9 @@ public sealed class SettingsPageTests
         [glossary](../guides/CONCEPTS.md#glossary) explains the terms.
 
         * **C# property.** A property belongs to `RaftServerOptions`, unless the column names another type.
-        * **Defaults.** The column has the defaults of the commands. In your own program, `FormationDelay` is 0 by default. If
-          the server has both `Join` and several `Peers`, that 0 stands for three times `AnnounceInterval`.
+        * **Defaults.** The column has the defaults of the commands. In your own program, `FormationDelay` is 0 by default. That
+          0 stands for three times `AnnounceInterval` if the server may form a cluster and has `Join`, or has a data directory
+          and a fixed address.
         * **Engines.** The [engine](../guides/PRODUCTION.md#engines) `dotnext` does not support every setting. If it refuses a
           setting, the server does not start. If it ignores a setting, the server logs a warning. Neither happens while the
           setting has its default value.

@@ -13,7 +13,7 @@ namespace RaftSim.Cli.Commands;
 internal static class JoinAndLeaveCommands
 {
     private const string RejoinHint =
-        "The server can rejoin the cluster if it is started again, so disable its systemd unit, or whatever else starts it.";
+        "The server stays out until you run 'raftsim server join', or start it with an empty data directory.";
 
     private static readonly Argument<string[]> _addresses = new("address")
     {

@@ -19,7 +19,7 @@ internal sealed class ClusterStatus
         {
             ("", _) => StatusVerdict.NoLeader,
             (_, true) => StatusVerdict.Degraded,
-            _ when responses.PendingSkip is not null => StatusVerdict.Degraded,
+            _ when responses.PendingSkip is not null || responses.RemovedServers.Count > 0 => StatusVerdict.Degraded,
             _ when responses.OwnReasonKind is "copy" or "refused" or "split" => StatusVerdict.Degraded,
             _ => HasHealthReport ? StatusVerdict.Healthy : StatusVerdict.Unknown,
         };
@@ -93,6 +93,8 @@ internal sealed class ClusterStatus
             "Degraded: the cluster has split, and the writes of its sides may differ",
         StatusVerdict.Degraded when Responses.PendingSkip is not null =>
             "Degraded: servers wait to skip a poison command, and apply nothing meanwhile",
+        StatusVerdict.Degraded when Causes.Length == 0 =>
+            $"Degraded: {Plural(Responses.RemovedServers.Count, "removed server")} still running",
         StatusVerdict.Degraded =>
             Invariant($"Degraded: {Peers.Count(static one => one.IsFailing)} of {Plural(Peers.Count, "server")} ")
             + $"not healthy ({Causes})",

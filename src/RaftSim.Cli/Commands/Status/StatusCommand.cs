@@ -20,9 +20,9 @@ internal static class StatusCommand
         Command command = ApiOptions.AddTo(new Command(
             "status", "Shows the health of a running cluster, and what to do if something is wrong.\n\n"
                 + "The exit code is 0 if the cluster is healthy, 1 if its status is not known, 2 if it is degraded, and 3 if it "
-                + "has no leader. It is degraded if a server is not healthy, or if the cluster has split in two. A cluster "
-                + "with one voter is also degraded if a copy of that voter's data directory is running, or if a server in its "
-                + "--join or --peers refuses it.\n\n"
+                + "has no leader. It is degraded if a server is not healthy, if a removed server is running, or if the cluster "
+                + "has split in two. A cluster with one voter is also degraded if a copy of that voter's data directory is "
+                + "running, or if a server in its --join or --peers refuses it.\n\n"
                 + "Examples:\n"
                 + "  raftsim status\n"
                 + "  raftsim status -json -address=http://127.0.0.1:4656") { _json, _verbose, _timeout });

@@ -79,6 +79,7 @@ internal sealed class StoredLog
 
         if (reading.Segments.Count == 0)
         {
+            RejectParentOfServers();
             throw new UsageException($"--data-dir \"{_pathArgument}\": {DescribeMissingLog()}");
         }
 
@@ -91,6 +92,18 @@ internal sealed class StoredLog
         return contents.Problem is { } problem
             ? throw Corrupted(reading.DamageAt(problem.Index, problem.Rule))
             : (reading, contents);
+    }
+
+    /// <summary>Throws <see cref="UsageException"/> for a directory that has no log, but data directories below it.</summary>
+    public void RejectParentOfServers()
+    {
+        if (Directory.Exists(FullPath) && !HasLog(FullPath)
+            && Directory.EnumerateDirectories(FullPath, "*", new EnumerationOptions()).Order(StringComparer.Ordinal)
+                .FirstOrDefault(HasLog) is { } server)
+        {
+            throw new UsageException($"--data-dir \"{_pathArgument}\": must be the directory of one server, such as "
+                + Path.Combine(_pathArgument, Path.GetFileName(server)));
+        }
     }
 
     private OfflineLog ReadDotNext(LogReading server)
@@ -107,20 +120,12 @@ internal sealed class StoredLog
 
     private UsageException Corrupted(LogDamage corruption) => new($"--data-dir \"{_pathArgument}\": {corruption}");
 
-    private string DescribeMissingLog()
-    {
-        string[] servers = [.. Directory.EnumerateDirectories(FullPath)
-            .Where(subdirectory => Directory.EnumerateFiles(subdirectory, "log-*.seg").Any())
-            .Order(StringComparer.Ordinal)];
-        if (servers.Length > 0)
-        {
-            return $"must be the directory of one server, such as {Path.Combine(_pathArgument, Path.GetFileName(servers[0]))}";
-        }
+    private static bool HasLog(string directory) =>
+        Directory.EnumerateFiles(directory, "log-*.seg", new EnumerationOptions()).Any();
 
-        return Directory.EnumerateFileSystemEntries(FullPath).Any()
-            ? "is not a server's data directory: it contains no log segment"
-            : "is empty: it contains no log";
-    }
+    private string DescribeMissingLog() => Directory.EnumerateFileSystemEntries(FullPath).Any()
+        ? "is not a server's data directory: it contains no log segment"
+        : "is empty: it contains no log";
 
     private void ReportProgress(LogProgress progress)
     {

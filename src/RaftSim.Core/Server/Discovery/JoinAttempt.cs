@@ -54,6 +54,15 @@ internal sealed class JoinAttempt
         }
     }
 
+    /// <summary>Records a final reason for all addresses that have no outcome yet.</summary>
+    public void Refuse(string reason)
+    {
+        foreach (ServerAddress address in PendingAddresses)
+        {
+            RecordFailure(address, reason, isFinal: true);
+        }
+    }
+
     /// <summary>Marks the addresses of servers that are now cluster members as joined.</summary>
     public void CompleteJoined(Func<ServerId, DiskId, bool> isMember)
     {
@@ -97,7 +106,7 @@ internal sealed class JoinAttempt
             }
         }
 
-        string text = string.Join("; ", problems);
+        string text = string.Join("; ", problems.Distinct(StringComparer.Ordinal));
         return joined == 0 ? new JoinReply(0, text, "") : new JoinReply(joined, "", text);
     }
 

@@ -17,6 +17,9 @@ internal enum MembershipReasonKind
     /// </summary>
     Split,
 
+    /// <summary>This server has no data, has found no cluster, and no operator has asked for a new one.</summary>
+    Empty,
+
     /// <summary>A server that this one has asked is silent, or cannot admit it yet.</summary>
     Waiting,
 

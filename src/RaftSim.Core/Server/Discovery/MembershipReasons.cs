@@ -4,17 +4,36 @@ using static RaftSim.Server.MembershipReasonKind;
 namespace RaftSim.Server;
 
 /// <summary>
-/// Keeps the reasons why this server, or one that it refuses, is outside its cluster. They are only for operators: no decision
-/// depends on them. Each expires after the failure timeout without new evidence.
+/// Keeps the reasons why this server, or one that it refuses, is outside its cluster. They are for operators: no admission or
+/// bootstrap depends on them. Each expires after the failure timeout without new evidence.
 /// </summary>
-internal sealed class MembershipReasons(ThisServer self, MemberDirectory members, JoinContacts contacts)
+internal sealed class MembershipReasons(ThisServer self, MemberDirectory members, JoinContacts contacts, InitRequests requests)
 {
     private const int ReasonsMax = 1_000;
+
+    // They name no server, because clients without a token get them, too.
+    private static readonly ErrorReply _empty =
+        Outside(ReasonCode.NotInitialized, $"this server {MembershipRemedies.HasNoData}. {MembershipRemedies.ForNoData}");
+
+    private static readonly ErrorReply _removed = Outside(ReasonCode.Removed,
+        "this server was removed from its cluster, and stays out. Use another server, and run 'raftsim status' for the remedy.");
 
     private readonly SortedDictionary<(MembershipReasonKind, ServerAddress, ReasonCode), Evidence> _evidence = [];
 
     /// <summary>Whether this server follows a leader or leads other voters, so that it is not outside its cluster.</summary>
     public bool IsInCluster => !self.Raft.Leader.IsNone && !self.LeadsAlone;
+
+    /// <summary>Whether a leader has recently refused this server, because it was removed on purpose.</summary>
+    public bool IsRemoved => self.Raft.Leader.IsNone && _evidence.Count > 0
+        && _evidence.Values.Any(one => one.Reason.Kind == Removed && IsCurrent(one, self.HandledAt));
+
+    /// <summary>The error for requests while only an operator can give this server a leader; otherwise null.</summary>
+    public ErrorReply? OutsideError => self.IsStarted switch
+    {
+        true when requests.IsAwaited => _empty,
+        true when IsRemoved => _removed,
+        _ => null,
+    };
 
     /// <summary>Lists the current reasons, most urgent first.</summary>
     public MembershipReason[] List(MonoTime now) =>
@@ -22,7 +41,16 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
         .. _evidence.Values.Where(one => IsCurrent(one, now)).Select(static one => one.Reason)
             .Concat(IsInCluster ? [] : DescribeMissedRecovery().Concat(contacts.Missing(now).Select(DescribeMissing)))
             .Concat(self.Raft.Leader.IsNone ? DescribeEmptyVoters(now) : [])
+            .Concat(requests.IsAwaited ? [DescribeEmpty()] : [])
             .OrderBy(static reason => reason.Kind),
+    ];
+
+    /// <summary>On the leader: lists the servers that run, although they were removed on purpose.</summary>
+    public MembershipReason[] ListRemovedServers(MonoTime now) =>
+    [
+        .. from pair in _evidence
+           where pair.Key is (Stranger, _, ReasonCode.Removed or ReasonCode.RemovedByRecovery) && IsCurrent(pair.Value, now)
+           select pair.Value.Reason,
     ];
 
     /// <summary>Records new evidence for a reason that involves the server at an address.</summary>
@@ -77,6 +105,9 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
         }
     }
 
+    private static ErrorReply Outside(ReasonCode code, string cause) =>
+        new(ServerErrorKind.NoLeader, ErrorPrefix.NoLeaderWithCauses + cause) { Reason = code };
+
     private bool IsCurrent(Evidence evidence, MonoTime now) =>
         self.Listening.Elapsed(evidence.At, now) <= self.Options.FailureTimeout && evidence.Reason.Kind switch
         {
@@ -111,6 +142,9 @@ internal sealed class MembershipReasons(ThisServer self, MemberDirectory members
                 + "permanently lost, recover again: raftsim help storage recover");
         }
     }
+
+    private MembershipReason DescribeEmpty() =>
+        new(Empty, self.Options.Address, $"{self.Options.Name} {MembershipRemedies.HasNoData}", MembershipRemedies.ForNoData);
 
     private MembershipReason DescribeMissing(ServerAddress address) => new(
         Waiting, address, JoinAttempt.DescribeSilence(address, self.Options.Address),

@@ -16,8 +16,8 @@ namespace RaftSim.Server;
 // 3. It has failed, and a server with its id, address or name requests admission (TryReplace).
 // 4. It has failed, and another member has moved to its address (TryEvictAddressOwner).
 //
-// In case 1, the removal is permanent: the server is readmitted only if it requests to join or is among the leader's initial
-// peers. In the other cases, it is recorded as temporarily removed (Configuration.Absent), and is readmitted when it returns.
+// In case 1, the removal is permanent: the server is readmitted only if an operator asks it to join. In the other cases, it is
+// recorded as temporarily removed (Configuration.Absent), and is readmitted when it returns.
 // Without a leader, servers can be removed only by an operator's offline recovery: MembershipRecovery.
 
 /// <summary>Decides when a server is removed from the Raft configuration, on the leader.</summary>

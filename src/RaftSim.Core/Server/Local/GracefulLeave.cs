@@ -11,7 +11,7 @@ internal sealed record LeaveAttempt(RemoveServerRequest Removal, LogIndex AddedA
 /// <summary>Tracks whether this server is leaving its cluster.</summary>
 internal sealed class GracefulLeave(ThisServer self, Reporter events)
 {
-    /// <summary>Whether the server is leaving. It must not announce itself then, or the leader would admit it again.</summary>
+    /// <summary>Whether the server is leaving. It does not announce itself then, or the leader would report it.</summary>
     public bool IsInProgress { get; private set; }
 
     /// <summary>Whether the leader has removed the server, so that it stops.</summary>
@@ -39,7 +39,7 @@ internal sealed class GracefulLeave(ThisServer self, Reporter events)
     {
         if (!ReportsRemoval(reply))
         {
-            // If the server was in fact removed, it rejoins. So it is never left running without a cluster.
+            // If the server was in fact removed, it learns that from the leader, and says so.
             IsInProgress = false;
             return reply;
         }

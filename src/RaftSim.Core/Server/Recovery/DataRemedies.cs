@@ -6,7 +6,7 @@ namespace RaftSim.Server;
 /// </summary>
 internal static class DataRemedies
 {
-    /// <summary>The voters that are safe to start. Empty or removed ones may form a second cluster.</summary>
+    /// <summary>The voters that are safe to start. Those that a recovery has removed may form a second cluster.</summary>
     public const string StoppedVoters = "the stopped voters that have their data, except any that a recovery has removed";
 
     /// <summary>The remedy for a server that cannot use its data. It continues a sentence.</summary>
@@ -41,6 +41,11 @@ internal static class DataRemedies
     public static string ForReplacedEntries(ServerAddress server) =>
         $"Stop the server at {server} if it runs, and keep its data directory: it has writes that the others lack. Save them "
         + $"before it rejoins. {Manual}#replaced-writes, {Help} replaced-writes";
+
+    /// <summary>Returns the remedy for a server that runs although a recovery has removed it.</summary>
+    public static string ForRemovedByRecovery(ServerAddress server) =>
+        $"Stop the server at {server}, keep its data directory, and save its writes. Then keep it stopped, or let it rejoin with "
+        + $"an empty data directory. {Manual}#replaced-writes, {Help} replaced-writes";
 
     /// <summary>Returns the remedy for servers that wait for a skip, given the setting with its value.</summary>
     public static string ForPendingSkip(string setting) =>

@@ -13,6 +13,10 @@ internal static class ErrorPrefix
     public static bool ExplainsNoLeader(ErrorReply error) =>
         error.Kind == ServerErrorKind.NoLeader && error.Text.StartsWith(NoLeaderWithCauses, StringComparison.Ordinal);
 
+    /// <summary>Returns what follows <see cref="NoLeaderWithCauses"/>; <see langword="null"/> for any other text.</summary>
+    public static string? CausesOf(string text) =>
+        text.StartsWith(NoLeaderWithCauses, StringComparison.Ordinal) ? text[NoLeaderWithCauses.Length..] : null;
+
     public static bool SaysOutcomeUnknown(ErrorReply error) =>
         error.Text.StartsWith(OutcomeUnknown, StringComparison.OrdinalIgnoreCase);
 }

@@ -21,8 +21,8 @@ public sealed record JoinRequest(IReadOnlyList<ServerAddress> Addresses) : Serve
 public sealed record JoinReply(int Joined, string Error, string Warning) : ServerReply;
 
 /// <summary>
-/// Removes the receiving server from its cluster, and stops it. The server can rejoin if it is started again, so disable whatever
-/// starts it. Reply: <see cref="DoneReply"/>, or the reason why the server stays.
+/// Removes the receiving server from its cluster, and stops it. It returns only by a <see cref="JoinRequest"/>, or with an empty
+/// data directory. Reply: <see cref="DoneReply"/>, or the reason why the server stays.
 /// </summary>
 public sealed record LeaveRequest : ServerRequest
 {

@@ -12,13 +12,15 @@ internal static class AutopilotExplanationBody
 {
     /// <summary>
     /// Returns the body. Keys are in alphabetical order, servers are ordered by id, events end with the newest, and
-    /// lists are never <c>null</c>. <c>Notes</c>, <c>NonVoterReason</c> and <c>PendingSkip</c> are left out if empty.
+    /// lists are never <c>null</c>. <c>Notes</c>, <c>NonVoterReason</c>, <c>PendingSkip</c> and <c>RemovedServers</c> are left
+    /// out if empty.
     /// </summary>
-    public static byte[] Encode(AutopilotExplanation explanation, PendingSkip? skip, bool pretty) =>
-        NomadJson.Encode(pretty, json => Write(json, explanation, skip));
+    public static byte[] Encode(AutopilotExplanationReply reply, PendingSkip? skip, bool pretty) =>
+        NomadJson.Encode(pretty, json => Write(json, reply, skip));
 
-    private static void Write(NomadJson json, AutopilotExplanation explanation, PendingSkip? skip)
+    private static void Write(NomadJson json, AutopilotExplanationReply reply, PendingSkip? skip)
     {
+        AutopilotExplanation explanation = reply.Explanation;
         json.BeginObject();
         List(json, "Events", explanation.Events, Encode);
         Time(json, "FirstStateTime", explanation.FirstStateTime);
@@ -31,6 +33,11 @@ internal static class AutopilotExplanationBody
 
         PendingSkipBody.Write(json, skip);
         json.Text("Problem", explanation.Problem);
+        if (reply.RemovedServers.Count > 0)
+        {
+            List(json, "RemovedServers", reply.RemovedServers, Encode);
+        }
+
         List(json, "Servers", explanation.Servers, Encode);
         Time(json, "StateTime", explanation.StateTime);
         Time(json, "Time", explanation.Time);
@@ -52,6 +59,13 @@ internal static class AutopilotExplanationBody
         json.Text("Outlook", server.Outlook);
         Time(json, "StableSince", server.Health.StableSince);
         json.Text("State", StateText(server.State));
+    }
+
+    private static void Encode(NomadJson json, MembershipReason removed)
+    {
+        json.Text("Address", removed.Address.ToString());
+        json.Text("Message", removed.Message);
+        json.Text("Remedy", removed.Remedy);
     }
 
     private static void Encode(NomadJson json, PastAutopilotEvent pastEvent)

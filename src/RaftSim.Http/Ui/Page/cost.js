@@ -29,7 +29,7 @@ export function costOfRemoval(now, server) {
     costs.push(`${server.Name} is the leader. Writes pause for about a second, until another is elected.`);
   }
   if (server.Answers) {
-    costs.push(`${server.Name} is running, and rejoins if --peers lists it. "raftsim server leave" removes and stops it.`);
+    costs.push(`${server.Name} keeps running outside the cluster. "raftsim server leave" removes and stops it.`);
   }
   return costs;
 }
