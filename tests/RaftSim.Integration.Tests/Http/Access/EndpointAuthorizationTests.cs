@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Infrastructure;
 using Microsoft.AspNetCore.Builder;
@@ -58,6 +59,103 @@ public sealed class EndpointAuthorizationTests
     }
 
     [Theory]
+    [InlineData("adds an identity")]
+    [InlineData("copies the identities")]
+    [InlineData("builds another user")]
+    public async Task The_user_of_the_other_endpoint_is_not_an_operator_after_the_application_has_changed_it(string change)
+    {
+        await using WebApplication app = Build();
+        ChangeUsers(app, user => change switch
+        {
+            "adds an identity" => Enrich(user),
+            "copies the identities" => new(user.Identities.Select(static identity => identity.Clone())),
+            _ => new(new ClaimsIdentity("the application")),
+        });
+        app.MapFallback(static () => "a page for customers").RequireAuthorization(_customer);
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal("401 401 401", await StatusesAsync(app));
+        Assert.Equal(200, await StatusAsync(app, OperatorSecret, prefix: ""));
+    }
+
+    [Theory]
+    [InlineData(Operators, "401 401 200")]
+    [InlineData("any", "401 200 200")]
+    public async Task A_role_that_the_application_has_added_to_the_default_user_counts(string defaultScheme, string expected)
+    {
+        await using WebApplication app = Build(services => AddForwardingScheme(services).AddAuthentication(defaultScheme));
+        ChangeUsers(app, Enrich);
+        app.MapFallback(static () => "a page").AllowAnonymous();
+        app.MapOperatorApi().RequireAuthorization(static policy => policy.RequireRole("admin"));
+
+        Assert.Equal(expected, await StatusesAsync(app));
+    }
+
+    [Theory]
+    [InlineData(null, "401 200 200")]
+    [InlineData(Customers, "401 200 401")]
+    public async Task The_application_may_choose_the_user_before_its_authorization(string? scheme, string expected)
+    {
+        await using WebApplication app = Build();
+        app.UseAuthentication().Use(async (context, next) =>
+        {
+            // Without a scheme, the application knows its users by a key.
+            context.User = scheme is null
+                ? new(new ClaimsIdentity(context.Request.Headers["X-Nomad-Token"] == "" ? null : "an API key"))
+                : (await context.AuthenticateAsync(scheme)).Principal ?? new();
+            await next(context);
+        });
+        app.UseAuthorization();
+        app.MapFallback(static () => "a page").RequireAuthorization();
+        app.MapOperatorApi().RequireAuthorization();
+
+        Assert.Equal(expected, await StatusesAsync(app));
+    }
+
+    [Fact]
+    public async Task A_user_of_no_scheme_may_be_changed_after_authorization()
+    {
+        await using WebApplication app = Build();
+        app.Use(static (context, next) =>
+        {
+            context.User = new(new ClaimsIdentity("an API key"));
+            return next(context);
+        });
+        ChangeUsers(app, Enrich);
+        app.MapOperatorApi().RequireAuthorization();
+        await app.StartAsync();
+
+        Assert.Equal(200, await StatusAsync(app, "", prefix: ""));
+    }
+
+    [Fact]
+    public async Task A_policy_with_a_scheme_leaves_the_endpoint_what_the_application_has_added_to_its_user()
+    {
+        await using WebApplication app = Build();
+        ChangeUsers(app, Enrich);
+        app.MapApiPaths([("/v1/operator/raft/configuration", DescribeAsync)]).RequireAuthorization(_customer);
+        await app.StartAsync();
+
+        Assert.Equal(200, await StatusAsync(app, CustomerSecret, prefix: ""));
+
+        static Task<IResult> DescribeAsync(ApiCall call) =>
+            Task.FromResult(call.Context.User.IsInRole("admin") ? call.Json("an admin") : Results.NotFound());
+    }
+
+    // The page's scheme empties the user, which looks like an application that signs its user out.
+    [Theory]
+    [InlineData(null, "401 401 401")]
+    [InlineData(Operators, "401 401 200")]
+    public async Task Only_a_policy_with_a_scheme_authenticates_a_user_that_was_emptied(string? scheme, string expected)
+    {
+        await using WebApplication app = Build();
+        app.MapFallback(static () => "a page").RequireAuthorization(_customer).AllowAnonymous();
+        app.MapOperatorApi().RequireAuthorization(new AuthorizeAttribute { AuthenticationSchemes = scheme });
+
+        Assert.Equal(expected, await StatusesAsync(app));
+    }
+
+    [Theory]
     [InlineData("admits", "200 200 200")]
     [InlineData("signs out", "401 401 401")]
     public async Task A_user_that_the_application_has_set_stays(string change, string expected)
@@ -78,11 +176,7 @@ public sealed class EndpointAuthorizationTests
     [Fact]
     public async Task A_default_scheme_may_forward_to_others()
     {
-        await using WebApplication app = Build(static services => services.AddAuthentication("any").AddPolicyScheme(
-            "any",
-            null,
-            static any => any.ForwardDefaultSelector =
-                static context => context.Request.Headers["X-Nomad-Token"] == CustomerSecret ? Customers : Operators));
+        await using WebApplication app = Build(static services => AddForwardingScheme(services).AddAuthentication("any"));
         app.MapFallback(static () => "a page").AllowAnonymous();
         app.MapOperatorApi().RequireAuthorization();
 
@@ -114,6 +208,25 @@ public sealed class EndpointAuthorizationTests
 
         Assert.Contains("AddAuthorization", refusal.Message, StringComparison.Ordinal);
     }
+
+    private static IServiceCollection AddForwardingScheme(IServiceCollection services) =>
+        services.AddAuthentication().AddPolicyScheme("any", null, static any => any.ForwardDefaultSelector =
+            static context => context.Request.Headers["X-Nomad-Token"] == CustomerSecret ? Customers : Operators).Services;
+
+    private static ClaimsPrincipal Enrich(ClaimsPrincipal user) =>
+        new([.. user.Identities, new ClaimsIdentity([new Claim(ClaimTypes.Role, "admin")])]);
+
+    // Replaces each authenticated user after the application's authorization.
+    private static void ChangeUsers(WebApplication app, Func<ClaimsPrincipal, ClaimsPrincipal> change) =>
+        app.UseAuthentication().UseAuthorization().Use((context, next) =>
+        {
+            if (context.User.Identity is { IsAuthenticated: true })
+            {
+                context.User = change(context.User);
+            }
+
+            return next(context);
+        });
 
     private static WebApplication Build(Action<IServiceCollection>? add = null)
     {
