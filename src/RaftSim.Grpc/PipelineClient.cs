@@ -77,7 +77,7 @@ internal sealed class PipelineClient : IAsyncDisposable
         {
             // Until the server has accepted the call, no request can have been executed, so every failure is a definite
             // rejection.
-            if (await WasRejectedAsync().ConfigureAwait(false))
+            if (await HasHeaderAsync(CallGuard.RejectedHeader).ConfigureAwait(false))
             {
                 return;
             }
@@ -93,6 +93,10 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             await _call.RequestStream.WriteAsync(batch).ConfigureAwait(false);
         }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Cancelled || ProtocolMap.IsDenial(e.Status))
+        {
+            // The call is over. Its reader learns why, and fails the requests.
+        }
         catch (Exception e)
         {
             End(MessageOf(e));
@@ -102,12 +106,15 @@ internal sealed class PipelineClient : IAsyncDisposable
     private async Task ReadAsync()
     {
         bool wasRejected = false;
+        bool wasAccepted = false;
         try
         {
-            wasRejected = await WasRejectedAsync().ConfigureAwait(false);
+            wasRejected = await HasHeaderAsync(CallGuard.RejectedHeader).ConfigureAwait(false);
+            wasAccepted = await HasHeaderAsync(CallGuard.AcceptedHeader).ConfigureAwait(false);
             IAsyncStreamReader<ReplyBatch> replies = _call.ResponseStream;
             while (await replies.MoveNext(CancellationToken.None).ConfigureAwait(false))
             {
+                wasAccepted = true;
                 foreach (Reply reply in replies.Current.Replies)
                 {
                     PendingRpc? pending;
@@ -122,7 +129,7 @@ internal sealed class PipelineClient : IAsyncDisposable
 
             End("the server closed the connection");
         }
-        catch (RpcException e) when (wasRejected)
+        catch (RpcException e) when (wasRejected || (!wasAccepted && ProtocolMap.IsDenial(e.Status)))
         {
             End(e.Status.Detail, ProtocolMap.FromRejection(e.Status));
         }
@@ -132,10 +139,10 @@ internal sealed class PipelineClient : IAsyncDisposable
         }
     }
 
-    private async Task<bool> WasRejectedAsync() =>
-        (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(CallGuard.RejectedHeader) is not null;
+    private async Task<bool> HasHeaderAsync(string name) =>
+        (await _call.ResponseHeadersAsync.ConfigureAwait(false)).Get(name) is not null;
 
-    // Fails all outstanding requests. A write that was sent may have been executed.
+    // Fails all outstanding requests. A write that was sent may have been executed, unless the call was rejected unread.
     private void End(string reason, ErrorReply? rejection = null)
     {
         // Nothing can be sent after this point, so unsent requests were definitely not executed.
@@ -153,7 +160,7 @@ internal sealed class PipelineClient : IAsyncDisposable
 
         foreach (PendingRpc pending in remaining)
         {
-            pending.Completion.TrySetResult(pending is { IsSent: true, IsWrite: true }
+            pending.Completion.TrySetResult(rejection is null && pending is { IsSent: true, IsWrite: true }
                 ? new ErrorReply(ServerErrorKind.OutcomeUnknown, $"the connection to {_server} was lost: {reason}")
                 : _closedError);
         }

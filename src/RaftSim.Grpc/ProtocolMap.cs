@@ -147,10 +147,17 @@ internal static class ProtocolMap
     /// <summary>Returns the reply to all requests of a call that was rejected based on its headers.</summary>
     public static ErrorReply FromRejection(Status status) => status.StatusCode switch
     {
-        StatusCode.PermissionDenied => new(ServerErrorKind.Refused, status.Detail) { Reason = ReasonCode.NotPermitted },
+        _ when IsDenial(status) => new(ServerErrorKind.Refused, DenialText(status.Detail)) { Reason = ReasonCode.NotPermitted },
         StatusCode.ResourceExhausted => new(ServerErrorKind.Busy, status.Detail),
         _ => new(ServerErrorKind.NoLeader, status.Detail),
     };
+
+    /// <summary>Whether a status denies a call. gRPC also reports the HTTP statuses 401 and 403 in this way.</summary>
+    public static bool IsDenial(Status status) => status.StatusCode is StatusCode.Unauthenticated or StatusCode.PermissionDenied;
+
+    // The text for a denial by the application or a proxy may name only an HTTP status.
+    private static string DenialText(string detail) =>
+        detail.StartsWith("Permission denied", StringComparison.Ordinal) ? detail : $"Permission denied: {detail}";
 
     private static bool IsDenied(ErrorReply error) => error.Reason == ReasonCode.NotPermitted;
 

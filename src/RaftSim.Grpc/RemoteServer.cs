@@ -80,7 +80,7 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
     {
         get;
         init => field = value is { Length: > 0 } && TokenSecret.FindHeaderError(value) is { } rule
-            ? throw new ArgumentException($"{nameof(Token)}: {rule}")
+            ? throw new ArgumentException($"{nameof(Token)}: {rule}", nameof(value))
             : value;
     }
 

@@ -47,7 +47,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         IAsyncStreamReader<byte[]> batches, IServerStreamWriter<ReplyBatch> replies, ServerCallContext context)
     {
         // The client waits for the headers, so that it knows whether its first requests can have been received.
-        await context.WriteResponseHeadersAsync(Metadata.Empty).ConfigureAwait(false);
+        await context.WriteResponseHeadersAsync(new() { { CallGuard.AcceptedHeader, "1" } }).ConfigureAwait(false);
 
         // gRPC's own flush sends nothing if middleware, such as that for compression, has wrapped the response.
         await context.GetHttpContext().Response.Body.FlushAsync(context.CancellationToken).ConfigureAwait(false);

@@ -45,7 +45,8 @@ internal static class WaitMap
     /// </summary>
     public static ErrorReply FromFailure(Status status, string server) => status.StatusCode switch
     {
-        StatusCode.PermissionDenied or StatusCode.ResourceExhausted => ProtocolMap.FromRejection(status),
+        _ when ProtocolMap.IsDenial(status) => ProtocolMap.FromRejection(status),
+        StatusCode.ResourceExhausted => ProtocolMap.FromRejection(status),
         StatusCode.FailedPrecondition => new(ServerErrorKind.Refused, status.Detail),
         _ => Unreachable(server, status.DebugException?.GetBaseException().Message ?? status.Detail),
     };

@@ -82,7 +82,10 @@ internal readonly record struct ApiResult(int Status, string? ContentType, ReadO
         ContentCodings.SetHeaders(response.Headers, coding);
         if (CustomResult is not null)
         {
+            // ASP.NET Core's JSON results swallow a cancellation, and would leave a success without its body.
+            context.RequestAborted.ThrowIfCancellationRequested();
             await CustomResult.ExecuteAsync(context).ConfigureAwait(false);
+            context.RequestAborted.ThrowIfCancellationRequested();
             return;
         }
 

@@ -142,8 +142,8 @@ public sealed class TokenSecretTests
             await InProcess.FailAsync(".", null, "server", "members", "-address", Address, "-token", token));
         ClusterClientOptions options = new() { Address = Address, Token = token };
         Assert.Equal($"Token: {rule}", Assert.ThrowsAny<ArgumentException>(() => new ClusterClient(options)).Message);
-        Assert.Equal(
-            $"Token: {rule}", Assert.Throws<ArgumentException>(() => new RemoteServer(Address) { Token = token }).Message);
+        ArgumentException refusal = Assert.Throws<ArgumentException>("value", () => new RemoteServer(Address) { Token = token });
+        Assert.StartsWith($"Token: {rule}", refusal.Message, StringComparison.Ordinal);
     }
 
     private static AclPermissions PermissionsOf(AccessOptions options, string header, string value)

@@ -5,9 +5,11 @@ using Microsoft.Extensions.DependencyInjection;
 namespace RaftSim.Integration.Tests.Http.Middleware;
 
 /// <summary>A request timeout that elapses when the test says so. ASP.NET Core's own follows the real clock.</summary>
-internal sealed class ManualRequestTimeout(CancellationTokenSource source) : IHttpRequestTimeoutFeature
+internal sealed class ManualRequestTimeout(HttpContext request, CancellationTokenSource source) : IHttpRequestTimeoutFeature
 {
     private volatile bool _isDisabled;
+
+    private HttpContext Request => request;
 
     public CancellationToken RequestTimeoutToken => source.Token;
 
@@ -17,7 +19,7 @@ internal sealed class ManualRequestTimeout(CancellationTokenSource source) : IHt
         CancellationToken disconnected = context.RequestAborted;
         CancellationTokenSource source = CancellationTokenSource.CreateLinkedTokenSource(disconnected);
         context.Response.RegisterForDispose(source);
-        ManualRequestTimeout timeout = new(source);
+        ManualRequestTimeout timeout = new(context, source);
         Running running = context.RequestServices.GetRequiredService<Running>();
         context.Features.Set<IHttpRequestTimeoutFeature>(timeout);
         context.RequestAborted = source.Token;
@@ -48,6 +50,17 @@ internal sealed class ManualRequestTimeout(CancellationTokenSource source) : IHt
     {
         private readonly Lock _gate = new();
         private readonly List<ManualRequestTimeout> _timeouts = [];
+
+        public HttpContext[] Requests
+        {
+            get
+            {
+                lock (_gate)
+                {
+                    return [.. _timeouts.Select(static timeout => timeout.Request)];
+                }
+            }
+        }
 
         public void Add(ManualRequestTimeout timeout)
         {

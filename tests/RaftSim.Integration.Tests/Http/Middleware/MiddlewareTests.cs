@@ -2,8 +2,10 @@ using System.Net;
 using System.Text;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Grpc;
+using RaftSim.Http;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http.Access;
 using RaftSim.Runtime;
@@ -122,6 +124,60 @@ public sealed class MiddlewareTests
         using HttpResponseMessage response = await client.SendAsync(request);
 
         Assert.Equal((HttpStatusCode.GatewayTimeout, "no-store"), (response.StatusCode, $"{response.Headers.CacheControl}"));
+    }
+
+    [Fact]
+    public async Task A_custom_endpoint_that_ignores_the_timeout_of_the_application_is_no_success()
+    {
+        MiddlewareCase timeouts = new(static app =>
+        {
+            app.Use(ManualRequestTimeout.ApplyAsync);
+            app.MapApiPaths([("/slow", ServeSlowlyAsync)]);
+        });
+        await using HostingApplication app =
+            await HostingApplication.StartAsync(new HoldingOperator(), timeouts, Position.AfterRouting, Protection.Tokens);
+        using HttpClient client = app.CreateClient(SecretAuthentication.OperatorSecret);
+
+        using HttpResponseMessage response = await GetAsync(client, "/slow");
+
+        Assert.Equal((HttpStatusCode.GatewayTimeout, "no-store"), (response.StatusCode, $"{response.Headers.CacheControl}"));
+
+        static Task<IResult> ServeSlowlyAsync(ApiCall call)
+        {
+            call.Context.RequestServices.GetRequiredService<ManualRequestTimeout.Running>().ElapseAll();
+            return Task.FromResult(Results.Ok("a late result"));
+        }
+    }
+
+    [Fact]
+    public async Task The_timeout_of_the_application_spares_a_gRPC_call_whose_token_is_being_looked_up()
+    {
+        HoldingOperator server = new();
+        await using HostingApplication app = await StartAsync(server, "request timeouts");
+        _ = QueryOverGrpcAsync(app, Stranger);
+        HeldRequest lookup = await server.NextAsync();
+        HttpContext call = Assert.Single(app.Timeouts.Requests);
+
+        app.Timeouts.ElapseAll();
+
+        Assert.False(call.RequestAborted.IsCancellationRequested);
+        lookup.Refuse("enough");
+    }
+
+    [Fact]
+    public async Task A_gRPC_call_that_has_timed_out_before_its_endpoint_is_rejected()
+    {
+        MiddlewareCase timeouts = new(static app => app.Use(ManualRequestTimeout.ApplyAsync).Use(static (context, next) =>
+        {
+            context.RequestServices.GetRequiredService<ManualRequestTimeout.Running>().ElapseAll();
+            return next(context);
+        }));
+        await using HostingApplication app =
+            await HostingApplication.StartAsync(new HoldingOperator(), timeouts, Position.AfterRouting, Protection.Tokens);
+
+        ErrorReply error = Assert.IsType<ErrorReply>(await QueryOverGrpcAsync(app, SecretAuthentication.OperatorSecret));
+
+        Assert.Equal((ServerErrorKind.NoLeader, "the call exceeded the application's request timeout"), (error.Kind, error.Text));
     }
 
     [Fact]
