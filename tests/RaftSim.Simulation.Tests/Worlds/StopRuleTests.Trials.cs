@@ -42,8 +42,8 @@ public sealed partial class StopRuleTests
         {
             cluster.Failing.Clear();
             cluster.Failing.AddRange(pairs.Where((_, i) => (set >> i & 1) == 1));
-            bool hasQuorum = remaining.Where(spare => spare != order[0])
-                .Any(spare => cluster.Failing.TrueForAll(pair => pair.From == spare || pair.To == spare));
+            bool hasQuorum = Array.Exists(remaining, spare =>
+                spare != order[0] && cluster.Failing.TrueForAll(pair => pair.From == spare || pair.To == spare));
 
             Assert.Equal(hasQuorum, Check(cluster.World, order[set % 5], order.Except(remaining).Single()).IsSafe);
         });
