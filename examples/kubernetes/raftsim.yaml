@@ -2,8 +2,13 @@
 #   docker build -t REGISTRY/raftsim:1 ../.. && docker push REGISTRY/raftsim:1
 #   ./create-secrets ~/raftsim-secrets
 #   kubectl apply -f raftsim.yaml
+#   kubectl wait --for=create pod/raftsim-0 --timeout 5m
+#   kubectl wait --for=jsonpath='{.status.phase}'=Running pod/raftsim-0 --timeout 5m
+#   kubectl exec raftsim-0 -- raftsim storage init --data-dir /data/raft
 #   kubectl rollout status statefulset raftsim
 #   kubectl exec raftsim-0 -- raftsim status
+# Run storage init only at the first installation, and never in an init container: pods that have lost their volumes would then
+# form an empty cluster.
 # Clients use https://raftsim:4646, with the CA's certificate and a token. docs/guides/KUBERNETES.md shows how to create a token,
 # and the steps for a cluster that already runs without TLS.
 apiVersion: v1
@@ -95,7 +100,7 @@ spec:
             - --http=0.0.0.0:4646
             - --rpc=0.0.0.0:4647
             - --advertise=$(POD).raftsim-peers:4647
-            # These three form the cluster, unless a member answers at --join. The list stays the same when the cluster grows.
+            # These three form the cluster after storage init. The list stays the same when the cluster grows.
             - --peers=raftsim-0=raftsim-0.raftsim-peers:4647,raftsim-1=raftsim-1.raftsim-peers:4647,raftsim-2=raftsim-2.raftsim-peers:4647
             - --join=raftsim:4647
             - --min-quorum=3

@@ -1,6 +1,13 @@
 using RaftSim.Http;
 using RaftSim.Runtime;
 
+// Run the program once with the arguments "init DIRECTORY", at the first installation, to ask for a new cluster.
+if (args is ["init", var folder])
+{
+    Console.WriteLine(ServerHost.InitCluster(folder) ? "A new cluster is requested." : "The directory already has a cluster.");
+    return;
+}
+
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddRaftStateMachine<SeatMachine>();
 builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));

@@ -2,6 +2,13 @@ using RaftSim.Http;
 using RaftSim.Runtime;
 using static System.Text.Encoding;
 
+// Run the program once with the arguments "init DIRECTORY", at the first installation, to ask for a new cluster.
+if (args is ["init", var folder])
+{
+    Console.WriteLine(ServerHost.InitCluster(folder) ? "A new cluster is requested." : "The directory already has a cluster.");
+    return;
+}
+
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddSingleton<RaftSim.Server.IStateMachine, SqliteStore>();
 builder.Services.AddRaftServer(builder.Configuration.GetSection("Raft"));
