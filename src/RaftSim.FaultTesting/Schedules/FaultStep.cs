@@ -163,7 +163,7 @@ public sealed partial class FaultStep
         FaultStepKind.HealMajority, run => new MajorityCheck(run, [.. preferred.Select(run.Resolve)]).RunAsync(),
         [.. preferred.Select(PrintServer)]);
 
-    /// <summary>Restarts a server that has left, or else starts a new joining server, up to nine in all.</summary>
+    /// <summary>Restarts a server that has left and asks it to join, or else starts a new server, up to nine in all.</summary>
     public static FaultStep Join() => new(FaultStepKind.Join, static run => run.JoinAsync());
 
     /// <summary>Sends a leave request to a server. If acknowledged, the server stays down until a <see cref="Join"/>.</summary>

@@ -20,6 +20,7 @@ internal sealed class ScheduleRun
     // The servers whose removal was requested, and those for which it was acknowledged. The latter stay down.
     private readonly HashSet<int> _mayHaveLeft = [];
     private readonly SortedSet<int> _left = [];
+    private readonly Readmissions _readmissions;
     private long _now;
     private bool _isUpgrading;
     private volatile bool _hasEnded;
@@ -30,6 +31,7 @@ internal sealed class ScheduleRun
         History = new(cluster);
         Clients = new(cluster, History);
         Operations = new(this);
+        _readmissions = new(cluster);
         Jobs = [.. cluster.Setup.Jobs.Select(job => new LeaderJobHost(this, job))];
         cluster.SampleQueries = History.Queries;
         cluster.SendForJob = (server, command) =>
@@ -116,6 +118,7 @@ internal sealed class ScheduleRun
     public async Task TickAsync()
     {
         Jobs.ForEach(static job => job.Poll());
+        _readmissions.Poll();
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
         CheckFailedException.ThrowIf(History.Violation);
@@ -294,6 +297,7 @@ internal sealed class ScheduleRun
         {
             int former = _left.Min;
             _left.Remove(former);
+            _readmissions.Begin(former);
             await StartAtAddressAsync(former);
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
@@ -332,15 +336,23 @@ internal sealed class ScheduleRun
     public Task LeaveAsync(int server) =>
         RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseTimeoutMilliseconds));
 
-    /// <summary>Waits for the response to a removal, and stops the server permanently if it is acknowledged.</summary>
+    /// <summary>
+    /// Waits for the response to a removal, and stops the server permanently if it is acknowledged. Otherwise the server is meant to
+    /// stay, and joins again if the removal takes effect after all.
+    /// </summary>
     public async Task RemoveAsync(int server, Task<ServerReply?> response)
     {
         _mayHaveLeft.Add(server);
+        _readmissions.End(server);
         if (await response is DoneReply)
         {
             _left.Add(server);
             Cluster.RecordLeave(server);
             await CrashAsync(server);
+        }
+        else if (!_left.Contains(server))
+        {
+            _readmissions.Begin(server);
         }
     }
 

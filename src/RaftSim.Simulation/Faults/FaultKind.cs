@@ -48,7 +48,7 @@ public enum FaultKind : byte
     /// <summary>An operator writes the autopilot configuration, sometimes with check-and-set.</summary>
     Configure,
 
-    /// <summary>An operator removes a server that is alive.</summary>
+    /// <summary>An operator removes a server that is alive; later it joins again by request.</summary>
     Remove,
 
     /// <summary>An operator moves leadership to another server.</summary>

@@ -11,6 +11,16 @@ internal static class LeaveFaults
         new(FaultKind.ForceLeave, 25, fault => WhenAllowed(fault, ForceLeave)),
     ];
 
+    /// <summary>Lets an operator bring back the servers that are removed by then.</summary>
+    public static void JoinLater(FaultContext fault, Duration span) =>
+        fault.Later(span, () =>
+        {
+            if (fault.World.Leader is int leader)
+            {
+                fault.World.Membership.Readmit(leader);
+            }
+        });
+
     private static void WhenAllowed(FaultContext fault, Action<FaultContext> action) =>
         fault.When(() => fault.Budget.CanRemove(), Duration.Seconds(20), () => action(fault));
 
@@ -32,7 +42,7 @@ internal static class LeaveFaults
                 world.Membership.RecordLeave(server);
                 fault.CountEffect();
                 fault.RestartLater(server);
-                JoinLater(fault);
+                JoinLater(fault, fault.Span + Duration.Seconds(5));
             }
         });
         leave = fault.Send(server, new LeaveRequest())!;
@@ -64,17 +74,8 @@ internal static class LeaveFaults
             fault.CountEffect();
         }
 
-        JoinLater(fault);
+        JoinLater(fault, fault.Span + Duration.Seconds(5));
     }
-
-    private static void JoinLater(FaultContext fault) =>
-        fault.Later(fault.Span + Duration.Seconds(5), () =>
-        {
-            if (fault.World.Leader is int leader)
-            {
-                fault.World.Membership.Readmit(leader);
-            }
-        });
 
     // Draw keys for a force-leave.
     private abstract class ForceKey : InjectionKey

@@ -89,6 +89,7 @@ internal static class OperatorFaults
             fault.Budget.RecordRemoval(retry);
         }
 
+        LeaveFaults.JoinLater(fault, fault.Span);
         return true;
     }
 

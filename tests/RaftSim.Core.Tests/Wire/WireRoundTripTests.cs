@@ -63,6 +63,23 @@ public sealed class WireRoundTripTests
         Assert.Equal(new LogIndex(9), ((Announcement)back.Message.Body!).ReplacedCommit);
     }
 
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void The_last_term_and_the_requests_of_operators_round_trip(bool hasInitRequest, bool isOperatorJoin)
+    {
+        Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
+        Announcement announcement = (Announcement)sent.Message.Body! with
+        {
+            LastTerm = new(5), HasInitRequest = hasInitRequest, IsOperatorJoin = isOperatorJoin,
+        };
+        sent = sent with { Message = ServerMessage.Of(announcement) };
+        Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
+        Announcement received = (Announcement)back.Message.Body!;
+        Assert.Equal(
+            (new Term(5), hasInitRequest, isOperatorJoin), (received.LastTerm, received.HasInitRequest, received.IsOperatorJoin));
+    }
+
     [Fact]
     public void The_messages_of_a_stop_check_round_trip()
     {
@@ -235,7 +252,7 @@ public sealed class WireRoundTripTests
     }
 
     [Fact]
-    public void Ages_notes_and_the_reasons_of_non_voters_survive_the_wire()
+    public void Ages_notes_removed_servers_and_the_reasons_of_non_voters_survive_the_wire()
     {
         Duration[] responses = [Duration.Zero, new(long.MaxValue)];
         ReportAges ages = Sent(new AutopilotHealthReply(new()) { Ages = new(new(7), responses) }).Ages!;
@@ -245,6 +262,9 @@ public sealed class WireRoundTripTests
         Assert.Equal([new(7), .. responses], ages.Responses.Prepend(ages.Round));
         Assert.Null(Sent(new AutopilotHealthReply(new())).Ages);
         Assert.Equal(("note", "reason"), (Assert.Single(explanation.Notes), explanation.Servers[0].NonVoterReason));
+
+        MembershipReason removed = new(MembershipReasonKind.Stranger, new("s2:4647"), "message", "remedy");
+        Assert.Equal([removed], Sent(new AutopilotExplanationReply(new()) { RemovedServers = [removed] }).RemovedServers);
 
         static T Sent<T>(T reply)
             where T : ServerReply =>

@@ -22,14 +22,14 @@ public sealed class OutputDigestTests
 
         // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
         // UpgradeInfo.Start. Announcement.MayBeAlias is not sent, and all simulated servers set SupportsInquiries.
-        // RejectionReason only selects a text, and Committed follows from the hashed commits. Only the log has
+        // RejectionReason only selects a text, and Committed and LastTerm follow from the hashed logs. Only the log has
         // RestoreStep.RaisesIndexes.
         Assert.Equal(
             [
-                "Announcement.Committed", "Announcement.MayBeAlias", "Announcement.Rejection", "Announcement.RejectionReason",
-                "Announcement.SupportsInquiries", "AutopilotExplanation.Problem", "ErrorReply.Text", "PastAutopilotEvent.Text",
-                "RaftMessage.Disk", "RestoreStep.RaisesIndexes", "ServerExplanation.HealthReason", "ServerExplanation.Outlook",
-                "ServerStats.StalledFor", "UpgradeInfo.Start",
+                "Announcement.Committed", "Announcement.LastTerm", "Announcement.MayBeAlias", "Announcement.Rejection",
+                "Announcement.RejectionReason", "Announcement.SupportsInquiries", "AutopilotExplanation.Problem",
+                "ErrorReply.Text", "PastAutopilotEvent.Text", "RaftMessage.Disk", "RestoreStep.RaisesIndexes",
+                "ServerExplanation.HealthReason", "ServerExplanation.Outlook", "ServerStats.StalledFor", "UpgradeInfo.Start",
             ],
             Ignored(envelopes, envelope => digest.Of(envelope)));
     }

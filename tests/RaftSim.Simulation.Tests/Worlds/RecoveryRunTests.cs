@@ -33,12 +33,12 @@ public sealed class RecoveryRunTests
         Assert.Contains(false, done);
     }
 
-    // Entries that are only in the log can be replaced. A snapshot or a state on disk cannot be rolled back.
+    // Its dropped entries are only in the log, in a snapshot, or in a state on disk.
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_server_with_dropped_entries_stays_out_only_if_it_has_stored_their_state(bool compacts, bool isOnDisk)
+    public void A_server_with_dropped_entries_stays_out_until_it_is_wiped(bool compacts, bool isOnDisk)
     {
         SimWorld world = new(seed: 1, servers: 3, new SimOptions
         {
@@ -60,9 +60,9 @@ public sealed class RecoveryRunTests
 
         string[] lines = trace.ToString().Split('\n');
         int returns = lines.Count(static line => line.EndsWith("returns with its old disk", StringComparison.Ordinal));
-        int refusals = lines.Count(static line => line.EndsWith("it has committed dropped entries", StringComparison.Ordinal));
+        int refusals = lines.Count(static line => line.EndsWith("stays out until its disk is wiped", StringComparison.Ordinal));
         Assert.InRange(returns, 1, 6);
-        Assert.Equal(compacts ? returns : 0, refusals);
+        Assert.Equal(returns, refusals);
     }
 
     [Theory]

@@ -9,7 +9,7 @@ namespace RaftSim.Simulation.Recovery;
 
 /// <summary>
 /// Starts the survivors of a recovery in a separate world. They must commit exactly the recovered log, accept commands again
-/// at higher indexes, admit a lost server with an empty or its old data directory, and converge on the same state.
+/// at higher indexes, admit a lost server only with an empty data directory, and converge on the same state.
 /// </summary>
 /// <param name="origin">The world that the data directories come from.</param>
 /// <param name="survivors">The surviving data directories, the recovered one first.</param>
@@ -112,61 +112,48 @@ internal sealed class RecoveredCluster(SimWorld origin, List<OfflineDataDirector
         RequireCommand(server);
     }
 
-    // The server must get the recovered log. If it has committed dropped entries, it may instead stop or be refused, with
-    // its log intact.
+    // The server must stay out with its log intact, even if an operator asks for a join. An empty directory brings it back.
     private void ReturnWithOldDisk(OfflineDataDirectory copy, bool allArePeers)
     {
         int server = copy.Server.Number;
-        Term recoveryTerm = survivors[0].Last.Term;
         origin.Log($"s{server} returns with its old disk");
-        RequireSameState();
-        bool mayStayOut = !survivors[0].Covers(copy);
-        _world.Checkers.History.Returned = new(server, origin.Checkers.History, recoveryTerm, mayStayOut);
+        _world.Checkers.History.Returned = new(server, origin.Checkers.History);
         MakeKnown(_world, copy.Entries);
         Install(copy);
         StartLostServer(server, allArePeers);
-        SimRequest? read = null;
-        Await(IsDecided, $"server {server} has returned with its old disk, and does not catch up");
-        if (HasRecovery())
+        Await(() => IsAdmitted() || IsRefused(), $"server {server} has returned with its old disk, and is not refused");
+        RequireFailure(server, new QueryRequest(new byte[1], Stale: false));
+        if (random.Chance(1, 2))
         {
-            RequireCommand(server);
-            return;
+            (int contacted, int other) = random.Chance(1, 2) ? (server, _running[0]) : (_running[0], server);
+            RequireFailure(contacted, new JoinRequest([_world.AddressOf(other)]));
         }
 
-        origin.Log($"s{server} stays out, because it has committed dropped entries");
         _world.Kill(server);
         _running.Remove(server);
-        bool isIntact = new OfflineDataDirectory(_world.At(server), origin.Checkers.History, random).Last == copy.Last;
-        if (!isIntact || _running.Exists(survivor => _world.Status(survivor).Configuration.IsVoter(copy.Reading.Id)))
+        if (IsAdmitted() || new OfflineDataDirectory(_world.At(server), origin.Checkers.History, random).Last != copy.Last)
         {
-            _world.Fail(RecoveryRun.Name, $"server {server} stays out {(isIntact ? "as a voter" : "with a changed log")}");
+            _world.Fail(RecoveryRun.Name, $"server {server} was removed by the recovery, but is admitted or has a changed log");
         }
 
-        RequireCommand(_running[0]);
+        origin.Log($"s{server} stays out until its disk is wiped");
+        _world.Wipe(server);
+        _world.Checkers.History.Returned = null;
+        RejoinLostServer(server, allArePeers);
 
-        bool HasRecovery() => _world.IsUp(server) && _world.Status(server).LastTerm >= recoveryTerm;
+        bool IsAdmitted() => _world.Status(_running[0]).Configuration.Contains(copy.Reading.Id);
 
-        bool IsRefused() =>
-            _world.ServerEvents.Any(static one => one.Code is { Action: EventAction.AddServer, Reason: ReasonCode.StateDiffers });
+        bool IsRefused() => _world.ServerEvents.Any(
+            static one => one.Code is { Action: EventAction.JoinCluster, Reason: ReasonCode.RemovedByRecovery });
+    }
 
-        bool IsDecided()
+    private void RequireFailure(int server, ServerRequest request)
+    {
+        SimRequest sent = _world.Call(server, request);
+        Await(() => sent.IsOver, $"server {server} does not reply to {request}");
+        if (sent.Reply is not (ErrorReply or JoinReply { Joined: 0 }))
         {
-            if (HasRecovery() || !_world.IsUp(server) || (mayStayOut && IsRefused()))
-            {
-                return true;
-            }
-
-            if (read?.Reply is QueryReply reply && !reply.Result.Span.SequenceEqual(StateOf(_running[0])))
-            {
-                _world.Fail(RecoveryRun.Name, $"server {server} answers a consistent read from its old state");
-            }
-
-            if (read is null or { IsOver: true } && !_world.Status(server).Leader.IsNone)
-            {
-                read = _world.Call(server, new QueryRequest(new byte[1], Stale: false));
-            }
-
-            return false;
+            _world.Fail(RecoveryRun.Name, $"after the return of a removed server, server {server} replies with {sent.Reply}");
         }
     }
 

@@ -116,7 +116,7 @@ internal sealed class RecoveryRun(SimWorld world, Draw draw)
                 .Where(server => world.IsPresent(server.Number) && server.PendingLoss == PendingDiskLoss.None)
                 .Select(server => new OfflineDataDirectory(server, world.Checkers.History, random)).Where(CheckUsable)
                 .Where(copy => copy.Reading.State.Cluster == survivors[0].Reading.State.Cluster)
-                .Where(static copy => !IsMajority(copy.Configuration, [copy])),
+                .Where(static copy => copy.Entries.Count > 0 && !IsMajority(copy.Configuration, [copy])),
         ];
         return lost.Find(copy => !survivors[0].Covers(copy)) ?? lost.ElementAtOrDefault(draw.Below(ReturnKey.Server, lost.Count));
     }
