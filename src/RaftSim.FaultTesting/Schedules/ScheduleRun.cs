@@ -20,7 +20,6 @@ internal sealed class ScheduleRun
     // The servers whose removal was requested, and those for which it was acknowledged. The latter stay down.
     private readonly HashSet<int> _mayHaveLeft = [];
     private readonly SortedSet<int> _left = [];
-    private readonly Readmissions _readmissions;
     private long _now;
     private bool _isUpgrading;
     private volatile bool _hasEnded;
@@ -31,7 +30,7 @@ internal sealed class ScheduleRun
         History = new(cluster);
         Clients = new(cluster, History);
         Operations = new(this);
-        _readmissions = new(cluster);
+        Readmissions = new(cluster);
         Jobs = [.. cluster.Setup.Jobs.Select(job => new LeaderJobHost(this, job))];
         cluster.SampleQueries = History.Queries;
         cluster.SendForJob = (server, command) =>
@@ -50,6 +49,8 @@ internal sealed class ScheduleRun
     public BackgroundClients Clients { get; }
 
     public ScheduledClients Operations { get; }
+
+    public Readmissions Readmissions { get; }
 
     public List<LeaderJobHost> Jobs { get; }
 
@@ -118,7 +119,7 @@ internal sealed class ScheduleRun
     public async Task TickAsync()
     {
         Jobs.ForEach(static job => job.Poll());
-        _readmissions.Poll();
+        Readmissions.Poll();
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
         CheckFailedException.ThrowIf(History.Violation);
@@ -297,7 +298,7 @@ internal sealed class ScheduleRun
         {
             int former = _left.Min;
             _left.Remove(former);
-            _readmissions.Begin(former);
+            Readmissions.Begin(former);
             await StartAtAddressAsync(former);
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
@@ -337,13 +338,13 @@ internal sealed class ScheduleRun
         RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseTimeoutMilliseconds));
 
     /// <summary>
-    /// Waits for the response to a removal, and stops the server permanently if it is acknowledged. Otherwise the server is meant to
-    /// stay, and joins again if the removal takes effect after all.
+    /// Waits for the response to a removal, and stops the server permanently if it is acknowledged. Otherwise the server is meant
+    /// to stay, and joins again if the removal takes effect after all.
     /// </summary>
     public async Task RemoveAsync(int server, Task<ServerReply?> response)
     {
         _mayHaveLeft.Add(server);
-        _readmissions.End(server);
+        Readmissions.End(server);
         if (await response is DoneReply)
         {
             _left.Add(server);
@@ -352,7 +353,7 @@ internal sealed class ScheduleRun
         }
         else if (!_left.Contains(server))
         {
-            _readmissions.Begin(server);
+            Readmissions.Begin(server);
         }
     }
 

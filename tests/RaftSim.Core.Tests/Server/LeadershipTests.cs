@@ -53,7 +53,7 @@ public sealed class LeadershipTests
         Assert.Equal(["s1", "s2"], Members(rig));
         Assert.Equal(1, rig.Self.Raft.Configuration.VoterCount);
         ServerEvent refusal = Assert.Single(rig.Events, static happened => happened.Code.Reason == ReasonCode.NotListed);
-        Assert.EndsWith($"start it with {SettingNames.JoinInPlaceOfPeers}", refusal.Text, StringComparison.Ordinal);
+        Assert.EndsWith($"start it with {SettingNames.Join}", refusal.Text, StringComparison.Ordinal);
     }
 
     [Theory]

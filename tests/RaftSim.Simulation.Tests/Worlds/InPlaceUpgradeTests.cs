@@ -112,6 +112,7 @@ public sealed class InPlaceUpgradeTests
         world.Crash(leader, SimDiskCrash.KeepAll);
         world.Restart(leader);
         world.Restart(slow);
+        world.Rejoin(leader);
         world.Await(() => world.Leader is not null && Voters(world) == 4, "four voters again");
 
         for (int second = 0; second < 40; second++)

@@ -110,7 +110,7 @@ public sealed class JoiningTests
     }
 
     [Fact]
-    public void A_server_that_does_not_know_that_it_has_left_joins_again()
+    public void A_server_that_does_not_know_that_it_has_left_says_so_and_can_join_again()
     {
         SimWorld world = new(seed: 9);
         int leader = world.AwaitLeader();
@@ -123,12 +123,14 @@ public sealed class JoiningTests
         Assert.Equal(ServerErrorKind.OutcomeUnknown, Assert.IsType<ErrorReply>(leave.Reply).Kind);
 
         world.Heal();
+        world.Await(() => world.Node(leaving).OutsideError?.Reason == ReasonCode.Removed, "the news of its removal");
+        world.Rejoin(leaving);
         world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Ask<DoneReply>(leaving, new LeaveRequest());
         world.Await(() => !world.IsUp(leaving), "the process ends");
     }
 
-    // Otherwise the late reply would stop a voter, and with it the cluster of two.
+    // A very late announcement readmits it. The late reply would otherwise stop a voter, and with it the cluster of two.
     [Theory]
     [Seeds]
     public void A_server_that_is_readmitted_while_it_leaves_is_removed_again(ulong seed)
@@ -141,20 +143,25 @@ public sealed class JoiningTests
                 InitialAutopilot = options.InitialAutopilot with { ServerStabilizationTime = Duration.Seconds(1) },
             },
         });
+        Envelope[] whileEmpty = new Envelope[world.ServerCount];
+        world.Network.Rule = (from, _, sent) =>
+        {
+            if (sent.Message.Body is Announcement { IsEmpty: true })
+            {
+                whileEmpty[from] = sent;
+            }
+
+            return Verdict.Keep;
+        };
         int leader = world.AwaitLeader();
         int leaving = world.Next(leader);
         world.RunFor(Duration.Seconds(5));
-        bool isDelayed = false;
-        world.Network.Rule = (from, _, sent) =>
-        {
-            isDelayed |= from == leaving && sent.Message.Body is Announcement;
-            return sent.Message.Body is Announcement ? Verdict.Delay(Duration.Milliseconds(200)) : Verdict.Keep;
-        };
-        world.Await(() => isDelayed, "an announcement");
         world.Network.Rule = static (_, _, sent) => sent.Message.Body is ForwardedReply ? Verdict.Drop : Verdict.Keep;
 
         SimRequest leave = world.Request(leaving, new LeaveRequest());
         world.Await(() => world.Members() == 1, "its removal");
+        world.RunFor(Duration.Milliseconds(200));
+        world.Loop.Submit(world.At(leader), ServerInput.Received(whileEmpty[leaving]));
         world.Await(() => world.SuffrageOf(leaving) == Suffrage.Voter, "its vote");
         world.Network.Rule = static (_, _, _) => Verdict.Keep;
 
@@ -173,9 +180,8 @@ public sealed class JoiningTests
         int leader = world.AwaitLeader();
         int leaving = world.Next(leader);
         world.RunFor(Duration.Seconds(5));
-        ServerId id = world.Node(leaving).Id;
         world.Crash(leaving);
-        world.Ask<DoneReply>(leader, new RemoveServerRequest(id.Value, null));
+        world.Await(() => world.Members() == 2, "its pruning");
         world.Network.Rule = (_, to, sent) =>
             to == leaving && sent.Message.Kind == ServerMessageKind.Raft ? Verdict.Drop : Verdict.Keep;
         world.Restart(leaving);

@@ -8,28 +8,30 @@ namespace RaftSim.Simulation.Tests.Worlds;
 public sealed class MembershipTests
 {
     [Fact]
-    public void A_removed_live_server_is_admitted_again_and_promoted()
+    public void A_removed_live_server_stays_out_until_it_is_asked_to_join()
     {
         SimWorld world = new(seed: 11);
         int leader = world.AwaitLeader();
         int removed = world.Next(leader);
         ServerId id = world.Status(removed).Self;
         world.Ask<DoneReply>(world.Next(removed), new RemoveServerRequest(id.Value, null));
-        Assert.Null(world.SuffrageOf(removed));
+        Assert.False(world.RunUntil(() => world.SuffrageOf(removed) is not null, Script.Patience));
 
-        world.Await(() => world.SuffrageOf(removed) == Suffrage.NonVoter, "let in as a non-voter");
+        world.Rejoin(removed);
+        Assert.Equal(Suffrage.NonVoter, world.SuffrageOf(removed));
         world.Await(() => world.SuffrageOf(removed) == Suffrage.Voter, "promoted");
         Assert.Equal(id, world.Status(removed).Self);
         world.Commit(removed, "through the one that came back");
     }
 
     [Fact]
-    public void A_removed_leader_steps_down_and_is_admitted_again()
+    public void A_removed_leader_steps_down_and_can_join_again()
     {
         SimWorld world = new(seed: 12);
         int removed = world.AwaitLeader();
         world.Ask<DoneReply>(world.Next(removed), new RemoveServerRequest(null, $"s{removed}:4647"));
         world.AwaitLeaderOtherThan(removed);
+        world.Rejoin(removed);
         world.Await(() => world.SuffrageOf(removed) == Suffrage.Voter, "promoted");
         world.Commit(removed, "through the one that came back");
     }
@@ -198,7 +200,7 @@ public sealed class MembershipTests
         Assert.Equal(5, world.Members());
 
         world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Status(joins).Self.Value, null));
-        world.Await(() => world.SuffrageOf(joins) == Suffrage.NonVoter, "let in again");
+        world.Rejoin(joins);
         Duration joined = world.Now;
         world.Await(() => world.Members() == 4, "the dead server is removed");
         Assert.True(world.Now < joined + Duration.Seconds(1), $"joined at {joined}, pruned at {world.Now}");

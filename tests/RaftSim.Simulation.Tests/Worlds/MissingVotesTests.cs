@@ -46,6 +46,7 @@ public sealed class MissingVotesTests
             world.Crash(server);
             world.RunFor(Duration.Seconds(10));
             world.Restart(server);
+            world.Rejoin(server);
             world.Await(() => world.Voters() == all, $"all voters after the upgrade of server {server}");
         }
     }

@@ -130,14 +130,15 @@ public sealed class ScheduleTests
 
     private static FaultStep Wipe(int number) => WithinBudget(
         $"Wipe({number})", number, static (budget, server) => budget.CanLoseDisk(server),
-        static (cluster, server) => cluster.World.Wipe(server));
+        static (_, cluster, server) => cluster.World.Wipe(server));
 
     private static FaultStep Remove(int number) => WithinBudget(
-        $"Remove({number})", number, static (budget, _) => budget.CanRemove(), static (cluster, server) =>
+        $"Remove({number})", number, static (budget, _) => budget.CanRemove(), static (run, cluster, server) =>
         {
             RemoveServerRequest request = new(null, cluster.AddressOf(server).Value);
             cluster.Budget.RecordRemoval(cluster.World.Request(cluster.Leader ?? 0, request));
             cluster.World.Count(FaultKind.Remove);
+            run.Readmissions.Begin(server);
         });
 
     private static FaultStep Disorder(int variant) => new($"Disorder({variant})", run =>
@@ -152,7 +153,7 @@ public sealed class ScheduleTests
 
     // The budget treats a server as possibly dead for 5 s after a fault. So half of these steps first end the faults, and wait.
     private static FaultStep WithinBudget(
-        string code, int number, Func<FaultBudget, int, bool> isAllowed, Action<BudgetedCluster, int> action) =>
+        string code, int number, Func<FaultBudget, int, bool> isAllowed, Action<ScheduleRun, BudgetedCluster, int> action) =>
             new(code, async run =>
     {
         BudgetedCluster cluster = (BudgetedCluster)run.Cluster;
@@ -165,7 +166,7 @@ public sealed class ScheduleTests
 
         if (cluster.Leader is not null && isAllowed(cluster.Budget, server))
         {
-            action(cluster, server);
+            action(run, cluster, server);
         }
     });
 

@@ -58,6 +58,24 @@ internal static class Script
         return Assert.IsAssignableFrom<TReply>(made.Reply);
     }
 
+    /// <summary>Asks a removed server to join through the leader, until it is a member.</summary>
+    public static void Rejoin(this SimWorld world, int server)
+    {
+        SimRequest? join = null;
+        world.Await(IsMember, $"the return of server {server}");
+
+        bool IsMember()
+        {
+            if (world.SuffrageOf(server) is null && world.Leader is int leader && leader != server
+                && join is not { IsOver: false })
+            {
+                join = world.Request(server, new JoinRequest([world.AddressOf(leader)]));
+            }
+
+            return world.SuffrageOf(server) is not null;
+        }
+    }
+
     /// <summary>Commits a command through a server, and returns its index.</summary>
     public static LogIndex Commit(this SimWorld world, int server, string command) =>
         world.Ask<CommandReply>(server, new ProposeRequest(Bytes(command))).Index;

@@ -187,6 +187,12 @@ public sealed class MembershipReasonScriptTests
 
         World.Network.Rule = null;
         World.Restart(Replica);
+        if (!isPruned)
+        {
+            _cluster.Expect(ReasonCode.Removed);
+            World.Request(Replica, new JoinRequest([World.AddressOf(0)]));
+        }
+
         _cluster.Await(() => _cluster.IsMember(Replica, 0), Expiry, "the peer is not admitted again");
     }
 
@@ -241,15 +247,17 @@ public sealed class MembershipReasonScriptTests
     public void A_removed_server_and_its_leader_say_so_until_it_returns(ulong seed)
     {
         Form(seed, _members);
-        Array.ForEach([ReasonCode.NotListed, ReasonCode.Rejected], _cluster.Expect);
+        _cluster.Expect(ReasonCode.Removed);
         StartJoining(Outsider, contact: 0);
         World.RunFor(_cluster.Interval * 3);
         _cluster.Ask<DoneReply>(0, new RemoveServerRequest(World.Status(Outsider).Self.Value, null));
         World.RunFor(Expiry * 2);
-        Require(Outsider, Removed, 0, "it is not admitted");
-        Require(0, Stranger, Outsider, "it is not admitted");
-
         StartJoining(Outsider, contact: 0);
+        World.RunFor(Expiry * 2);
+        Require(Outsider, Removed, 0, "stays out");
+        Require(0, Stranger, Outsider, "stays out");
+
+        World.Request(Outsider, new JoinRequest([World.AddressOf(0)]));
         World.RunFor(_cluster.Interval * 3);
         Assert.Empty(ReasonsOf(Outsider));
         Assert.Empty(ReasonsOf(0));

@@ -78,7 +78,7 @@ public sealed class MembershipScriptTests : FormedClusterTests
         DiscoveryCluster.RequireError(Ask(Removal(Leader)), "need at least one voter");
     }
 
-    // The server no longer counts as absent, and can return.
+    // The server no longer counts as absent, and returns only on request.
     [Theory]
     [Seeds]
     public void An_operator_forgets_a_failed_server(ulong seed)
@@ -95,9 +95,13 @@ public sealed class MembershipScriptTests : FormedClusterTests
             $"the absent servers are {string.Join(", ", before.Absent)}");
         Assert.True(Ask(new RemoveServerRequest(id, null)) is DoneReply && Absent().Count == 0, "the server stays absent");
 
-        // An operator need not wait for the failure timeout, but for an election timeout.
+        Cluster.Expect(ReasonCode.Removed);
         World.Restart(Follower);
-        Cluster.Await(() => Cluster.IsMember(Follower, Leader), (Cluster.Interval * 2) + Soon, "a listed server is not admitted");
+        Cluster.Forbid(() => Cluster.IsConfigured(Follower, Leader), Cluster.Interval * 3, "a removed server returns by itself");
+        World.Request(Follower, new JoinRequest([World.AddressOf(Other)]));
+        Cluster.Await(() => Cluster.IsMember(Follower, Leader), (Cluster.Interval * 2) + Soon, "the server is not admitted");
+
+        // An operator need not wait for the failure timeout, but for an election timeout.
         World.Kill(Follower);
         World.RunFor(Soon);
         SimRequest forced = World.Request(Leader, Force(Follower));
