@@ -109,7 +109,7 @@ internal sealed class WorldCheckers(SimWorld world)
     private IChecker[] LogCheckers() =>
     [
         new LogMatching(), new LeaderCompleteness(History), new LeaderAppendOnly(), new CommittedOnQuorum(),
-        new ConfigurationSafety(world.Configurations.Decode),
+        new ConfigurationSafety(world.Configurations.Decode), new RemovedStayOut(world), new MembersRemembered(world, History),
     ];
 
     private IChecker[] StateMachineCheckers()

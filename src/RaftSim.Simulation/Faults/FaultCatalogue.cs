@@ -8,7 +8,7 @@ internal static class FaultCatalogue
             .. NetworkFaults.All, .. ProcessFaults.All, .. DiskFaults.All, .. OperatorFaults.All, .. LeadershipFaults.All,
             .. PolicyFaults.All, .. AddressFaults.All, .. CloneFaults.All, .. LeaveFaults.All, .. RestoreFaults.All,
             .. RecoveryFaults.All, .. TokenFaults.All, .. SaveFaults.All, .. ForeignClusterFaults.All, .. RaceWindowFaults.All,
-            .. Continuous,
+            .. InstallationFaults.All, .. Continuous,
         ]);
 
     // These kinds have no discrete injections. They affect messages or clocks until the fault phase ends.

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using RaftSim.Server;
+using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -223,6 +224,26 @@ internal sealed class FaultContext(
 
     /// <summary>Sends a request to a server, if the server is up.</summary>
     public SimRequest? Send(int server, ServerRequest request) => World.IsUp(server) ? World.Call(server, request) : null;
+
+    /// <summary>Runs a story in a separate world, whose violations fail this one, and counts that as the effect.</summary>
+    public void RunInOtherWorld(SimWorld other, string description, Action story)
+    {
+        other.Trace = World.Trace;
+        other.IsCancelled = World.IsCancelled;
+        World.Log($"in another world, {description}");
+        try
+        {
+            story();
+        }
+        catch (SimulationFailedException failed) when (failed.Result is { Violation: { } violation })
+        {
+            throw new ViolationException(violation.Checker, $"in another world, {violation.Explanation}");
+        }
+
+        World.Log("the other world has ended");
+        World.Tracer.Include(other);
+        CountEffect();
+    }
 
     // Draw keys for a fault that divides the servers into two sides.
     private abstract class SideKey : InjectionKey

@@ -223,4 +223,14 @@ public enum FaultKind : byte
     /// Widened race window: the cluster is held in a usually brief state, such as a new leader that cannot commit.
     /// </summary>
     TightSpot,
+
+    /// <summary>
+    /// Most servers boot without their volumes, and a careless playbook may run init again, in a separate world.
+    /// </summary>
+    MissingVolumes,
+
+    /// <summary>
+    /// A server that has left, was removed or was pruned runs again with its join addresses, in a separate world.
+    /// </summary>
+    ReturningServer,
 }

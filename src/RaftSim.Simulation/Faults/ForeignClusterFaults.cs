@@ -1,5 +1,4 @@
 using RaftSim.Server;
-using RaftSim.Simulation.Checkers;
 
 namespace RaftSim.Simulation.Faults;
 
@@ -57,20 +56,9 @@ internal static class ForeignClusterFaults
         bool isOfOtherRegion = random.Chance(1, 2);
         SimWorld other = WorldOf(
             random.NextUInt64(), options => isOfOtherRegion ? options with { Region = "other", WaitToJoin = true } : options);
-        other.Trace = fault.World.Trace;
-        other.IsCancelled = fault.World.IsCancelled;
-        fault.World.Log($"in another world, a server of another {(isOfOtherRegion ? "region" : "cluster")} asks to join");
-        try
-        {
-            RequireRejection(other, (int)random.Below(Foreign));
-        }
-        catch (SimulationFailedException failed) when (failed.Result is { Violation: { } violation })
-        {
-            throw new ViolationException(violation.Checker, $"in another world, {violation.Explanation}");
-        }
-
-        fault.World.Log("the other world has ended");
-        fault.World.Tracer.Include(other);
-        fault.CountEffect();
+        fault.RunInOtherWorld(
+            other,
+            $"a server of another {(isOfOtherRegion ? "region" : "cluster")} asks to join",
+            () => RequireRejection(other, (int)random.Below(Foreign)));
     }
 }

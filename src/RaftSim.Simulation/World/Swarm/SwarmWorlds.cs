@@ -232,8 +232,8 @@ internal static class SwarmWorlds
             : options with { HeartbeatInterval = hasFew ? Duration.Milliseconds(66) : options.HeartbeatInterval };
     }
 
-    // Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.
-    private static ServerOptions WithShortTimeouts(ServerOptions options) => options with
+    /// <summary>Shortens all intervals, so that there are more elections and more rounds of autopilot in the same time.</summary>
+    public static ServerOptions WithShortTimeouts(ServerOptions options) => options with
     {
         ElectionTimeout = Duration.Milliseconds(400),
         AnnounceInterval = Duration.Milliseconds(500),
