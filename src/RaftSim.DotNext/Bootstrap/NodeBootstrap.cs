@@ -78,7 +78,8 @@ internal sealed class NodeBootstrap
     public LogEntry? ConfigurationToSend => _initialEntry switch
     {
         not null when Node is null || Node.Members.Version == MemberStore.Initial => _initialEntry,
-        _ when _committed.IsReplicated => new(_committed.Index, default, EntryKind.Configuration, _committed.Current.Payload),
+        _ when _committed.IsReplicated =>
+            new(_committed.Index, default, EntryKind.Configuration, _committed.Current.WithoutAbsent.Payload),
         _ => null,
     };
 

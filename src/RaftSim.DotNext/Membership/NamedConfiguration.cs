@@ -52,6 +52,10 @@ internal sealed class NamedConfiguration
     /// <summary>The encoded form, for an entry or a snapshot.</summary>
     public ReadOnlyMemory<byte> Payload { get; }
 
+    /// <summary>Only the servers and their names, for heartbeats. The list of absent servers can be long.</summary>
+    public NamedConfiguration WithoutAbsent =>
+        field ??= Configuration.Absent.Count == 0 ? this : Encode(new(Configuration.Servers), [.. Names], SupportsNonVoters);
+
     /// <summary>Decodes a configuration, and keeps a copy of the bytes.</summary>
     public static NamedConfiguration Decode(ReadOnlyMemory<byte> payload)
     {

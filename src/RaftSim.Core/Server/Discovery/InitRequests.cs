@@ -71,13 +71,14 @@ internal sealed class InitRequests(ThisServer self, Reporter events, MemberDirec
         // Only announcements are sent without a log.
         if (envelope.Message.Body is not Announcement { IsEmpty: true })
         {
-            _dataHeardAt = self.HandledAt;
-            _peerRequestAt = null;
-            if (HasOwn)
+            // The request may be newer than the latest poll.
+            if (!IsRecent(_dataHeardAt))
             {
                 Withdraw($"the server at {envelope.FromAddress} has data");
             }
 
+            _dataHeardAt = self.HandledAt;
+            _peerRequestAt = null;
             Update();
         }
     }

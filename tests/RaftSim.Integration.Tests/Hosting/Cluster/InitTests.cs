@@ -1,0 +1,188 @@
+using System.Globalization;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using RaftSim.Integration.Tests.Cli;
+using RaftSim.Runtime;
+using RaftSim.Server;
+using static RaftSim.Integration.Tests.Hosting.Machines;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests that servers with data directories form a cluster only when an operator has just asked for it.</summary>
+public sealed class InitTests
+{
+    private const string NoData = "has no data, and has found no cluster";
+    private const string Advice = NoData + @"\. If it had data, .* bring that back\..* Only to create .* 'raftsim storage init";
+    private const string Withdraws = "withdraws the request for a new cluster, because ";
+    private const string UpgradeStep = "no longer exists: remove it. A server that has its data needs nothing else.";
+
+    public static TheoryData<string, string, string> Recipes { get; } = new()
+    {
+        { Engines.Builtin, "s1,s2,s3", "s1,s2,s3" },
+        { Engines.Builtin, "s1,s2,s3", "" },
+        { Engines.Builtin, "s1", "s1,s2,s3" },
+        { Engines.Builtin, "", "s1,s2,s3" },
+        { Engines.DotNext, "s1,s2,s3", "s1,s2,s3" },
+        { Engines.DotNext, "s1", "s1,s2,s3" },
+    };
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Servers_say_what_they_wait_for_until_any_one_is_initialized(string engine)
+    {
+        await using Machines servers = new(engine, Three, Three);
+        await servers.StartAllAsync("s1", "s2");
+        ServerHost last = await servers.StartAsync("s3", static options => options.RequestTimeout = Duration.Seconds(1));
+
+        Assert.Matches(Advice, (await EventAsync("s1", NoData)).Event.Text);
+        HealthCheckResult health = await TestBed.CheckHealthAsync(last, Wait.Timeout);
+        Assert.Equal(HealthStatus.Unhealthy, health.Status);
+        Assert.Matches(Advice, health.Description);
+        RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => last.GetAutopilotAsync());
+        Assert.Equal(RaftRequestError.NoLeader, failure.Error);
+        Assert.Matches(Advice, failure.Message);
+        await servers.WaitForStatusAsync("s2", 3, NoData, "bring that back", "raftsim storage init");
+
+        Assert.True(servers.Init("s3"));
+
+        await servers.StabilizeAsync(Three);
+        Assert.Empty(servers.RequestsOf("s3"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Recipes))]
+    public async Task Servers_without_their_volumes_wait_for_them(string engine, string peers, string join)
+    {
+        await using Machines servers = new(engine, Names(peers), Names(join));
+        await servers.FormAsync();
+        await servers.StopAsync(Three);
+        Array.ForEach(Three, name => servers.Move(name, $"{name}-volume"));
+        TestReport.Current.Clear();
+
+        await servers.StartAllAsync(Three);
+        await EventAsync("s1", NoData);
+        await servers.WaitForStatusAsync("s1", 3, NoData);
+        await servers.StopAsync(Three);
+
+        Assert.All(Three, name => Assert.Equal(LogIndex.Zero, servers[name].Status.LastIndex));
+        Array.ForEach(Three, name => servers.Move(name, $"{name}-mount-point"));
+        Array.ForEach(Three, name => servers.Move($"{name}-volume", name));
+        await servers.StartAllAsync(Three);
+        Assert.Equal(3, await TestBed.SumAsync(await servers.StabilizeAsync(Three)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Recipes))]
+    public async Task A_server_that_is_initialized_after_a_lost_disk_rejoins(string engine, string peers, string join)
+    {
+        await using Machines servers = new(engine, Names(peers), Names(join));
+        await servers.FormAsync();
+        await servers.StopAsync("s1");
+        servers.Move("s1", "lost");
+
+        Assert.True(servers.Init("s1"));
+        await servers.StartAsync("s1", static options => options.FormationDelay = Duration.Seconds(600));
+
+        await EventAsync("s1", Withdraws + "the server at");
+        await servers.StabilizeAsync(Three);
+        Assert.Equal(3, await TestBed.SumAsync(servers["s1"]));
+        Assert.Empty(servers.RequestsOf("s1"));
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_member_changes_nothing_whether_it_runs_or_not(string engine)
+    {
+        await using Machines servers = new(engine, [], []);
+        string directory = servers.PathOf("s1");
+        Assert.StartsWith("Done: ", await InitAsync(), StringComparison.Ordinal);
+        await TestBed.AddAsync(await servers.StartAsync("s1"), 1);
+
+        Assert.Equal($"{directory} already belongs to a cluster. Nothing has changed.\n", await InitAsync());
+        await servers.StopAsync("s1");
+        string before = StoredDirectory.Fingerprint(directory);
+
+        Assert.False(servers.Init("s1"));
+        Assert.Equal(before, StoredDirectory.Fingerprint(directory));
+        Assert.Empty(servers.RequestsOf("s1"));
+        Assert.EndsWith(
+            $"must be the directory of one server, such as {Path.Combine(".", "s1")}",
+            await InProcess.FailAsync(servers.PathOf(""), null, "storage", "init", "--data-dir", "."), StringComparison.Ordinal);
+
+        async Task<string> InitAsync() => (await InProcess.EndAsync(0, ".", null, "storage", "init", "--data-dir", directory)).Out;
+    }
+
+    // A copy of an old file keeps its name, and a clock that was wrong shows in both.
+    [Theory]
+    [InlineData(-59, -59, true)]
+    [InlineData(-61, 0, false)]
+    [InlineData(0, -61, false)]
+    [InlineData(61, 61, false)]
+    public void A_request_lasts_for_an_hour(int minutesInName, int minutesInDate, bool isPending)
+    {
+        using TempDirectory directory = new();
+        DateTime now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        string time = now.AddMinutes(minutesInName).ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);
+        string path = Path.Combine(directory.Path, $"init-{time}");
+        File.WriteAllBytes(path, []);
+        File.SetLastWriteTimeUtc(path, now.AddMinutes(minutesInDate));
+        File.WriteAllBytes(Path.Combine(directory.Path, "init-script.sh"), []);
+        InitFile request = new(directory.Path);
+
+        Assert.Equal((isPending, isPending), (request.IsPending(), request.Withdraw()));
+        Assert.Equal(["init-script.sh"], Directory.GetFiles(directory.Path).Select(Path.GetFileName), StringComparer.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_ephemeral_first_peer_waits_for_those_with_data_directories()
+    {
+        await using Machines servers = new(Engines.Builtin, Three, []);
+        await servers.StartAsync("s1", static options => options.DataFolder = null);
+        await servers.StartAllAsync("s2", "s3");
+        await EventAsync("s3", NoData);
+        Assert.True(servers["s1"].Status.Cluster.IsNone);
+
+        servers.Init("s2");
+
+        await servers.StabilizeAsync(Three);
+    }
+
+    [Theory]
+    [InlineData("s1,s2,s3", "it is not one of the initial peers")]
+    [InlineData("", "the server at s1:1 has one, too")]
+    public async Task A_server_that_is_meant_to_join_withdraws_its_request(string peers, string cause)
+    {
+        await using Machines servers = new(Engines.Builtin, Names(peers), ["s1", "s4"]);
+        servers.Init("s1");
+        servers.Init("s4");
+        static void Listen(RaftServerOptions options) => options.FormationDelay = Duration.Seconds(600);
+
+        await servers.StartAsync("s4", Listen);
+        await servers.StartAsync("s1", Listen);
+
+        await EventAsync("s4", Withdraws + cause);
+        Assert.Empty(servers.RequestsOf("s4"));
+    }
+
+    [Fact]
+    public async Task The_setting_SingleServer_is_refused_with_its_upgrade_step()
+    {
+        using TempDirectory directory = new();
+        string[] server = ["server", "--name", "s1", "--data-dir", "s1"];
+        Dictionary<string, string> variable = new(StringComparer.Ordinal) { ["RAFTSIM_SINGLE_SERVER"] = "true" };
+        IConfiguration section = new ConfigurationBuilder().AddCommandLine(["--SingleServer", "true"]).Build();
+        List<string> errors =
+        [
+            await InProcess.FailAsync(directory.Path, null, [.. server, "--single-server"]),
+            await InProcess.FailAsync(directory.Path, variable, server),
+            Assert.Single(ConfigurationBinding.Bind(section, new())),
+        ];
+        await File.WriteAllTextAsync(Path.Combine(directory.Path, "appsettings.json"), """{"RaftSim":{"SingleServer":true}}""");
+        errors.Add(await InProcess.FailAsync(directory.Path, null, server));
+
+        Assert.All(errors, static error => Assert.Contains(UpgradeStep, error, StringComparison.Ordinal));
+        Assert.False(Directory.Exists(Path.Combine(directory.Path, "s1")));
+    }
+
+    private static string[] Names(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries);
+}
