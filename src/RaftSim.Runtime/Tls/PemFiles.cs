@@ -20,10 +20,14 @@ internal static partial class PemFiles
     [GeneratedRegex("-----(BEGIN|END) [A-Z ]+-----", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: -1)]
     private static partial Regex Boundary { get; }
 
-    // A boundary of a block with certificates, unless it is commented out.
-    [GeneratedRegex("-----(?<!# *-----)(BEGIN|END) ([A-Z0-9 ]*CERTIFICATE|PKCS7)-----", RegexOptions.ExplicitCapture,
+    [GeneratedRegex("-----(BEGIN|END) ([A-Z0-9 ]*CERTIFICATE|PKCS7)-----", RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: -1)]
     private static partial Regex CertificateBoundary { get; }
+
+    // A line of Base64 may start with two slashes, but has no hyphen.
+    [GeneratedRegex(@"^[ \t]*(#|;|//)[^\r\n]*-----", RegexOptions.ExplicitCapture | RegexOptions.Multiline,
+        matchTimeoutMilliseconds: -1)]
+    private static partial Regex CommentedBoundary { get; }
 
     /// <summary>
     /// Returns the bytes of a file as characters, without the zeros. PEM is ASCII, so this is the same for a block in UTF-8 and
@@ -35,7 +39,7 @@ internal static partial class PemFiles
     /// <summary>Returns all certificates in the order of the file, at least one.</summary>
     public static X509Certificate2Collection Certificates(string path)
     {
-        string text = ReadText(path);
+        string text = CommentedBoundary.Replace(ReadText(path), "");
         X509Certificate2Collection certificates = [];
         try
         {

@@ -86,11 +86,19 @@ public sealed class TlsFileTests : IDisposable
         });
     }
 
-    [Fact]
-    public void Comments_and_blocks_without_a_certificate_are_ignored()
+    [Theory]
+    [InlineData("# ")]
+    [InlineData("#\t")]
+    [InlineData("; ")]
+    [InlineData(" // ")]
+    public void Comments_and_blocks_without_a_certificate_are_ignored(string marker)
     {
         TlsOptions options = _authority.Issue();
-        string[] commentedOut = [.. File.ReadAllLines(options.CertFile).Select(static line => "# " + line)];
+        string[] commentedOut =
+        [
+            .. File.ReadAllLines(options.CertFile).Append("Each CA starts with -----BEGIN CERTIFICATE-----.")
+                .Select(line => marker + line),
+        ];
         File.AppendAllLines(
             options.CaFile,
             [.. commentedOut, PemEncoding.WriteString("CERTIFICATE REQUEST", [1]), PemEncoding.WriteString("X509 CRL", [1])]);

@@ -138,6 +138,25 @@ public sealed partial class StopRuleTests
         Assert.Equal((0, started), (cluster.NotesAt(order[2]).Count, cluster.Started));
     }
 
+    [Fact]
+    public void The_note_does_not_return_with_a_pruned_server()
+    {
+        TrialWorld cluster = new(voters: 3);
+        int[] order = cluster.LeaderFirst;
+        cluster.Failing.Add((order[0], order[2]));
+        Assert.False(Check(cluster.World, order[0], order[1]).IsSafe);
+        cluster.World.Kill(order[2]);
+        cluster.World.RunFor(Duration.Seconds(60));
+        Assert.Equal(2, cluster.World.At(order[0]).Status.Configuration.Members.Count);
+
+        cluster.Failing.Clear();
+        cluster.World.Restart(order[2]);
+        cluster.World.RunFor(Duration.Seconds(60));
+
+        Assert.Equal(3, cluster.World.At(order[0]).Status.Configuration.VoterCount);
+        Assert.Empty(cluster.NotesAt(order[0]));
+    }
+
     private sealed class TrialWorld
     {
         public TrialWorld(int voters, int newcomers = 0, int[]? withoutTrials = null)

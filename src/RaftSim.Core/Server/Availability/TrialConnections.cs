@@ -39,11 +39,7 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
     {
         _completed[peer] = (_running[peer], failure);
         _running.Remove(peer);
-        foreach (ServerId removed in _completed.Keys.Where(id => !IsConfigured(id)).ToArray())
-        {
-            _completed.Remove(removed);
-        }
-
+        ForgetRemovedServers();
         if (failure.Length > 0)
         {
             NextDeadline = MonoTime.Min(NextDeadline, now + _retryInterval);
@@ -55,6 +51,7 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
         if (now >= NextDeadline)
         {
             NextDeadline = MonoTime.Never;
+            ForgetRemovedServers();
             Start(FailuresAt(now).Select(static trial => trial.Peer), now);
         }
     }
@@ -73,6 +70,15 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
         orderby trial.Age
         select $"{trial.DescribeFailure(members.DisplayName(server.Id), members.DisplayName(trial.Peer))} "
             + $"(tried {trial.Age.Rounded()} ago); {TrialResult.Remedy}").Take(1);
+
+    // No trial would repeat such a failure, so it would be reported when its server has returned.
+    private void ForgetRemovedServers()
+    {
+        foreach (ServerId removed in _completed.Keys.Where(id => !IsConfigured(id)).ToArray())
+        {
+            _completed.Remove(removed);
+        }
+    }
 
     private IEnumerable<TrialResult> FailuresOf(ConfiguredServer server, MonoTime now)
     {
