@@ -58,7 +58,6 @@ internal static class MemberProcess
             }
         }
 
-        options.SingleServer = options.Peers.Count == 1;
         return options;
     }
 

@@ -161,7 +161,8 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task A_custom_disk_reads_the_log_of_a_stopped_server()
     {
         string folder = Path.Combine(_directory.Path, "s1");
-        await using (ServerHost host = new(new() { Name = "s1", DataFolder = folder, SingleServer = true }, new SumMachine()))
+        ServerHost.InitCluster(folder);
+        await using (ServerHost host = new(new() { Name = "s1", DataFolder = folder }, new SumMachine()))
         {
             await host.StartAsync();
             await new RaftClient(host).ApplyAsync(SumMachine.Add(1).Payload);

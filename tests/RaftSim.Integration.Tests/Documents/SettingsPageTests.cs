@@ -45,7 +45,6 @@ public sealed class SettingsPageTests
     private static readonly Dictionary<Setting, string[]> _converted = new()
     {
         [KnownSettings.Name] = [nameof(RaftServerOptions.Name)],
-        [KnownSettings.SingleServer] = [nameof(RaftServerOptions.SingleServer)],
         [KnownSettings.DataDir] = [nameof(RaftServerOptions.DataFolder)],
         [KnownSettings.Rpc] = [nameof(RaftServerOptions.Bind)],
         [KnownSettings.Peers] = [nameof(RaftServerOptions.Peers)],

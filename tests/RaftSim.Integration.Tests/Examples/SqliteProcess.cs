@@ -33,7 +33,6 @@ internal static class SqliteProcess
             Engine = Engines.Of(args[0]),
             Name = args[1],
             DataFolder = args[1],
-            SingleServer = args[3..].Length == 1,
             SnapshotEntries = 50,
             TrailingEntries = 10,
         };

@@ -31,7 +31,7 @@ public sealed class OpenPortTests : IDisposable
     [InlineData("s1=localhost:4647", "[::ffff:10.0.0.1]:0", false)]
     public async Task The_library_refuses_an_open_Raft_port_before_it_writes(string peer, string? bind, bool isDotNext)
     {
-        RaftServerOptions options = new() { Name = "s1", DataFolder = Path.Combine(_directory.Path, "s1"), SingleServer = true };
+        RaftServerOptions options = new() { Name = "s1", DataFolder = Path.Combine(_directory.Path, "s1") };
         options.Peers.Add(new("s1", new(peer["s1=".Length..])));
         options.Bind = bind is null ? options.Bind : IPEndPoint.Parse(bind);
         options.Engine = isDotNext ? new DotNextEngine() : null;
@@ -157,7 +157,7 @@ public sealed class OpenPortTests : IDisposable
         string[] tls = ["--tls-ca-file", files.CaFile, "--tls-cert-file", files.CertFile, "--tls-key-file", files.KeyFile];
         return
         [
-            "server", "--name", "s1", "--data-dir", "s1", "--single-server",
+            "server", "--name", "s1", "--data-dir", "s1",
             .. flags.Split(' ').SelectMany(flag => flag is Certificates ? tls : [flag]),
         ];
     }

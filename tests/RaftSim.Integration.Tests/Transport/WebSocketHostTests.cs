@@ -254,11 +254,7 @@ public sealed class WebSocketHostTests
         await using WebHosts hosts = new(servers: 1, engine);
 
         // A single server connects to no address.
-        void Advertise(RaftServerOptions options)
-        {
-            options.Peers[0] = new("s0", new($"{host}:{hosts.PortOf(0)}"));
-            options.SingleServer = true;
-        }
+        void Advertise(RaftServerOptions options) => options.Peers[0] = new("s0", new($"{host}:{hosts.PortOf(0)}"));
 
         ServerFailedException refusal =
             await Assert.ThrowsAsync<ServerFailedException>(() => hosts.StartAsync(0, new() { Server = Advertise }));

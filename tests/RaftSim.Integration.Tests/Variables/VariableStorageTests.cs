@@ -97,7 +97,6 @@ public sealed class VariableStorageTests : IDisposable
     private ServerHost Open(string engine, IStateMachine machine, ulong snapshotEntries) => TestBed.Single(machine, options =>
     {
         options.DataFolder = _directory.Path;
-        options.SingleServer = true;
         options.Engine = Engines.Of(engine);
         options.SnapshotEntries = snapshotEntries;
         options.RpcHoldTimeout = options.RequestTimeout = Wait.Timeout;

@@ -17,7 +17,7 @@ public sealed class SettingsTests : IDisposable
     // These settings have special options, with other names or combined from several.
     private static readonly string[] _ofTheCommands =
     [
-        nameof(RaftServerOptions.Ephemeral), nameof(RaftServerOptions.SingleServer),
+        nameof(RaftServerOptions.Ephemeral),
         nameof(RaftServerOptions.Name), nameof(RaftServerOptions.Id), nameof(RaftServerOptions.DataFolder),
         nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.Address), nameof(RaftServerOptions.Peers),
         nameof(RaftServerOptions.Meta), nameof(RaftServerOptions.InitialAutopilot), nameof(RaftServerOptions.Transport),

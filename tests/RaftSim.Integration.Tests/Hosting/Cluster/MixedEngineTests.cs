@@ -99,7 +99,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 
     private async Task FormAloneAsync(string engine)
     {
-        await using ServerHost single = await StartAsync("s1", engine, static options => options.SingleServer = true);
+        await using ServerHost single = await StartAsync("s1", engine, TestBed.Init);
         await RequireVotersAsync(single);
     }
 

@@ -127,7 +127,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     {
         options.SnapshotEntries = SnapshotEntries;
         options.TrailingEntries = 2;
-        options.SingleServer = peers.Length == 1;
         Array.ForEach(peers, peer => options.Peers.Add(new("", new(peer))));
         _configure?.Invoke(options);
     });

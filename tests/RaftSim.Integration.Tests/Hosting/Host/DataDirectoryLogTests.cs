@@ -17,7 +17,7 @@ public sealed class DataDirectoryLogTests
         string fullPath = Path.Combine(Environment.CurrentDirectory, directory);
         ListeningLogger log = new();
         using LoggerFactory loggers = new([log.AsProvider()]);
-        RaftServerOptions options = new() { Name = "s1", DataFolder = directory, SingleServer = true };
+        RaftServerOptions options = new() { Name = "s1", DataFolder = directory };
         try
         {
             await using ServerHost server = new(options, loggers: loggers);

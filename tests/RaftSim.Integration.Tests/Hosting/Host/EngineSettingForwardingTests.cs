@@ -12,7 +12,7 @@ public sealed class EngineSettingForwardingTests : IDisposable
     // The host itself uses these settings, or converts them to tags.
     private static readonly string[] _ofTheHost =
     [
-        nameof(RaftServerOptions.Ephemeral), nameof(RaftServerOptions.SingleServer),
+        nameof(RaftServerOptions.Ephemeral),
         nameof(RaftServerOptions.Bind), nameof(RaftServerOptions.DataFolder), nameof(RaftServerOptions.Transport),
         nameof(RaftServerOptions.Engine), nameof(RaftServerOptions.Tcp), nameof(RaftServerOptions.Certificates),
         nameof(RaftServerOptions.RedundancyZone), nameof(RaftServerOptions.UpgradeVersion),

@@ -119,7 +119,6 @@ internal static class HostingProgram
         {
             options.Name = args[0];
             options.DataFolder = args[1];
-            options.SingleServer = true;
             options.SegmentBytes = 4_096;
             options.Address = args.Contains(StopEarly, StringComparer.Ordinal) ? new("s1:1") : options.Address;
         }

@@ -40,7 +40,6 @@ public sealed class EndpointProtectionTests
             raft.Name = "s1";
             TestBed.Configure(raft);
             raft.DataFolder = data;
-            raft.SingleServer = true;
         }));
         Map(app, call);
 

@@ -154,7 +154,7 @@ public sealed class StatusReasonTests : IDisposable
 
         static void AsReplica(RaftServerOptions options) => options.NonVotingServer = true;
 
-        static void AsSingleReplica(RaftServerOptions options) => options.NonVotingServer = options.SingleServer = true;
+        static void AsSingleReplica(RaftServerOptions options) => options.NonVotingServer = true;
     }
 
     // s1 is corrupt, s2 is lost, and s3 is intact.
@@ -471,12 +471,12 @@ public sealed class StatusReasonTests : IDisposable
     {
         RaftServerOptions wanted = new();
         Configure(wanted);
-        if (wanted is { KnowsNoOtherServer: true, SingleServer: false } && !Directory.Exists(wanted.DataFolder))
+        if (wanted is { KnowsNoOtherServer: true } && !Directory.Exists(wanted.DataFolder))
         {
             await using ServerHost single = await TestBed.StartSingleAsync(new SumMachine(), options =>
             {
                 Configure(options);
-                options.SingleServer = true;
+                TestBed.Init(options);
                 TestBed.Connect(options, new LoopbackHub());
             });
             await new[] { single }.StabilizeAsync(voters: 1);

@@ -114,7 +114,7 @@ public sealed class RecoveredIndexTests : IDisposable
     {
         await using ManualCluster cluster = new(Path.Combine(_directory.Path, name), static () => new VariableStore());
         cluster.Engine = engine;
-        ServerHost[] servers = [await cluster.StartAsync("s1", $"{name}:1", static options => options.SingleServer = true)];
+        ServerHost[] servers = [await cluster.StartAsync("s1", $"{name}:1", TestBed.Init)];
         await using ApiServer api = await ApiServer.StartAsync(await servers.StabilizeAsync());
         return await use(api);
     }
