@@ -21,6 +21,7 @@ internal sealed class WebCluster : IAsyncDisposable
     public static async Task<WebCluster> StartAsync(string engine, bool usesWebSockets)
     {
         WebCluster cluster = new();
+        ServerHost.InitCluster(cluster.DirectoryOf(0));
         IPEndPoint[] addresses = FreeAddresses(3);
         for (int server = 0; server < addresses.Length; server++)
         {
@@ -54,6 +55,8 @@ internal sealed class WebCluster : IAsyncDisposable
         return addresses;
     }
 
+    private string DirectoryOf(int server) => Path.Combine(_directory.FullName, $"s{server}");
+
     private WebApplication Create(int server, IPEndPoint[] addresses, string engine, bool usesWebSockets)
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
@@ -62,7 +65,7 @@ internal sealed class WebCluster : IAsyncDisposable
         builder.Services.AddRoutingCore().AddRaftServer(options =>
         {
             options.Name = $"s{server}";
-            options.DataFolder = Path.Combine(_directory.FullName, $"s{server}");
+            options.DataFolder = DirectoryOf(server);
             options.Engine = engine == "dotnext" ? new DotNextEngine() : null;
             for (int peer = 0; peer < addresses.Length; peer++)
             {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using RaftSim.Runtime;
 
 namespace RaftSim.Race;
 
@@ -29,6 +30,7 @@ internal sealed class LargeState(LargeCluster cluster, string directory, int meg
 
     private async Task FillAsync()
     {
+        ServerHost.InitCluster(cluster.DirectoryOf(0));
         foreach (int member in LargeCluster.Members)
         {
             cluster.Start(member);

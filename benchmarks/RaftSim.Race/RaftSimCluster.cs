@@ -99,6 +99,7 @@ internal sealed class RaftSimCluster : ICluster
 
     public async Task StartAsync()
     {
+        ServerHost.InitCluster(DirectoryOf(0));
         for (int i = 0; i < Size; i++)
         {
             Restart(i);
@@ -153,6 +154,8 @@ internal sealed class RaftSimCluster : ICluster
 
     public ChildProcess? ProcessOf(int member) => _members[member];
 
+    private string DirectoryOf(int member) => Path.Combine(_directory, $"{Name} {member}");
+
     private string HostOf(int member) => Network?.HostOf(member) ?? "127.0.0.1";
 
     public void Restart(int member)
@@ -165,7 +168,7 @@ internal sealed class RaftSimCluster : ICluster
             $"s{member}",
             peers,
             $"{HostOf(member)}:{_clientPorts[member]}",
-            Path.Combine(_directory, $"{Name} {member}"),
+            DirectoryOf(member),
             .. _certificates is null ? Array.Empty<string>() : [_certificates],
         ];
         _members[member] = Network?.Start(member, "dotnet", arguments) ?? new("dotnet", arguments);

@@ -2,6 +2,7 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -26,17 +27,16 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     public ChildServer this[int server] => _servers[server]!;
 
     /// <summary>Starts servers with further options, and waits until they serve. Their earlier processes are killed.</summary>
-    public Task StartAsync(int[] servers, params string[] options) => Task.WhenAll(servers.Select(async server =>
+    /// <remarks>The first call initializes the cluster.</remarks>
+    public Task StartAsync(int[] servers, params string[] options)
     {
-        await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _servers[server] = ChildServer.Start("raftsim.dll", _directory.Path, Variables,
-        [
-            "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", DirectoryOf(server),
-            "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",
-            "--peers", string.Join(',', All.Select(peer => $"s{peer + 1}={AddressOf(peer)}")), .. ChildServer.Timings, .. options,
-        ]);
-        await this[server].Out.WaitForAsync("http://");
-    }));
+        if (Array.TrueForAll(_servers, static server => server is null))
+        {
+            ServerHost.InitCluster(DirectoryOf(servers[0]));
+        }
+
+        return Task.WhenAll(servers.Select(server => StartOneAsync(server, options)));
+    }
 
     /// <summary>Returns the Raft address of a server.</summary>
     public string AddressOf(int server) => $"127.0.0.1:{_ports[3 + server]}";
@@ -75,6 +75,19 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
         await Task.WhenAll(_servers.OfType<ChildServer>().Select(static server => server.DisposeAsync().AsTask()));
         _client.Dispose();
         _directory.Dispose();
+    }
+
+    private async Task StartOneAsync(int server, string[] options)
+    {
+        await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
+        _servers[server] = ChildServer.Start("raftsim.dll", _directory.Path, Variables,
+        [
+            "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", DirectoryOf(server),
+            "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",
+            "--peers", string.Join(',', All.Select(peer => $"s{peer + 1}={AddressOf(peer)}")), "--formation-delay", "300ms",
+            .. ChildServer.Timings, .. options,
+        ]);
+        await this[server].Out.WaitForAsync("http://");
     }
 
     private async Task<Health> ReadHealthAsync(int through)

@@ -35,7 +35,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task Three_processes_replicate_the_store()
     {
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
-        await StartAllAsync();
+        await FormAsync();
 
         await SendAsync(0, "values/sky", put: "blue");
         Assert.Equal("blue", await SendAsync(1, "values/sky"));
@@ -55,7 +55,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task Servers_keep_their_addresses_when_a_disk_is_replaced()
     {
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
-        await StartAllAsync();
+        await FormAsync();
         await SendAsync(0, "values/sky", put: "blue");
         await Task.WhenAll(Enumerable.Range(0, Initial).Select(i => SendAsync(i, "ready")));
 
@@ -77,7 +77,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     public async Task A_fourth_server_joins_and_gets_a_vote()
     {
         new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
-        await StartAllAsync();
+        await FormAsync();
         await SendAsync(0, "values/sky", put: "blue");
 
         Start(3, Assert.Single(Commands(Library, "sh")));
@@ -101,7 +101,7 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
             code.Replace("var app =", Registration + "var app =", StringComparison.Ordinal)
             + clock[clock.IndexOf("public ", StringComparison.Ordinal)..]);
         code.Write(0, Path.Combine(_directory.Path, "Page.dll"));
-        await StartAllAsync();
+        await FormAsync();
 
         (_, string time) = await Wait.UntilAsync(
             () => TestWeb.SendAsync("GET", WithPorts("http://127.0.0.1:5001/values/time"), null),
@@ -210,6 +210,17 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
         _servers[i] = null;
     }
 
+    private async Task FormAsync()
+    {
+        string command = Assert.Single(Commands(Page, ""), static line => line.Contains(" init ", StringComparison.Ordinal));
+        await using (ChildServer init = RunPage(command))
+        {
+            Assert.Equal(0, await init.EndAsync());
+        }
+
+        await StartAllAsync();
+    }
+
     private async Task StartAllAsync()
     {
         await File.WriteAllTextAsync(
@@ -246,14 +257,17 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
     private void Start(int i) => Start(i, Assert.Single(
         Commands(Page, ""), command => command.Contains($"Name s{i + 1}", StringComparison.Ordinal)));
 
-    private void Start(int i, string command)
+    private void Start(int i, string command) => _servers[i] = RunPage(command);
+
+    private ChildServer RunPage(string command)
     {
         string[] args = WithPorts(command[Run.Length..]).Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
         // dotnet run selects this environment.
-        _servers[i] = ChildServer.Start(
-            "RaftSim.Integration.Tests.dll", _directory.Path, null,
-            [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args, "--environment=Development"]);
+        Dictionary<string, string> environment = new(StringComparer.Ordinal) { ["ASPNETCORE_ENVIRONMENT"] = "Development" };
+        return ChildServer.Start(
+            "RaftSim.Integration.Tests.dll", _directory.Path, environment,
+            [HostingProgram.OtherProgram, Path.Combine(_directory.Path, "Page.dll"), .. args]);
     }
 
     // Waits for the response of a leader.

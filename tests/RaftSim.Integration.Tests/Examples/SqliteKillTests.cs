@@ -41,6 +41,7 @@ public sealed class SqliteKillTests : IAsyncLifetime, IDisposable
     public async Task No_command_is_lost_or_repeated(string engine)
     {
         int[] all = [.. Enumerable.Range(0, Servers)];
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s0"));
         await RestartAsync(engine, all);
         _remotes = [.. _grpcPorts.Select(static port => new RemoteServer($"http://127.0.0.1:{port}"))];
         using CancellationTokenSource stop = new();

@@ -20,6 +20,9 @@ internal sealed class ManualCluster(string? directory = null, Func<IStateMachine
 
     public ILoggerFactory? Loggers { get; init; }
 
+    /// <summary>Asks for a new cluster in the data directory of a server.</summary>
+    public void Init(string name) => ServerHost.InitCluster(Path.Combine(directory!, name));
+
     /// <summary>Starts a server at an address of the hub, or on TCP without an address.</summary>
     public async Task<ServerHost> StartAsync(string name, string? address, Action<RaftServerOptions>? configure = null)
     {

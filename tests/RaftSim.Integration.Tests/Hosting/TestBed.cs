@@ -60,13 +60,6 @@ internal static class TestBed
     /// <summary>For tests that queue so many requests that the last one could time out on a slow machine.</summary>
     public static void NoRequestTimeout(RaftServerOptions options) => options.RequestTimeout = Duration.Seconds(3_600);
 
-    /// <summary>Asks for a new cluster, which forms without a delay. Only for the first start of a new cluster.</summary>
-    public static void Init(RaftServerOptions options)
-    {
-        ServerHost.InitCluster(options.DataFolder!);
-        options.FormationDelay = Duration.Milliseconds(1);
-    }
-
     /// <summary>Connects a server to a hub, at NAME:1. A function may change each message that it receives.</summary>
     public static void Connect(RaftServerOptions options, LoopbackHub hub, Func<ServerMessage, ServerMessage>? change = null)
     {

@@ -75,9 +75,14 @@ internal sealed class WebHosts(int servers = 3, string engine = Engines.Builtin,
     public TcpProxy[] AddProxies() =>
         [.. Enumerable.Range(0, servers).Select(server => _proxies[server] = new(AddressOf(server)))];
 
-    /// <summary>Starts all servers at once, and waits for a write.</summary>
+    /// <summary>Starts all servers of a new cluster at once, and waits for a write.</summary>
     public async Task StartAllAsync(WebHostSetup? setup = null)
     {
+        if (_directory is not null)
+        {
+            ServerHost.InitCluster(DirectoryOf(0));
+        }
+
         await Task.WhenAll(Enumerable.Range(0, servers).Select(server => StartAsync(server, setup)));
         await WriteThroughAllAsync();
     }

@@ -80,6 +80,7 @@ public sealed class VariableStorageTests : IDisposable
     // Writes eight commands, and waits for a snapshot if one is due.
     private async Task WriteAsync(string engine, ulong snapshotEntries)
     {
+        ServerHost.InitCluster(_directory.Path);
         await using ServerHost server = Open(engine, new ForeignMachine(), snapshotEntries);
         await server.StartAsync().DefaultTimeout();
         for (int i = 0; i < 8; i++)

@@ -9,7 +9,7 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class EnvironmentTests : IDisposable
 {
     private static readonly string[] Server =
-        ["server", "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--single-server"];
+        ["server", "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0"];
 
     private readonly TempDirectory _directory = new();
 

@@ -38,11 +38,12 @@ public sealed class HeapLimitTests : IDisposable
             ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
             ["DOTNET_GCLOHThreshold"] = $"{largeObjectBytes:x}",
         };
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await using ChildServer server = ChildServer.Start(
             "raftsim.dll", _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
-                "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m", "--single-server",
+                "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m", "--formation-delay", "0s",
             ]);
         await server.Out.WaitForAsync("Engine");
         using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });
@@ -102,11 +103,12 @@ public sealed class HeapLimitTests : IDisposable
         int[] ports = ChildServer.FreePorts(2);
         string address = $"127.0.0.1:{ports[0]}";
         Dictionary<string, string> runtime = new() { ["DOTNET_GCHeapHardLimit"] = $"{128 << 20:x}" };
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await using ChildServer server = ChildServer.Start(
             "raftsim.dll", _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--data-dir", "s1", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}",
-                "--request-timeout", "10m", "--single-server", "--acl",
+                "--request-timeout", "10m", "--formation-delay", "0s", "--acl",
             ]);
         await server.Out.WaitForAsync("Engine");
         const string Manager = Http.Access.GuardedApi.Manager;

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -21,9 +22,10 @@ public sealed class NoTempDirectoryTests : IDisposable
     [InlineData(Engines.DotNext, "--ephemeral", "more than 67108864 bytes need a temporary file; set VARIABLE to a directory.")]
     public async Task Archives_are_saved_and_restored(string engine, string storage, string aboutLarge)
     {
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "data"));
         await using ChildServer server = Start(
             "server", "--name", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--engine", engine, storage,
-            "--rpc-hold-timeout", "60s", "--request-timeout", "70s", "--single-server");
+            "--rpc-hold-timeout", "60s", "--request-timeout", "70s");
         string address = await server.Out.WaitForUrlAsync();
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "save", "a.snap", "-address", address);
         await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "restore", "a.snap", "-address", address);

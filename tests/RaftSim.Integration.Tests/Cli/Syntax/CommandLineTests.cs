@@ -140,7 +140,8 @@ public sealed class CommandLineTests : IDisposable
     [Theory]
     [InlineData("s1=127.0.0.1:7001,s1=127.0.0.1:7002", "must not list s1=127.0.0.1:7002 twice")]
     [InlineData("s1=127.0.0.1:7001,127.0.0.1:7001", "must not list 127.0.0.1:7001 twice")]
-    [InlineData("s2=127.0.0.1:7002", "must include this server: s1=127.0.0.1:7001")]
+    [InlineData(
+        "s2=127.0.0.1:7002", "must include this server: s1=127.0.0.1:7001. To add it to a running cluster, also give --join")]
     [InlineData("s2=127.0.0.1:7001", "calls this server s2, but --name is s1")]
     [InlineData(
         "s1=127.0.0.1:7009", "says that s1 is at 127.0.0.1:7009, but --rpc is 127.0.0.1:7001; behind a proxy, add --advertise. "

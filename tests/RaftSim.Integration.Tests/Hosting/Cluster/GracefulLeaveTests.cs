@@ -4,14 +4,14 @@ using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
-/// <summary>Tests a server that a delayed announcement readmits while it waits for the reply to its removal.</summary>
+/// <summary>Tests a server that an operator's delayed join readmits while it waits for the reply to its removal.</summary>
 public sealed class GracefulLeaveTests
 {
     private const int LogMemoryBytes = 4 << 20;
 
     private readonly LoopbackHub _hub = new();
     private readonly ConcurrentDictionary<string, Gate> _hung = new();
-    private readonly ConcurrentDictionary<(ServerAddress From, ServerAddress To), Action> _repeatAnnouncement = new();
+    private readonly ConcurrentDictionary<(ServerAddress From, ServerAddress To), Action> _deliverJoin = new();
     private volatile bool _losesReplies;
 
     // With a hung state machine, DotNext stores the admission but does not deliver it to the server.
@@ -27,7 +27,7 @@ public sealed class GracefulLeaveTests
         LocalServer leaving = followers[0];
         ServerId id = leaving.Status.Id;
         using Gate gate = new();
-        await Wait.UntilAsync(() => _repeatAnnouncement.ContainsKey((leaving.Address, leader.Address)));
+        await Wait.UntilAsync(() => _deliverJoin.ContainsKey((leaving.Address, leader.Address)));
         if (hangs)
         {
             _hung[leaving.Name] = gate;
@@ -42,7 +42,7 @@ public sealed class GracefulLeaveTests
         await Wait.UntilAsync(() => !leader.Status.Configuration.Contains(id));
         await Wait.UntilAsync(() =>
         {
-            _repeatAnnouncement[(leaving.Address, leader.Address)]();
+            _deliverJoin[(leaving.Address, leader.Address)]();
             return leader.Status.Configuration.Contains(id);
         });
         await Wait.UntilAsync(() => leader.Status.Configuration.IsVoter(id));
@@ -63,9 +63,10 @@ public sealed class GracefulLeaveTests
         ServerAddress address = options.Address = new($"{options.Name}:1");
         options.Transport = received => _hub.Connect(address, envelope =>
         {
-            if (envelope.Message.Body is Announcement)
+            if (envelope.Message.Body is Announcement announcement)
             {
-                _repeatAnnouncement[(envelope.FromAddress, address)] = () => received(envelope);
+                ServerMessage join = ServerMessage.Of(announcement with { Intent = JoinIntent.Asks, IsOperatorJoin = true });
+                _deliverJoin[(envelope.FromAddress, address)] = () => received(envelope with { Message = join });
             }
 
             if (!_losesReplies || envelope.Message.Body is not ForwardedReply)

@@ -24,7 +24,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, Engines.Builtin, false)]
     public async Task A_server_of_the_other_engine_is_not_admitted(string engine, string other, bool joins)
     {
-        await FormAloneAsync(engine);
+        _cluster.Init("s1");
         ServerHost first = await StartAsync("s1", engine);
         await RequireVotersAsync(first);
         if (!joins)
@@ -55,6 +55,7 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
     [InlineData(Engines.DotNext, Engines.Builtin)]
     public async Task Servers_of_different_engines_form_no_cluster(string engine, string other)
     {
+        _cluster.Init("s1");
         ServerHost first = await StartAsync("s1", engine, ListPeers);
         ServerHost second = await StartAsync("s2", other, ListPeers);
 
@@ -96,12 +97,6 @@ public sealed class MixedEngineTests : IAsyncLifetime, IDisposable
 
     private static async Task<string> RefusalAsync(ServerHost server) => (await Wait.ForEventAsync(
         one => one.Server == server.Name && one.Event.Code.Reason == ReasonCode.OtherProtocol)).Event.Text;
-
-    private async Task FormAloneAsync(string engine)
-    {
-        await using ServerHost single = await StartAsync("s1", engine, TestBed.Init);
-        await RequireVotersAsync(single);
-    }
 
     private Task<ServerHost> StartAsync(string name, string engine, Action<RaftServerOptions>? configure = null)
     {

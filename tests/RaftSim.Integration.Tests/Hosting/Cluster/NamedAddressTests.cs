@@ -112,6 +112,7 @@ public sealed class NamedAddressTests
         using LoggerFactory loggers = new([log.AsProvider()]);
         using TempDirectory directory = new();
         await using ManualCluster servers = new(directory.Path) { Engine = engine, Loggers = loggers };
+        servers.Init("s0");
         Zone zone = new(servers);
         if (isRestart)
         {
@@ -134,6 +135,7 @@ public sealed class NamedAddressTests
     {
         using TempDirectory directory = new();
         await using ManualCluster servers = new(directory.Path) { Engine = engine };
+        servers.Init("s0");
         Zone zone = new(servers);
         ServerHost[] hosts = await zone.StartAllAsync();
         await hosts.StabilizeAsync();

@@ -15,7 +15,11 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     private readonly ManualCluster _cluster;
     private Action<RaftServerOptions>? _configure;
 
-    public NewAddressTests() => _cluster = new(_directory.Path, static () => new SumMachine());
+    public NewAddressTests()
+    {
+        _cluster = new(_directory.Path, static () => new SumMachine());
+        _cluster.Init("a");
+    }
 
     public Task InitializeAsync() => Task.CompletedTask;
 

@@ -36,7 +36,8 @@ public sealed class ReadReplicaBootstrapTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task The_only_voter_still_leads_after_a_restart_as_a_read_replica_and_says_so(string engine)
     {
-        await using (InProcess first = Start($"{Server} --data-dir r1 --single-server --engine {engine}"))
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "r1"));
+        await using (InProcess first = Start($"{Server} --data-dir r1 --engine {engine}"))
         {
             await first.Out.WaitForAsync("autopilot configuration written");
         }

@@ -135,6 +135,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
             Directory.Move(At(name), At($"{name}-away"));
         }
 
+        _cluster.Init("s1");
         ServerHost[] servers = [await StartAsync("s1"), .. await StartOthersAsync()];
         await RunSnapshotCommandAsync("restore", await servers.StabilizeAsync());
 
@@ -204,6 +205,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     {
         _machine = () => isOnDisk ? new FileSum() : new SumMachine();
         _cluster.Engine = engine;
+        _cluster.Init("s1");
         ServerHost[] servers = [await StartAsync("s1"), .. await StartOthersAsync()];
         await TestBed.AddAsync(await servers.StabilizeAsync(), Writes);
         await servers.StabilizeAsync();
@@ -259,6 +261,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     {
         _cluster.Engine = engine;
         _compacts = false;
+        _cluster.Init("s1");
         ServerHost first = await StartAsync("s1");
         ServerHost[] others = await StartOthersAsync();
         ClientSession session = await TestBed.OpenSessionAsync(await others.Append(first).StabilizeAsync());
@@ -292,6 +295,8 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
         others = await StartOthersAsync();
         await TestBed.AddAsync(await others.StabilizeAsync(), Writes);
         _network.Heal();
+        await Wait.UntilAsync(
+            () => first.RequestAsync(new JoinRequest([others[0].Address])), _ => first.Completion.IsCompleted, "s1 to stop");
         string error = await FailureAsync(first);
         Assert.Matches($"s1 has not skipped .*: start it with the setting .*, and if it stops again, {Steps}", error);
         return (others, error);
@@ -302,7 +307,7 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
     {
         await others.StabilizeAsync();
         Directory.Move(At("s1"), At("away"));
-        ServerHost[] servers = [await StartAsync("s1", join: "s2"), .. others];
+        ServerHost[] servers = [await StartAsync("s1"), .. others];
         await servers.StabilizeAsync(voters: servers.Length);
         return servers;
     }
@@ -324,20 +329,17 @@ public sealed class DataRemediesTests : IAsyncLifetime, IDisposable
 
     private Task<ServerHost[]> StartOthersAsync() => Task.WhenAll(StartAsync("s2"), StartAsync("s3"));
 
-    private Task<ServerHost> StartAsync(string name, string? join = null) =>
+    private Task<ServerHost> StartAsync(string name) =>
         _cluster.StartAsync(name, AddressOf(name).Value, options =>
         {
             TestBed.KeepDeadServers(options);
             options.Transport = received => _network.Wrap(options.Address, _cluster.Hub.Connect(options.Address, received));
             options.SkipCommands = _skips;
             options.SegmentBytes = 4_096;
-            if (join is null)
+            foreach (string peer in (string[])["s1", "s2", "s3"])
             {
-                Array.ForEach(["s1", "s2", "s3"], peer => options.Peers.Add(new ListedPeer(peer, AddressOf(peer))));
-            }
-            else
-            {
-                options.Join.Add(AddressOf(join));
+                options.Peers.Add(new ListedPeer(peer, AddressOf(peer)));
+                options.Join.Add(AddressOf(peer));
             }
 
             if (_compacts)

@@ -1,4 +1,5 @@
 using RaftSim.Integration.Tests.Cli;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Hosting;
 
@@ -15,6 +16,7 @@ public sealed class HostingProgramTests : IDisposable
     [FactOn(Systems.Unix)]
     public async Task Disk_failure_ends_the_program_with_exit_code_1()
     {
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "data"));
         await using ChildServer program = Start("s1", HostingProgram.LoseDirectory);
 
         Assert.Equal(1, await program.EndAsync());

@@ -75,10 +75,11 @@ public sealed partial class AdviceTests : IDisposable
         TlsOptions tls = authority.Issue();
         string[] server =
         [
-            "server", "--name", "s1", "--data-dir", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0", "--single-server",
+            "server", "--name", "s1", "--data-dir", "s1", "--http", "127.0.0.1:0", "--rpc", "127.0.0.1:0",
             "--tls-ca-file", tls.CaFile, "--tls-cert-file", tls.CertFile, "--tls-key-file", tls.KeyFile,
             "--tls-verify-https-client", "--election-timeout", "300ms",
         ];
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await RunAsync(Engines.Builtin, server);
         await using InProcess run = InProcess.Start(_directory.Path, [.. server, "--cleanup-dead-servers=false"]);
         string line = await run.Error.WaitForAsync("the cluster has stored True");

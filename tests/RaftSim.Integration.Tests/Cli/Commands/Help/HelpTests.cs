@@ -38,7 +38,7 @@ public sealed class HelpTests
         Assert.Equal($"error: {line}", await InProcess.FailAsync(".", null, ["help", .. words.Split(' ')]));
 
     [Theory]
-    [InlineData("server", "--name --data-dir --http --rpc --peers --single-server --join")]
+    [InlineData("server", "--name --data-dir --http --rpc --peers --join")]
     [InlineData("cluster", "--servers --base-port --data-dir --tls --ephemeral --engine --acl")]
     [InlineData("simulate", "--seed --seeds --servers --duration --faults --html --shrink")]
     [InlineData("operator raft list-peers", "--stale --address --token")]

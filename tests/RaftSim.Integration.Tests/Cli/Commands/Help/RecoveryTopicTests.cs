@@ -14,8 +14,8 @@ public sealed partial class RecoveryTopicTests
 {
     private const string Page = "docs/guides/RECOVERY.md";
     private const string SharedSteps = "\n== Shared steps ==\n";
-    private const string Rejoin = "-- Let the servers rejoin --.* 1. Move .* keep it.* 2. .*`--join` .* Remove `--peers` .* "
-        + "also set `--rpc` .`Bind`. and `--advertise` .`Address`.,.* WebSockets.* 3. Start";
+    private const string Rejoin = "-- Let the servers rejoin --.* 1. Move .* keep it.* 2. Check that `--join` .* "
+        + "3. Start .* usual settings. Do not initialize";
 
     private const string Voters = "-- Start the stopped voters --.* is empty.* a recovery has removed";
 
@@ -24,6 +24,7 @@ public sealed partial class RecoveryTopicTests
         { "two-clusters", DataRemedies.ForTwoClusters(new("a:1"), new("b:1")) },
         { "copied-directory", DataRemedies.ForCopies(new("a:1"), new("b:1")) },
         { "replaced-writes", DataRemedies.ForReplacedEntries(new("a:1")) },
+        { "replaced-writes", DataRemedies.ForRemovedByRecovery(new("a:1")) },
         { "unusable-data", DataRemedies.ForUnusableData },
         { "save-from-copy", DataRemedies.SaveFromCopy },
         { "poison-command", DataRemedies.ForPendingSkip("SkipCommands=5-00000000") },
@@ -107,8 +108,8 @@ public sealed partial class RecoveryTopicTests
         + $"7. Let the servers rejoin.* 8. .*`Healthy`.* with only its own .*{Rejoin}")]
     [InlineData("unusable-data", "1. Start the stopped voters .see below. that have their data.* If they have a leader, go to "
         + "step 3.* at least half of the voters .* go to step 4.* 3. Let the server rejoin.* 4. Stop all .* longest log .* among "
-        + "the intact servers.* 5. Recover .* 6. Only if no server is intact, restore a backup.* 7. .*`Healthy`"
-        + $".*{Voters}.*{Rejoin}")]
+        + "the intact servers.* 5. Recover .* 6. Only if no server is intact, restore a backup.* storage init "
+        + $".* 7. .*`Healthy`.*{Voters}.*{Rejoin}")]
     [InlineData("save-from-copy", "1. Stop .* cp -a .* 2. .*recover --data-dir COPY.* 3. Start the copy at that unused address, "
         + "without `--peers` and `--join`.* your own program.* 4. .*snapshot save.* 5. Stop the copy.*snapshot inspect")]
     public async Task The_steps_that_lose_nothing_come_first_and_a_check_comes_last(string topic, string steps) =>

@@ -61,9 +61,9 @@ public sealed class NomadCommandTests
     }
 
     [Fact]
-    public async Task A_leave_prints_the_same_as_in_Consul_and_warns_of_a_restart()
+    public async Task A_leave_prints_the_same_as_in_Consul_and_says_how_the_server_returns()
     {
-        const string Hint = "can rejoin the cluster if it is started again, so disable its systemd unit";
+        const string Hint = "stays out until you run 'raftsim server join', or start it with an empty data directory";
         await using WebApplication api = await TestWeb.ServeAsync(new FakeOperator { Servers = 2 });
 
         (string output, string error) = await InProcess.EndAsync(0, ".", null, "server", "leave", "-address", api.Urls.Single());

@@ -1,4 +1,5 @@
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -15,9 +16,10 @@ public sealed class AdvertiseTests
     {
         using TempDirectory directory = new();
         string proxy = $"127.0.0.1:{ChildServer.FreePorts(1)[0]}";
+        ServerHost.InitCluster(Path.Combine(directory.Path, "data"));
         await using InProcess server = InProcess.Start(
             directory.Path, "server", "--engine", engine, "--name", "s1", "--data-dir", "data", "--http", "127.0.0.1:0",
-            "--rpc", "127.0.0.1:0", "--peers", namePrefix + proxy, "--advertise", proxy, "--single-server");
+            "--rpc", "127.0.0.1:0", "--peers", namePrefix + proxy, "--advertise", proxy, "--formation-delay", "0s");
 
         await server.Out.WaitForAsync("leads in term");
 

@@ -16,7 +16,8 @@ public sealed class EngineTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task The_data_directory_decides_the_engine_of_a_server(string engine)
     {
-        string[] server = "server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir s1 --single-server".Split(' ');
+        string[] server = "server --name s1 --http 127.0.0.1:0 --rpc 127.0.0.1:0 --data-dir s1".Split(' ');
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await StartAsync(engine, engine == Engines.Builtin ? server : [.. server, "--engine", engine]);
         await StartAsync(engine, server);
         await StartAsync(Engines.Builtin, [.. server, "--ephemeral"]);

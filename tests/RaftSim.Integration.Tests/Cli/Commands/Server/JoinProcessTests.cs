@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Runtime;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -16,11 +17,7 @@ public sealed class JoinProcessTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task Servers_join_and_leave_while_the_others_run(string engine)
     {
-        await using (Running single = await StartAsync(engine, "s1", "--single-server", "--cleanup-dead-servers", "false"))
-        {
-            await single.Server.Out.WaitForAsync("autopilot configuration written");
-        }
-
+        ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await using Running first = await StartAsync(engine, "s1", "--cleanup-dead-servers", "false");
         await using Running second = await StartAsync(engine, "s2", "--join", first.Raft);
         await WaitForVotersAsync(first, "s1, s2");

@@ -2,7 +2,7 @@ using RaftSim.Integration.Tests.Hosting;
 
 namespace RaftSim.Integration.Tests.Cli;
 
-/// <summary>Tests when <c>raftsim server</c> starts without knowing another server.</summary>
+/// <summary>Tests <c>raftsim server</c> when it knows no other server.</summary>
 public sealed class LoneServerTests : IDisposable
 {
     private readonly TempDirectory _directory = new();
@@ -12,15 +12,12 @@ public sealed class LoneServerTests : IDisposable
 
     [Theory]
     [ClassData(typeof(Engines))]
-    public async Task It_needs_the_setting_only_until_it_has_data(string engine)
+    public async Task It_needs_a_request_only_until_it_has_data(string engine)
     {
         string options = $"--data-dir=data --engine={engine}";
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "init", "--data-dir=data");
 
-        string line = await InProcess.FailAsync(_directory.Path, _environment, Arguments(options));
-
-        Assert.StartsWith($"error: s1 has no data in {Path.Combine(_directory.Path, "data")}", line, StringComparison.Ordinal);
-        Assert.Empty(Directory.GetFileSystemEntries(_directory.Path));
-        Assert.Equal("", await RunAsync($"{options} --single-server"));
+        Assert.Equal("", await RunAsync(options));
         await RunAsync(options);
     }
 
@@ -29,7 +26,7 @@ public sealed class LoneServerTests : IDisposable
     [InlineData("appsettings.Production.json", """{ "RaftSim": { "Pers": "a:1,b:1" } }""", "a key is ignored")]
     [InlineData("appsettings.json", """{ "Raft": { "Peers": "a:1,b:1" } }""", "Raft is ignored")]
     [InlineData("appsettings.json", null, "it must be a file named appsettings.json")]
-    public async Task The_refusal_follows_the_warning_about_an_ignored_file(string file, string? content, string warning)
+    public async Task It_forms_no_cluster_if_its_settings_file_is_ignored(string file, string? content, string warning)
     {
         string path = Path.Combine(_directory.Path, file);
         if (content is null)
@@ -41,35 +38,22 @@ public sealed class LoneServerTests : IDisposable
             await File.WriteAllTextAsync(path, content);
         }
 
-        (_, string error) = await InProcess.EndAsync(1, _directory.Path, null, Arguments("--data-dir=data"));
+        await using InProcess server = InProcess.StartWith(_directory.Path, _environment, Arguments("--data-dir=data"));
 
-        Assert.Matches($"^warning: .*{warning}.*\nerror: s1 has no data .*\n$", error);
+        await server.Out.WaitForAsync("s1 has no data, and has found no cluster");
+        Assert.Matches($"^warning: .*{warning}.*\n$", server.Error.Text);
     }
 
     [Fact]
-    public async Task An_ephemeral_server_starts_with_a_warning()
-    {
+    public async Task An_ephemeral_server_starts_with_a_warning() =>
         Assert.Contains("starts a new, empty cluster alone", await RunAsync("--ephemeral"), StringComparison.Ordinal);
-
-        _environment["RAFTSIM_SINGLE_SERVER"] = "true";
-        Assert.Equal("", await RunAsync("--ephemeral"));
-    }
-
-    [Fact]
-    public async Task A_single_server_cannot_join()
-    {
-        string line = await InProcess.FailAsync(
-            _directory.Path, _environment, Arguments("--data-dir=data --single-server --join=none"));
-
-        Assert.StartsWith("error: --single-server \"true\": must not be set for a server", line, StringComparison.Ordinal);
-    }
 
     [Fact]
     public async Task An_empty_data_directory_is_refused_by_its_source()
     {
         _environment["RAFTSIM_DATA_DIR"] = "";
 
-        string line = await InProcess.FailAsync(_directory.Path, _environment, Arguments("--single-server"));
+        string line = await InProcess.FailAsync(_directory.Path, _environment, Arguments("--engine=builtin"));
 
         Assert.Equal("error: RAFTSIM_DATA_DIR \"\": must name a directory", line);
     }

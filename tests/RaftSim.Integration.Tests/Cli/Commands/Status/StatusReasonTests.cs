@@ -11,9 +11,6 @@ namespace RaftSim.Integration.Tests.Cli;
 public sealed class StatusReasonTests : IDisposable
 {
     private const int Writes = 5;
-    private const string JoinInPlaceOfPeers = "Join (--join) in place of Peers (--peers). If only Peers gave a server its "
-        + "address, also set Bind (--rpc) and Address (--advertise)";
-
     private const string TwoClusters = "raftsim help two-clusters";
 
     private static readonly string[] _three = ["s1", "s2", "s3"];
@@ -71,9 +68,8 @@ public sealed class StatusReasonTests : IDisposable
         await TestBed.RemoveAsync(leader, new RemoveServerRequest(removed.Status.Id.Value, null));
 
         await WaitForStatusAsync(
-            removed, 3, "s2 was removed from its cluster", "s2 none", "If a recovery has removed", "Join (--join) set to s1:1",
-            "also set Bind (--rpc) and Address (--advertise)");
-        await WaitForStatusAsync(leader, 0, "s2 none", " refused ");
+            removed, 3, "s2 was removed from its cluster", "s2 none", "stop it for good", "'raftsim server join s2:1'");
+        await WaitForStatusAsync(leader, 2, "Degraded: 1 removed server still running", "s2 none", " refused ");
     }
 
     [Theory]
@@ -144,17 +140,16 @@ public sealed class StatusReasonTests : IDisposable
     {
         await using ServerHost member = await StartAsync(engine, "s1");
         await TestBed.AddAsync(member, Writes);
-        await using (ServerHost alone = await StartAsync(engine, "s2", configure: AsSingleReplica))
+        ServerHost.InitCluster(PathOf("s2"));
+        await using (ServerHost alone = await StartAsync(engine, "s2", configure: AsReplica))
         {
-            await WaitForStatusAsync(alone, 3, $"Next Restart each read replica with {JoinInPlaceOfPeers}. Only to form a new");
+            await WaitForStatusAsync(alone, 3, "Next Restart each read replica with a member's address in Join (--join). Only");
         }
 
         await using ServerHost replica = await StartAsync(engine, "s2", join: "s1:1", configure: AsReplica);
         Assert.Equal(Writes, await TestBed.SumAsync(replica));
 
         static void AsReplica(RaftServerOptions options) => options.NonVotingServer = true;
-
-        static void AsSingleReplica(RaftServerOptions options) => options.NonVotingServer = true;
     }
 
     // s1 is corrupt, s2 is lost, and s3 is intact.
@@ -301,6 +296,7 @@ public sealed class StatusReasonTests : IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_copy_that_is_recovered_to_save_its_writes_contacts_no_former_member(string engine)
     {
+        ServerHost.InitCluster(PathOf("s1"));
         ServerHost[] peers = await Task.WhenAll(_three.Select(name => StartAsync(engine, name, configure: ListAll)));
         await TestBed.AddAsync(peers[0], Writes);
         await peers.StabilizeAsync(voters: 3);
@@ -465,18 +461,19 @@ public sealed class StatusReasonTests : IDisposable
 
     private string PathOf(string directory) => Path.Combine(_directory.Path, directory);
 
-    // A new server that joins nothing first forms its cluster as a single server, unless the test has configured that.
+    // A new server that joins nothing first forms its cluster on a network of its own, unless the test has initialized it.
     private async Task<ServerHost> StartAsync(
         string engine, string name, string? join = null, Action<RaftServerOptions>? configure = null)
     {
         RaftServerOptions wanted = new();
         Configure(wanted);
-        if (wanted is { KnowsNoOtherServer: true } && !Directory.Exists(wanted.DataFolder))
+        if (wanted.KnowsNoOtherServer && !Directory.Exists(wanted.DataFolder))
         {
+            ServerHost.InitCluster(wanted.DataFolder!);
             await using ServerHost single = await TestBed.StartSingleAsync(new SumMachine(), options =>
             {
                 Configure(options);
-                TestBed.Init(options);
+                options.FormationDelay = Duration.Milliseconds(1);
                 TestBed.Connect(options, new LoopbackHub());
             });
             await new[] { single }.StabilizeAsync(voters: 1);

@@ -178,8 +178,7 @@ public sealed class DotNextStorageTests : IAsyncLifetime, IDisposable
         SaveMembers("s2", Last, _addresses[1..]);
         Assert.EndsWith(
             $"with the engine dotnext, must list at most two servers, because server {_before["Server"]} is not a voter; "
-            + "the others can join afterwards with empty directories, and with Join (--join) in place of Peers (--peers). "
-            + "If only Peers gave a server its address, also set Bind (--rpc) and Address (--advertise)",
+            + "the others can join afterwards with empty directories",
             await RefuseAsync(_addresses),
             StringComparison.Ordinal);
 

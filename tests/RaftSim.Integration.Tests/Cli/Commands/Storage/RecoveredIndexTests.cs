@@ -109,12 +109,17 @@ public sealed class RecoveredIndexTests : IDisposable
         return (ulong)JsonNode.Parse(reply.Text)!["ModifyIndex"]!;
     }
 
-    // Runs a single server, whose directory and address have the name of its cluster.
+    // Runs a single server, whose directory and address have the name of its cluster. A new name is a new cluster.
     private async Task<ulong> RunAsync(string engine, string name, Func<ApiServer, Task<ulong>> use)
     {
         await using ManualCluster cluster = new(Path.Combine(_directory.Path, name), static () => new VariableStore());
         cluster.Engine = engine;
-        ServerHost[] servers = [await cluster.StartAsync("s1", $"{name}:1", TestBed.Init)];
+        if (!Directory.Exists(Path.Combine(_directory.Path, name)))
+        {
+            cluster.Init("s1");
+        }
+
+        ServerHost[] servers = [await cluster.StartAsync("s1", $"{name}:1")];
         await using ApiServer api = await ApiServer.StartAsync(await servers.StabilizeAsync());
         return await use(api);
     }

@@ -96,6 +96,7 @@ internal sealed class RecoveryRig : IAsyncDisposable
     public async Task<ServerHost[]> FormAsync(int count)
     {
         _initialPeers = [.. Enumerable.Range(1, count).Select(static number => $"s{number}")];
+        _cluster.Init(Recovered);
         ServerHost[] servers = await Task.WhenAll(_initialPeers.Select(StartWithOldCommandAsync));
         await WriteCommonAsync(await servers.StabilizeAsync(), times: 5);
         await servers.StabilizeAsync();
@@ -131,9 +132,12 @@ internal sealed class RecoveryRig : IAsyncDisposable
     public Task<ServerHost> StartRecoveredAsync(ReturnsAs way) =>
         StartAsync(_cluster, Recovered, way == ReturnsAs.Peer ? _initialPeers : [Recovered]);
 
-    /// <summary>Starts another server with its old data directory.</summary>
+    /// <summary>Starts another server again.</summary>
     public Task<ServerHost> ReturnAsync(string name, ReturnsAs way) =>
         way == ReturnsAs.Joiner ? StartAsync(_cluster, name, peers: []) : StartWithOldCommandAsync(name);
+
+    /// <summary>Deletes the data directory of a stopped server.</summary>
+    public void DeleteDirectory(string name) => Directory.Delete(Path.Combine(_directory.Path, name), recursive: true);
 
     /// <summary>Makes writes before the recovery that the recovered server has.</summary>
     public async Task WriteCommonAsync(ServerHost through, int times)

@@ -24,72 +24,29 @@ public sealed class ReturnAfterRecoveryTests
     // A server without a leader announces itself ten times in an election timeout, and would campaign within two of those.
     private const int MessagesWithoutCampaign = 30;
 
-    private const string Cause = "has writes that the others lack";
+    private const string Cause = "writes that the others lack";
 
-    [Theory]
-    [InlineData(Engines.Builtin, Longer, Compacted.Others, ReturnsAs.Joiner, InMemory)]
-    [InlineData(Engines.Builtin, Shorter, Compacted.Others, ReturnsAs.Peer, InMemory)]
-    [InlineData(Engines.Builtin, Longer, Compacted.All, ReturnsAs.Peer, OnDisk)]
-    [InlineData(Engines.DotNext, Longer, Compacted.None, ReturnsAs.Joiner, InMemory)]
-    [InlineData(Engines.DotNext, Shorter, Compacted.None, ReturnsAs.Peer, InMemory)]
-    [InlineData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Peer, OnDisk)]
-    [LongData(Engines.Builtin, Longer, Compacted.Others, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.Builtin, Longer, Compacted.All, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.Builtin, Longer, Compacted.All, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Shorter, Compacted.Others, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.None, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.Recovered, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.Others, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.Others, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.None, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.Recovered, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.Others, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.Others, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Longer, Compacted.All, ReturnsAs.Joiner, OnDisk)]
-    [LongData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Joiner, OnDisk)]
-    public async Task A_server_with_dropped_writes_gets_the_leaders_state_or_stays_out_intact(
-        string engine, int droppedWrites, Compacted compacted, ReturnsAs way, bool isOnDisk)
-    {
-        await using RecoveryRig rig = new(engine, compacted, isOnDisk);
-        ServerHost recovered = await RecoverAloneAsync(rig, droppedWrites, way);
-
-        ServerHost returned = await rig.ReturnAsync("s2", way);
-
-        if (await FollowReturnAsync(rig, recovered, returned))
-        {
-            await RequireMemberAsync(rig, recovered, returned);
-            return;
-        }
-
-        await RequireIntactAsync(rig, returned);
-        await rig.WriteKeptAsync(recovered, times: 1);
-        Assert.False(recovered.Status.Configuration.IsVoter(returned.Status.Id), "the server has got a vote");
-        Assert.Equal(rig.RecoveredSum, await TestBed.SumAsync(recovered));
-    }
-
-    // The built-in engine replaces entries that are only in its log, and a later snapshot replaces any state.
+    // The leader's log or snapshot could replace the dropped writes in most of these cases, and would erase their only copy.
     [Theory]
     [InlineData(Engines.Builtin, Longer, Compacted.None, ReturnsAs.Peer, InMemory)]
+    [InlineData(Engines.Builtin, Longer, Compacted.Others, ReturnsAs.Joiner, InMemory)]
     [InlineData(Engines.Builtin, Shorter, Compacted.All, ReturnsAs.Joiner, InMemory)]
+    [InlineData(Engines.Builtin, Longer, Compacted.All, ReturnsAs.Peer, OnDisk)]
+    [InlineData(Engines.DotNext, Shorter, Compacted.None, ReturnsAs.Peer, InMemory)]
     [InlineData(Engines.DotNext, Shorter, Compacted.All, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Longer, Compacted.None, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Longer, Compacted.Recovered, ReturnsAs.Peer, InMemory)]
+    [InlineData(Engines.DotNext, Longer, Compacted.All, ReturnsAs.Peer, OnDisk)]
     [LongData(Engines.Builtin, Longer, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Shorter, Compacted.None, ReturnsAs.Peer, InMemory)]
     [LongData(Engines.Builtin, Shorter, Compacted.None, ReturnsAs.Joiner, InMemory)]
     [LongData(Engines.Builtin, Shorter, Compacted.Recovered, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.Builtin, Shorter, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
-    [LongData(Engines.Builtin, Shorter, Compacted.All, ReturnsAs.Peer, InMemory)]
-    [LongData(Engines.DotNext, Shorter, Compacted.All, ReturnsAs.Peer, InMemory)]
+    [LongData(Engines.Builtin, Shorter, Compacted.Others, ReturnsAs.Peer, InMemory)]
     [LongData(Engines.Builtin, Shorter, Compacted.All, ReturnsAs.Peer, OnDisk)]
-    [LongData(Engines.Builtin, Shorter, Compacted.All, ReturnsAs.Joiner, OnDisk)]
+    [LongData(Engines.DotNext, Longer, Compacted.None, ReturnsAs.Joiner, InMemory)]
+    [LongData(Engines.DotNext, Longer, Compacted.Recovered, ReturnsAs.Peer, InMemory)]
+    [LongData(Engines.DotNext, Longer, Compacted.Others, ReturnsAs.Joiner, InMemory)]
+    [LongData(Engines.DotNext, Shorter, Compacted.Recovered, ReturnsAs.Joiner, InMemory)]
+    [LongData(Engines.DotNext, Shorter, Compacted.Others, ReturnsAs.Peer, InMemory)]
     [LongData(Engines.DotNext, Shorter, Compacted.All, ReturnsAs.Peer, OnDisk)]
-    [LongData(Engines.DotNext, Shorter, Compacted.All, ReturnsAs.Joiner, OnDisk)]
-    public async Task A_server_whose_dropped_writes_can_be_replaced_gets_the_leaders_state(
+    public async Task A_removed_server_with_dropped_writes_stays_out_intact(
         string engine, int droppedWrites, Compacted compacted, ReturnsAs way, bool isOnDisk)
     {
         await using RecoveryRig rig = new(engine, compacted, isOnDisk);
@@ -97,8 +54,11 @@ public sealed class ReturnAfterRecoveryTests
 
         ServerHost returned = await rig.ReturnAsync("s2", way);
 
-        Assert.True(await FollowReturnAsync(rig, recovered, returned), FailureOf(returned));
-        await RequireMemberAsync(rig, recovered, returned);
+        Assert.False(await FollowReturnAsync(rig, recovered, returned), "the server has joined");
+        await RequireIntactAsync(rig, returned);
+        await rig.WriteKeptAsync(recovered, times: 1);
+        Assert.False(recovered.Status.Configuration.Contains(returned.Status.Id), "the server is a member");
+        Assert.Equal(rig.RecoveredSum, await TestBed.SumAsync(recovered));
     }
 
     // The two may form a cluster of their own, so reads through them are not checked.
@@ -216,16 +176,11 @@ public sealed class ReturnAfterRecoveryTests
     [InlineData(Engines.Builtin, Compacted.All, ReturnsAs.Peer, true)]
     [InlineData(Engines.DotNext, Compacted.None, ReturnsAs.Joiner, false)]
     [LongData(Engines.Builtin, Compacted.None, ReturnsAs.Peer, false)]
-    [LongData(Engines.Builtin, Compacted.None, ReturnsAs.Joiner, false)]
-    [LongData(Engines.Builtin, Compacted.None, ReturnsAs.Peer, true)]
-    [LongData(Engines.Builtin, Compacted.All, ReturnsAs.Peer, false)]
     [LongData(Engines.Builtin, Compacted.All, ReturnsAs.Joiner, false)]
     [LongData(Engines.DotNext, Compacted.None, ReturnsAs.Peer, false)]
-    [LongData(Engines.DotNext, Compacted.None, ReturnsAs.Peer, true)]
-    [LongData(Engines.DotNext, Compacted.All, ReturnsAs.Peer, false)]
     [LongData(Engines.DotNext, Compacted.All, ReturnsAs.Joiner, false)]
     [LongData(Engines.DotNext, Compacted.All, ReturnsAs.Peer, true)]
-    public async Task A_server_that_only_lags_gets_the_leaders_state(
+    public async Task A_server_that_only_lags_returns_only_with_an_empty_directory(
         string engine, Compacted compacted, ReturnsAs way, bool isPruned)
     {
         await using RecoveryRig rig = new(engine, compacted) { Prunes = isPruned };
@@ -241,8 +196,12 @@ public sealed class ReturnAfterRecoveryTests
         await rig.WriteKeptAsync(recovered, times: 10);
 
         ServerHost returned = await rig.ReturnAsync("s3", way);
+        Assert.False(await FollowReturnAsync(rig, recovered, returned), "the server has joined");
+        await returned.StopAsync().DefaultTimeout();
+        rig.DeleteDirectory("s3");
 
-        Assert.True(await FollowReturnAsync(rig, recovered, returned), FailureOf(returned));
+        returned = await rig.ReturnAsync("s3", way);
+        await new[] { recovered, returned }.StabilizeAsync(voters: 2);
         await RequireMemberAsync(rig, recovered, returned);
     }
 
@@ -337,8 +296,8 @@ public sealed class ReturnAfterRecoveryTests
         Assert.Equal(rig.LostSum, await rig.SumOfDirectoryAsync(outsider.Name));
     }
 
-    // Waits until the lost servers have had their effect: they have a stable leader of their own, or each has stopped, has
-    // joined, or no longer campaigns. The recovered server must have its writes all the while, and accept more.
+    // Waits until the lost servers have had their effect: they have a stable leader of their own, or each has stopped
+    // or no longer campaigns. The recovered server must have its writes all the while, and accept more.
     private static async Task RequireWritesBesideAsync(RecoveryRig rig, ServerHost recovered, ServerHost[] lost)
     {
         Dictionary<(string Name, Term Term, RaftRole Role), int> firstCounts = [];
@@ -349,15 +308,12 @@ public sealed class ReturnAfterRecoveryTests
                 ServerStatus status = recovered.Status;
                 Assert.True(status.Leader.IsNone || status.Configuration.Contains(status.Leader), "it follows a non-member");
                 await CheckReadAsync(rig, recovered);
-                return lost.Any(IsStableLeader) || lost.All(server => HasStoppedOrJoined(server) || IsStableOutsider(server));
+                return lost.Any(IsStableLeader) || lost.All(server => server.Completion.IsCompleted || IsStableOutsider(server));
             },
-            "the lost servers to have a stable leader, to stop, to join, or to stay out");
+            "the lost servers to have a stable leader, to stop, or to stay out");
         Assert.Equal(rig.RecoveredSum, await TestBed.SumAsync(recovered));
         await rig.WriteKeptAsync(recovered, times: 1);
         Assert.Equal(rig.RecoveredSum, await TestBed.SumAsync(recovered));
-
-        bool HasStoppedOrJoined(ServerHost server) =>
-            server.Completion.IsCompleted || recovered.Status.Configuration.IsVoter(server.Status.Id);
 
         bool IsStableLeader(ServerHost server) =>
             server.Status is { Role: RaftRole.Leader } status && MessagesInRole(server, status) >= MessagesOfStableLeader;
