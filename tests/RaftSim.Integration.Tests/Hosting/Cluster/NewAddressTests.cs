@@ -15,7 +15,11 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     private readonly ManualCluster _cluster;
     private Action<RaftServerOptions>? _configure;
 
-    public NewAddressTests() => _cluster = new(_directory.Path, static () => new SumMachine());
+    public NewAddressTests()
+    {
+        _cluster = new(_directory.Path, static () => new SumMachine());
+        _cluster.Init("a");
+    }
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -127,7 +131,6 @@ public sealed class NewAddressTests : IAsyncLifetime, IDisposable
     {
         options.SnapshotEntries = SnapshotEntries;
         options.TrailingEntries = 2;
-        options.SingleServer = peers.Length == 1;
         Array.ForEach(peers, peer => options.Peers.Add(new("", new(peer))));
         _configure?.Invoke(options);
     });
