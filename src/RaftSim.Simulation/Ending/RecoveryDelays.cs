@@ -18,7 +18,8 @@ internal sealed class RecoveryDelays(SimWorld world)
 
     // Nothing waits for a setting above this, which is taken to mean "never".
     private static readonly Duration _settingMax = Duration.Seconds(3_600);
-    private static readonly ServerOptions _defaults = Processes.DefaultOptions(0, []);
+
+    private readonly ServerOptions _defaults = Processes.DefaultOptions(0, []);
 
     /// <summary>The newest configuration that a running server has applied.</summary>
     public AutopilotConfig Autopilot =>

@@ -71,13 +71,14 @@ public sealed class WireRoundTripTests
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
-            LastTerm = new(5), HasInitRequest = hasInitRequest, IsOperatorJoin = isOperatorJoin,
+            LastTerm = new(5), HasInitRequest = hasInitRequest, IsOperatorJoin = isOperatorJoin, SupportsOperatorJoin = true,
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Announcement received = (Announcement)back.Message.Body!;
         Assert.Equal(
             (new Term(5), hasInitRequest, isOperatorJoin), (received.LastTerm, received.HasInitRequest, received.IsOperatorJoin));
+        Assert.True(received.SupportsOperatorJoin);
     }
 
     [Fact]

@@ -10,7 +10,8 @@ namespace RaftSim.Simulation.Tests.Checkers;
 /// <summary>Tests the checkers of init and of removed servers.</summary>
 public sealed class MembershipCheckerTests
 {
-    private static readonly Envelope _heartbeat = Carry(new() { Kind = RaftMessageKind.Heartbeat }, new DiskId(1, 1));
+    private static readonly Envelope _heartbeat = Carry(
+        new() { Kind = RaftMessageKind.Heartbeat, From = new("id1"), To = new("id0"), Term = new(1) }, new DiskId(1, 1));
 
     [Theory]
     [InlineData(1, "forms a cluster, but knows of no request")]
