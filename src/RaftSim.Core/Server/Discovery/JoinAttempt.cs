@@ -54,6 +54,18 @@ internal sealed class JoinAttempt
         }
     }
 
+    /// <summary>
+    /// Records a final reason, unless the server at the address has responded before. It may have been admitted since, before
+    /// this server has learned that.
+    /// </summary>
+    public void RefuseFirstResponse(ServerAddress address, string reason)
+    {
+        if (_outcomes.GetValueOrDefault(address) is { Server.IsNone: true })
+        {
+            RecordFailure(address, reason, isFinal: true);
+        }
+    }
+
     /// <summary>Records a final reason for all addresses that have no outcome yet.</summary>
     public void Refuse(string reason)
     {
