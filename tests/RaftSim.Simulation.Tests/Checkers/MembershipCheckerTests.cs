@@ -61,6 +61,7 @@ public sealed class MembershipCheckerTests
         checker.Stopped(0);
         checker.Received(0, _heartbeat);
 
+        Assert.Equal("init-withdrawn", checker.Name);
         Assert.Contains("has heard", Caught(checker, () => checker.Stopped(0)), StringComparison.Ordinal);
         ServerObservation member = new Forge(0).Say(append: [Entry(1, 1)]);
         Assert.Contains("has a log", Caught(checker, () => checker.Observe(member)), StringComparison.Ordinal);

@@ -77,7 +77,7 @@ internal sealed class FormedOnRequest(SimWorld world) : IChecker
     }
 
     private bool HasRequest(int server) =>
-        world.At(server).Options is { InitRequest: SimInitRequest request, MayBootstrap: true }
+        world.At(server).Options is { InitRequest: SimInitRequest request, IsOutsidePeers: false }
         && IsRecent(server, request.EndsAt, intervals: 1);
 
     private bool IsRecent(int server, Duration? time, int intervals) =>

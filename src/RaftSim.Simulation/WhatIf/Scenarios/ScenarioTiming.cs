@@ -21,9 +21,6 @@ internal sealed record ScenarioTiming
     private static readonly Duration _timeMin = Duration.Milliseconds(1);
     private static readonly Duration _timeMax = Duration.Seconds(3600);
 
-    private static readonly ServerOptions _defaults =
-        new() { Name = "s0", Address = new("s0:1"), Peers = [new("s0", new("s0:1"))], WallClockOrigin = default };
-
     private static readonly string[] _raftSimNames =
     [
         nameof(ElectionTimeout), nameof(HeartbeatInterval), nameof(FailureTimeout), nameof(AutopilotStateInterval),
@@ -124,7 +121,12 @@ internal sealed record ScenarioTiming
     };
 
     /// <summary>Returns an error if a RaftSim server would reject these settings.</summary>
-    public LineError? Validate() => ApplyTo(_defaults).Problems() is [string first, ..] ? first : null;
+    public LineError? Validate()
+    {
+        ServerOptions defaults =
+            new() { Name = "s0", Address = new("s0:1"), Peers = [new("s0", new("s0:1"))], WallClockOrigin = default };
+        return ApplyTo(defaults).Problems() is [string first, ..] ? first : null;
+    }
 
     /// <summary>Formats the specified settings of a product in scenario syntax; empty if there are none.</summary>
     public string Format(Product product)
