@@ -56,7 +56,10 @@ public static partial class AutopilotEngine
         };
     }
 
-    /// <summary>Plans to remove a server, if it is there. The caller must check how many servers remain.</summary>
+    /// <summary>
+    /// Plans to remove a server, if it is there. The plan is refused for the last voter. The caller must check that a majority
+    /// of the remaining voters is running.
+    /// </summary>
     /// <param name="raftServers">The latest Raft configuration, committed or not.</param>
     /// <param name="id">The server to remove.</param>
     /// <param name="unread">
@@ -66,8 +69,16 @@ public static partial class AutopilotEngine
     {
         ArgumentNullException.ThrowIfNull(raftServers);
         ArgumentNullException.ThrowIfNull(unread);
-        bool isPresent = unread.Length == 0 && raftServers.Any(server => server.Id == id);
-        return new() { Changes = isPresent ? [Removal(id)] : [], Error = unread };
+        RaftServer[] removed = [.. raftServers.Where(server => server.Id == id)];
+        if (unread.Length > 0 || removed.Length == 0)
+        {
+            return new() { Error = unread };
+        }
+
+        bool isLastVoter = VoterCount(removed) > 0 && VoterCount(removed) == VoterCount(raftServers);
+        return isLastVoter
+            ? new() { Error = $"refused: {id} is the last voter; promote another server first" }
+            : new() { Changes = [Removal(id)] };
     }
 
     private static MembershipChange Removal(ServerId id) => new(MembershipChangeKind.Remove, id, default);

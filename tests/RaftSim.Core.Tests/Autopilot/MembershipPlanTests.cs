@@ -92,7 +92,17 @@ public sealed class MembershipPlanTests
     [InlineData("s", "Remove s")]
     [InlineData("c", "")]
     public void A_server_in_the_configuration_can_be_removed(string id, string changes) => Assert.Equal(
-        changes, Execute(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3"), new(id))));
+        changes, Execute(AutopilotEngine.PlanRemoveServer(Servers("a voter 1, b nonvoter 2, s staging 3, v voter 4"), new(id))));
+
+    [Theory]
+    [InlineData("a voter 1")]
+    [InlineData("a voter 1, b nonvoter 2, s staging 3")]
+    public void The_last_voter_is_not_removed(string cluster)
+    {
+        MembershipPlan plan = AutopilotEngine.PlanRemoveServer(Servers(cluster), new("a"));
+
+        Assert.Equal(("refused: a is the last voter; promote another server first", "failed"), (plan.Error, Execute(plan)));
+    }
 
     [Fact]
     public void A_server_to_add_needs_an_id() =>
