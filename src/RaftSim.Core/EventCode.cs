@@ -92,6 +92,9 @@ public enum EventAction : byte
 
     /// <summary>Comparing the checksums of this server's state with those of the others.</summary>
     CompareState,
+
+    /// <summary>Sending a follower the entries again that it had acknowledged, and has lost since.</summary>
+    RefillLog,
 }
 
 /// <summary>How far an action has progressed.</summary>

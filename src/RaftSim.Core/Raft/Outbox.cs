@@ -103,8 +103,8 @@ internal sealed class Outbox
         for (int i = _deferredCount - 1; i >= 0; i--)
         {
             ref DeferredMessage item = ref _deferred[i];
-            if (item.Barrier == barrier && item.Message.Kind == message.Kind && !item.Message.Reject
-                && item.Message.To == message.To
+            if (item.Barrier == barrier && item.Message.Kind == message.Kind && item.Message.Reject == message.Reject
+                && item.Message.To == message.To && item.Message.Refills == message.Refills
                 && item.Message.Term == message.Term && item.Message.AddedAt == message.AddedAt)
             {
                 bool isLater = (message.Index, message.Round).CompareTo((item.Message.Index, item.Message.Round)) > 0;

@@ -35,6 +35,15 @@ internal sealed class Progress(
     /// <summary>The last index at which the server's log is known to be durable and to match this log.</summary>
     public LogIndex Match { get; private set; }
 
+    /// <summary>The term at <see cref="Match"/>; 0 if that entry was already compacted when it was acknowledged.</summary>
+    public Term MatchTerm { get; set; }
+
+    /// <summary>
+    /// How often the server has lost acknowledged entries in this term. Replies with another number date from before the last
+    /// loss, and say nothing about its present log.
+    /// </summary>
+    public uint Refills { get; private set; }
+
     /// <summary>The next index to send.</summary>
     public LogIndex Next { get; private set; } = lastIndex.Next;
 
@@ -154,6 +163,16 @@ internal sealed class Progress(
         }
 
         IsProbeInFlight = true;
+    }
+
+    /// <summary>Voids all acknowledgements of a server whose log has gone backwards, and probes that log again.</summary>
+    public void BeginRefill()
+    {
+        Probe(Match);
+        IsProbeInFlight = false;
+        Match = LogIndex.Zero;
+        MatchTerm = Term.Zero;
+        Refills++;
     }
 
     /// <summary>Records that the server was offered a snapshot (§5.3).</summary>

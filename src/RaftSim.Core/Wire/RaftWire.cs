@@ -21,6 +21,7 @@ internal static class RaftWire
     private const int Entries = 11;
     private const int IsTransfer = 12;
     private const int Round = 13;
+    private const int Refills = 14;
 
     // The field numbers of message LogEntry.
     private const int EntryTerm = 1;
@@ -48,7 +49,8 @@ internal static class RaftWire
             + ProtoSize.Number(Hint, message.Hint.Value)
             + ProtoSize.Number(AddedAt, message.AddedAt.Value)
             + ProtoSize.Bool(IsTransfer, message.IsTransfer)
-            + ProtoSize.Number(Round, message.Round);
+            + ProtoSize.Number(Round, message.Round)
+            + ProtoSize.Number(Refills, message.Refills);
         ReadOnlySpan<LogEntry> entries = message.Entries.Span;
         if (entries.Length > Limits.AppendEntriesMax)
         {
@@ -107,13 +109,14 @@ internal static class RaftWire
 
         writer.Bool(IsTransfer, message.IsTransfer);
         writer.Number(Round, message.Round);
+        writer.Number(Refills, message.Refills);
     }
 
     /// <summary>Reads a message. The payloads of its entries are slices of <paramref name="bytes"/>.</summary>
     public static RaftMessage Read(ReadOnlyMemory<byte> bytes, ServerId from, ServerId to, StringCache? cache)
     {
         RaftMessageKind kind = RaftMessageKind.None;
-        ulong term = 0, index = 0, logTerm = 0, commit = 0, hint = 0, addedAt = 0, round = 0;
+        ulong term = 0, index = 0, logTerm = 0, commit = 0, hint = 0, addedAt = 0, round = 0, refills = 0;
         bool reject = false, isTransfer = false;
         int count = 0;
         ProtoReader reader = new(bytes.Span);
@@ -136,6 +139,7 @@ internal static class RaftWire
                 case Entries: _ = reader.Bytes(); count++; break;
                 case IsTransfer: isTransfer = reader.Bool(); break;
                 case Round: round = reader.Number(); break;
+                case Refills: refills = reader.Number(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -159,6 +163,7 @@ internal static class RaftWire
             AddedAt = new(addedAt),
             IsTransfer = isTransfer,
             Round = round,
+            Refills = unchecked((uint)refills),
             Entries = count == 0 ? default : ReadEntries(bytes, index, count),
         };
     }

@@ -188,6 +188,18 @@ internal sealed class Leadership(
         return all;
     }
 
+    /// <summary>Adds the followers that were found to have lost entries since the last call.</summary>
+    public void CollectLogLosses(Queue<LogLoss> losses)
+    {
+        foreach (ConfiguredServer server in Configuration.Servers)
+        {
+            if (PeerNameOf(server) is { } name && node.ProgressOf(name)?.TakeLostMatch() is > 0 and long match)
+            {
+                losses.Enqueue(new(server.Id, new((ulong)match)));
+            }
+        }
+    }
+
     private string? PeerNameOf(in ConfiguredServer server) =>
         server.Id == start.Id ? null : committed.Current.NameOf(server.Disk);
 

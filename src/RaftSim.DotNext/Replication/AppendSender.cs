@@ -15,11 +15,17 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
     // The index through which the logs are taken to match.
     private long _matched;
 
+    // The last index that the follower has acknowledged and is not known to have lost.
+    private long _durable;
+
     /// <summary>The highest index that a request has carried.</summary>
     public long SentThrough { get; private set; }
 
     /// <summary>The index that the last response has acknowledged, or 0.</summary>
     public long AckedIndex { get; private set; }
+
+    /// <summary>Whether the last response shows that the follower has lost entries that it had acknowledged.</summary>
+    public bool HasLostEntries { get; private set; }
 
     /// <summary>The last entry that was acknowledged without a retry, which shows that the follower's disk is fast.</summary>
     public long PromptIndex { get; private set; }
@@ -47,6 +53,8 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
             to = Math.Min(to, SentThrough);
         }
 
+        // Read before the entries: if a compaction has made this wrong, the request has the snapshot.
+        bool followsOwnEntry = log.TermAt(from - 1) == term;
         LogRead read = log.ReadAsLeader(term, from, to);
         if (read.Loaded is { } loaded)
         {
@@ -63,9 +71,15 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
             ? await client.ReadAsync<PlaceholderSnapshot, PlaceholderSnapshot[]>([snapshot], last, token).ConfigureAwait(false)
             : await client.ReadAsync<BufferedEntry, List<BufferedEntry>>(read.Entries, null, token).ConfigureAwait(false);
         AckedIndex = 0;
+        HasLostEntries = response.Term <= term && ShowsLoss(response.Value, from - 1, followsOwnEntry);
         if (response.Term > term)
         {
             return response;
+        }
+
+        if (HasLostEntries)
+        {
+            ForgetAcknowledgements();
         }
 
         ReplicationStatus status = Interpret(response.Value, from - 1, last);
@@ -76,6 +90,19 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
 
         return response with { Value = status };
     }
+
+    /// <summary>Records that the follower has lost entries that it had acknowledged.</summary>
+    public void ForgetAcknowledgements()
+    {
+        _matched = 0;
+        _durable = 0;
+    }
+
+    // One request is sent at a time, so a response is newer than every acknowledgement. The follower's log is too short, or has
+    // another entry in the place of an acknowledged one. Only an entry of an earlier term may also be rejected as compacted.
+    private bool ShowsLoss(ReplicationStatus status, long previous, bool followsOwnEntry) =>
+        !IsSnapshot && status.Result == HeartbeatResult.Rejected
+        && (status.LastIndex < _durable || (previous <= _durable && followsOwnEntry));
 
     private ReplicationStatus Interpret(ReplicationStatus status, long previous, long last)
     {
@@ -88,6 +115,7 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
         if (status.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm)
         {
             _matched = last;
+            _durable = last;
             AckedIndex = last;
             _backoff = 0;
             return status with { LastIndex = last };

@@ -5,6 +5,7 @@ namespace RaftSim.DotNext;
 internal sealed class MemberProgress(Func<MonoTime> clock)
 {
     private long _match;
+    private long _lostMatch;
     private long _respondedAt = -1;
 
     /// <summary>The last index that the follower has on disk.</summary>
@@ -19,6 +20,12 @@ internal sealed class MemberProgress(Func<MonoTime> clock)
             return nanos >= 0 ? new MonoTime(nanos) : null;
         }
     }
+
+    /// <summary>Voids the match index of a follower that has lost entries that it had acknowledged.</summary>
+    public void RecordLoss() => Volatile.Write(ref _lostMatch, Interlocked.Exchange(ref _match, 0));
+
+    /// <summary>Returns the match index before the last loss once; otherwise 0.</summary>
+    public long TakeLostMatch() => Interlocked.Exchange(ref _lostMatch, 0);
 
     /// <summary>Records a response, and the last index that it acknowledges; 0 for none.</summary>
     public void RecordResponse(long ackedIndex)

@@ -95,6 +95,11 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
                 LatencyMin = latency;
             }
 
+            if (Sender.HasLostEntries)
+            {
+                Progress.RecordLoss();
+            }
+
             RecordResponse(response.Term, Sender.AckedIndex, read);
             _isIdle = true;
             if (response.Term <= all.Term && response.Value.LastIndex < last)
@@ -125,7 +130,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         if (_isIdle && _idleProbe.IsCompleted
             && all.Clock() - Progress.RespondedAt > all.HeartbeatInterval + (all.ElectionTimeout / 4))
         {
-            _idleProbe = Task.Run(() => TryProbeAsync(token), CancellationToken.None);
+            _idleProbe = Task.Run(() => TryProbeAsync(expectedIndex: 0, token), CancellationToken.None);
         }
     }
 
@@ -152,7 +157,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             Duration delay = MonoTime.Max(_nextProbeAt, now) - now;
             await Task.Delay(delay.ToTimeSpan(), token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _nextProbeAt = all.Clock() + all.HeartbeatInterval;
-            lastIndex = await TryProbeAsync(token).ConfigureAwait(false);
+            lastIndex = await TryProbeAsync(Progress.Match, token).ConfigureAwait(false);
         }
 
         _isIdle = true;
@@ -163,8 +168,9 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
         }
     }
 
-    // Sends an empty request, which does not wait for the member's disk. Returns its last index, if it has responded.
-    private async Task<long?> TryProbeAsync(CancellationToken token)
+    // Sends an empty request, which does not wait for the member's disk. Returns its last index, if it has responded. Only a
+    // caller that excludes other requests may expect an index. A snapshot would hide the loss, because its response has none.
+    private async Task<long?> TryProbeAsync(long expectedIndex, CancellationToken token)
     {
         try
         {
@@ -172,6 +178,12 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             Result<ReplicationStatus> response = await member
                 .AppendEntriesAsync<EmptyLogEntry, EmptyLogEntry[]>(all.Term, [], long.MaxValue, 0, 0, token)
                 .ConfigureAwait(false);
+            if (response.Term <= all.Term && response.Value.LastIndex < expectedIndex)
+            {
+                Sender.ForgetAcknowledgements();
+                Progress.RecordLoss();
+            }
+
             RecordResponse(response.Term, ackedIndex: 0, read);
             return response.Value.LastIndex;
         }

@@ -131,6 +131,7 @@ internal sealed class EnvelopeSamples
             Hint = Index(),
             AddedAt = Index(),
             IsTransfer = Maybe(),
+            Refills = (uint)(Number() & uint.MaxValue),
             Round = Number(),
             Entries = entries,
         };

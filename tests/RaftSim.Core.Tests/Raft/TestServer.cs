@@ -258,6 +258,19 @@ internal sealed class TestServer
         Crash();
     }
 
+    /// <summary>Copies the log on disk, and returns what restarts the server with that copy.</summary>
+    public Action CopyDisk()
+    {
+        (LogEntry[] entries, HardState hardState) = ([.. Disk], DiskHardState);
+        return () =>
+        {
+            Wipe();
+            Disk.AddRange(entries);
+            DiskHardState = hardState;
+            Crash();
+        };
+    }
+
     /// <summary>Returns the messages sent so far and forgets them.</summary>
     public RaftMessage[] TakeSent()
     {

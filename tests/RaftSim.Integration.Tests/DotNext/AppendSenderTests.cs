@@ -49,6 +49,24 @@ public sealed class AppendSenderTests
         Assert.True(await link.ConvergesAsync(requests: 28, isLost: static () => false));
     }
 
+    // The copy is shorter, or has an uncommitted tail of an earlier leader.
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public async Task A_follower_with_an_older_copy_of_its_log_has_lost_entries_once(int copied)
+    {
+        await using Link link = new();
+        await link.FillAsync([1, LeaderTerm, LeaderTerm], []);
+        Assert.True(await link.ConvergesAsync(requests: 5, isLost: static () => false));
+        await link.ReplaceFollowerAsync([.. Enumerable.Repeat(1L, copied)]);
+
+        long next = await link.SendAsync(from: 4);
+
+        Assert.Equal((true, 0), (link.Sender.HasLostEntries, link.Sender.AckedIndex));
+        Assert.InRange(next, 1, 3);
+        Assert.True(await link.ConvergesAsync(requests: 5, isLost: static () => false));
+    }
+
     [Fact]
     public async Task A_retry_adds_no_entries()
     {
@@ -108,7 +126,7 @@ public sealed class AppendSenderTests
 
         public EngineHost Leader { get; }
 
-        public EngineHost Follower { get; }
+        public EngineHost Follower { get; private set; }
 
         public AppendSender Sender { get; }
 
@@ -117,11 +135,19 @@ public sealed class AppendSenderTests
         public Task FillAsync(long[] leader, long[] follower) =>
             Task.WhenAll(Leader.ReceiveAsync(1, _terms = leader), Follower.ReceiveAsync(1, follower));
 
+        public async Task ReplaceFollowerAsync(long[] terms)
+        {
+            await Follower.DisposeAsync();
+            Follower = WithNode(_ => Leader.Options);
+            await Follower.ReceiveAsync(1, terms);
+        }
+
         public async Task<bool> ConvergesAsync(int requests, Func<bool> isLost)
         {
             for (long next = _terms.Length; requests > 0 && Sender.AckedIndex < _terms.Length; requests--)
             {
                 next = await SendAsync(next, isLost());
+                Assert.False(Sender.HasLostEntries);
                 Range acked = (int)Follower.Log.Start.Index.Value..(int)Sender.AckedIndex;
                 Assert.Equal(_terms.Take(acked), Follower.Terms().Take(acked));
             }

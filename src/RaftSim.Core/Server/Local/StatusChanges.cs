@@ -30,6 +30,15 @@ internal sealed class StatusChanges(ThisServer self, Reporter events, MemberDire
         {
             ReportChanges(now);
         }
+
+        while (self.Raft.TryTakeLogLoss(out LogLoss loss))
+        {
+            events.Raise(ServerEventKind.Membership, new(EventAction.RefillLog, EventPhase.Issued),
+                $"the log of {members.DisplayName(loss.Server)} has gone backwards, and lacks entries that it had acknowledged "
+                    + $"up to index {loss.Acknowledged}: it runs on an older copy of its data directory, or its disk loses "
+                    + "synced writes. It gets the entries again, but a change of leader before that can lose acknowledged writes",
+                loss.Server);
+        }
     }
 
     private void ReportChanges(MonoTime now)
