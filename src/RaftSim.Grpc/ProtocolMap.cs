@@ -1,3 +1,4 @@
+using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
 using RaftSim.Grpc.Protocol;
@@ -28,7 +29,11 @@ internal static class ProtocolMap
             {
                 Command = UnsafeByteOperations.UnsafeWrap(apply.Payload),
                 Number = apply.Session is { } number
-                    ? new() { Session = number.Session.Value, Number = number.Number, OldestOpen = number.OldestOpen }
+                    ? new()
+                    {
+                        Session = number.Session.Value, Number = number.Number, OldestOpen = number.OldestOpen,
+                        Cluster = TextOf(apply.SessionCluster),
+                    }
                     : null,
             },
         },
@@ -41,9 +46,16 @@ internal static class ProtocolMap
         Server.KeepSessionRequest keep => new()
         {
             Id = id,
-            KeepSession = new() { Session = keep.Session.Value, OldestOpen = keep.OldestOpen },
+            KeepSession = new()
+            {
+                Session = keep.Session.Value, OldestOpen = keep.OldestOpen, Cluster = TextOf(keep.SessionCluster),
+            },
         },
-        Server.CloseSessionRequest close => new() { Id = id, CloseSession = new() { Session = close.Session.Value } },
+        Server.CloseSessionRequest close => new()
+        {
+            Id = id,
+            CloseSession = new() { Session = close.Session.Value, Cluster = TextOf(close.SessionCluster) },
+        },
         _ => throw new NotSupportedException($"{request.GetType().Name} has no message"),
     };
 
@@ -60,6 +72,7 @@ internal static class ProtocolMap
     public static ServerRequest FromMessage(ApplyRequest message) => new ProposeRequest(message.Command.Memory)
     {
         Session = message.Number is { } number ? new(new(number.Session), number.Number, number.OldestOpen) : null,
+        SessionCluster = ClusterOf(message.Number?.Cluster ?? ""),
     };
 
     public static ServerRequest FromMessage(Protocol.QueryRequest message) =>
@@ -69,10 +82,10 @@ internal static class ProtocolMap
         message.Lifetime == 0 ? Server.OpenSessionRequest.LifetimeDefault : new(message.Lifetime));
 
     public static ServerRequest FromMessage(Protocol.KeepSessionRequest message) =>
-        new Server.KeepSessionRequest(new(message.Session), message.OldestOpen);
+        new Server.KeepSessionRequest(new(message.Session), message.OldestOpen) { SessionCluster = ClusterOf(message.Cluster) };
 
     public static ServerRequest FromMessage(Protocol.CloseSessionRequest message) =>
-        new Server.CloseSessionRequest(new(message.Session));
+        new Server.CloseSessionRequest(new(message.Session)) { SessionCluster = ClusterOf(message.Cluster) };
 
     public static ApplyReply ToMessage(CommandReply reply) =>
         new() { Index = reply.Index.Value, Result = UnsafeByteOperations.UnsafeWrap(reply.Result) };
@@ -80,7 +93,8 @@ internal static class ProtocolMap
     public static Protocol.QueryReply ToMessage(Server.QueryReply reply) =>
         new() { Index = reply.Index.Value, Result = UnsafeByteOperations.UnsafeWrap(reply.Result) };
 
-    public static OpenSessionReply ToMessage(SessionReply reply) => new() { Session = reply.Session.Value };
+    public static OpenSessionReply ToMessage(SessionReply reply) =>
+        new() { Session = reply.Session.Value, Cluster = TextOf(reply.Cluster) };
 
     public static Reply ToMessage(Request request, ServerReply reply) => reply switch
     {
@@ -108,7 +122,8 @@ internal static class ProtocolMap
     {
         Reply.KindOneofCase.Apply => new CommandReply(new(message.Apply.Index), message.Apply.Result.Memory),
         Reply.KindOneofCase.Query => new Server.QueryReply(new(message.Query.Index), message.Query.Result.Memory),
-        Reply.KindOneofCase.OpenSession => new SessionReply(new(message.OpenSession.Session)),
+        Reply.KindOneofCase.OpenSession =>
+            new SessionReply(new(message.OpenSession.Session)) { Cluster = ClusterOf(message.OpenSession.Cluster) },
         Reply.KindOneofCase.KeepSession or Reply.KindOneofCase.CloseSession => new DoneReply(),
         Reply.KindOneofCase.Error when message.Error.Kind == Error.Types.Kind.PermissionDenied =>
             new ErrorReply(ServerErrorKind.Refused, message.Error.Text) { Reason = ReasonCode.NotPermitted },
@@ -150,6 +165,17 @@ internal static class ProtocolMap
         StatusCode.PermissionDenied => new(ServerErrorKind.Refused, status.Detail) { Reason = ReasonCode.NotPermitted },
         StatusCode.ResourceExhausted => new(ServerErrorKind.Busy, status.Detail),
         _ => new(ServerErrorKind.NoLeader, status.Detail),
+    };
+
+    private static string TextOf(ClusterId cluster) => cluster.IsNone ? "" : cluster.ToString();
+
+    // A malformed id matches no cluster.
+    private static ClusterId ClusterOf(string text) => text switch
+    {
+        "" => default,
+        _ when UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out UInt128 id) =>
+            new((ulong)(id >> 64), (ulong)(id & ulong.MaxValue)),
+        _ => new(ulong.MaxValue, ulong.MaxValue),
     };
 
     private static bool IsDenied(ErrorReply error) => error.Reason == ReasonCode.NotPermitted;

@@ -35,7 +35,7 @@ internal sealed class PartsRig : ITransport, IServerEvents, IDisk, IApplyStage
         Members = members;
         ServerOutbox outbox = new(Self, members, this);
         GracefulLeave departure = new(Self, events);
-        ClientRequests callers = new(events, outbox, departure);
+        ClientRequests callers = new(Self, events, outbox, departure);
         Requests = callers.Pending;
         Shutdown shutdown = new(Self, events, callers, departure);
         DurableLog log = new(Self, events, shutdown, identities, this);

@@ -16,6 +16,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
 
     private readonly SortedSet<ulong> _inFlight = [];
     private readonly LinkedList<SessionCall> _waiting = new();
+    private ClusterId _cluster;
     private ulong _lastSequence;
     private int _server;
     private MonoTime _usedAt;
@@ -76,9 +77,10 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
         call.AttemptedAt = now;
         return call.Request switch
         {
-            ProposeRequest propose => propose with { Session = new SessionNumber(Id, call.Sequence, LowWatermark) },
-            KeepSessionRequest keep => keep with { OldestOpen = LowWatermark },
-            _ => call.Request with { },
+            ProposeRequest propose =>
+                propose with { Session = new SessionNumber(Id, call.Sequence, LowWatermark), SessionCluster = _cluster },
+            KeepSessionRequest keep => keep with { OldestOpen = LowWatermark, SessionCluster = _cluster },
+            _ => call.Request with { SessionCluster = _cluster },
         };
     }
 
@@ -95,6 +97,7 @@ internal sealed class SessionCalls(Func<int> servers, Duration idleTimeout, Dura
             if (reply is SessionReply opened)
             {
                 Id = opened.Session;
+                _cluster = opened.Cluster;
             }
 
             return reply;

@@ -1,7 +1,7 @@
 namespace RaftSim.Server;
 
 /// <summary>Holds the pending client requests, and sends exactly one reply for each.</summary>
-internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, GracefulLeave leave)
+internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOutbox outbox, GracefulLeave leave)
 {
     private readonly ReplyCache _sentReplies = new();
 
@@ -45,7 +45,7 @@ internal sealed class ClientRequests(Reporter events, ServerOutbox outbox, Grace
 
         if (pending.RequestId is ulong requestId)
         {
-            events.Reply(requestId, reply);
+            events.Reply(requestId, reply is SessionReply opened ? opened with { Cluster = self.Cluster } : reply);
         }
         else if (pending.ForwardedBy is { } by)
         {
