@@ -40,12 +40,14 @@ internal static class AclRecordMap
         Records = { (reply.Records ?? []).Select(To) },
         OnlyChanges = reply.Deleted is not null,
         Deleted = { reply.Deleted ?? [] },
+        IndexFloor = reply.IndexFloor.Value,
     };
 
     public static RecordsReply From(Proto.RecordsReply reply) =>
         new(new(reply.Index), reply.IsKnown ? null : [.. reply.Records.Select(From)])
         {
             Deleted = reply.OnlyChanges ? [.. reply.Deleted] : null,
+            IndexFloor = new(reply.IndexFloor),
         };
 
     private static ReadOnlyMemory<byte>? ValueOf(Proto.RecordWrite write) =>

@@ -76,7 +76,9 @@ public sealed class ApiCall
     /// <param name="name">The case-sensitive name.</param>
     public string? Parameter(string name) => _request.Query.First(name);
 
-    /// <summary>Sets the header <c>X-Nomad-Index</c>. A recovery counts as a change to everything that was queried.</summary>
+    /// <summary>
+    /// Sets the header <c>X-Nomad-Index</c>. A recovery or a restore counts as a change to everything that was queried.
+    /// </summary>
     /// <param name="index">The index of the last change to the returned data.</param>
     public void SetIndex(LogIndex index) => BlockingQuery.SetIndex(_request, LogIndex.Max(index, _indexFloor));
 
@@ -206,7 +208,7 @@ public sealed class ApiCall
             (IResult? reply, LogIndex index) = await read(await AuthorizeAsync(isAllowed).ConfigureAwait(false))
                 .ConfigureAwait(false);
 
-            // The client must also see a recovery or a restore. Either the floor rises then, or the index may decrease.
+            // The client must also see a recovery or a restore. The floor rises then; on 0.13.0, the index may fall instead.
             index = LogIndex.Max(index, _indexFloor);
             first ??= index;
             if (waitCancel is null || index.Value > minIndex || index < first || waitCancel.IsCancellationRequested)

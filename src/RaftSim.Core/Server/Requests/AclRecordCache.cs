@@ -53,6 +53,9 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
     /// <summary>The index of the entry that last changed any record.</summary>
     public LogIndex Index { get; private init; }
 
+    /// <inheritdoc cref="ClusterState.ReadFloor"/>
+    public LogIndex IndexFloor { get; private init; }
+
     /// <summary>
     /// Whether the server has had a leader since its start, and has applied the log that it started with. Until then it may have
     /// only the records of its last snapshot, including a token that was deleted since.
@@ -71,7 +74,10 @@ internal sealed record AclRecordCache<T>(string Prefix, T Empty)
     /// </summary>
     public AclRecordCache<T> With(RecordsReply reply, bool isStale)
     {
-        AclRecordCache<T> cache = this with { IsComplete = IsComplete || !isStale };
+        AclRecordCache<T> cache = this with
+        {
+            IsComplete = IsComplete || !isStale, IndexFloor = LogIndex.Max(IndexFloor, reply.IndexFloor),
+        };
         if (reply.Records is null || reply.Index <= Index)
         {
             return cache;

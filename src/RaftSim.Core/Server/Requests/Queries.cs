@@ -20,7 +20,7 @@ internal sealed class Queries(IdGenerator identities, ClientRequests clients, Ap
 
         ulong number = identities.NextNumber();
         clients.Pending.MarkInProgress(pending, PendingStage.Querying);
-        _queries.Add(number, (pending, applier.State.IndexFloor));
+        _queries.Add(number, (pending, applier.State.ReadFloor));
         pending.Index = applier.SubmittedClientIndex;
         applier.Gate.Query(number, query);
     }

@@ -117,7 +117,8 @@ internal sealed class SnapshotExports(
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
 
         // A restore sets its own floor. Without one, every release can read the archive.
-        byte[] manifest = SnapshotMap.Encode(applier.CaptureManifest(handle) with { IndexFloor = LogIndex.Zero });
+        byte[] manifest = SnapshotMap.Encode(
+            applier.CaptureManifest(handle) with { IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero });
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));
         _exports.Add(export);
         AddReader(export, pending);
