@@ -53,7 +53,8 @@ internal sealed class OutputDigest
         uint crc = With(
             With(0, message.From.Value, message.To.Value),
             (ulong)message.Kind, message.Term.Value, message.Index.Value, message.LogTerm.Value, message.Commit.Value,
-            message.Hint.Value, message.AddedAt.Value, message.Round, message.Reject ? 1UL : 0UL, message.IsTransfer ? 1UL : 0UL);
+            message.Hint.Value, message.AddedAt.Value, message.Round, message.Refills,
+            message.Reject ? 1UL : 0UL, message.IsTransfer ? 1UL : 0UL);
         foreach (ref readonly LogEntry entry in message.Entries.Span)
         {
             crc = Crc32C.Compute(entry.Payload.Span, With(crc, entry.Index.Value, entry.Term.Value, (ulong)entry.Kind));
