@@ -23,13 +23,13 @@ public sealed class OutputDigestTests
         // The receiver fills in RaftMessage.Disk, and only the leader's own state has ServerStats.StalledFor and
         // UpgradeInfo.Start. Announcement.MayBeAlias is not sent, and all simulated servers set SupportsInquiries.
         // RejectionReason only selects a text, and Committed follows from the hashed commits. Only the log has
-        // RestoreStep.RaisesIndexes.
+        // RestoreStep.RaisesIndexes. The cluster of a session passes only between a client and its own server.
         Assert.Equal(
             [
                 "Announcement.Committed", "Announcement.MayBeAlias", "Announcement.Rejection", "Announcement.RejectionReason",
                 "Announcement.SupportsInquiries", "AutopilotExplanation.Problem", "ErrorReply.Text", "PastAutopilotEvent.Text",
                 "RaftMessage.Disk", "RestoreStep.RaisesIndexes", "ServerExplanation.HealthReason", "ServerExplanation.Outlook",
-                "ServerStats.StalledFor", "UpgradeInfo.Start",
+                "ServerRequest.SessionCluster", "ServerStats.StalledFor", "SessionReply.Cluster", "UpgradeInfo.Start",
             ],
             Ignored(envelopes, envelope => digest.Of(envelope)));
     }
