@@ -119,7 +119,7 @@ public sealed class RemovedServerTests
         LogIndex lost = await TestBed.AddAsync(await new[] { servers["s2"], servers["s3"] }.StabilizeAsync(voters: 3), 10);
         await servers["s3"].WhenAppliedAsync(lost, default).DefaultTimeout();
         await servers.StopAsync("s2", "s3");
-        await InProcess.EndAsync(0, ".", null, "storage", "recover", "--data-dir", servers.PathOf("s1"), "--peers", "s1:1", "--yes");
+        await RecoverAsync(servers, "s1");
         servers.Move("s2", "old");
 
         ServerHost removed = await servers.StartAsync("s3");
@@ -138,9 +138,13 @@ public sealed class RemovedServerTests
         await RequireOutsideAsync(servers);
         Assert.Equal(last, removed.Status.LastIndex);
         await servers.StopAsync("s3");
-        await InProcess.EndAsync(0, ".", null, "storage", "recover", "--data-dir", servers.PathOf("s3"), "--peers", "s3:1", "--yes");
-        Assert.Equal(13, await TestBed.SumAsync(await servers.StartAsync("s3", static options => TestBed.Connect(options, new()))));
+        await RecoverAsync(servers, "s3");
+        ServerHost alone = await servers.StartAsync("s3", static options => TestBed.Connect(options, new()));
+        Assert.Equal(13, await TestBed.SumAsync(alone));
     }
+
+    private static async Task RecoverAsync(Machines servers, string name) => await InProcess.EndAsync(
+        0, ".", null, "storage", "recover", "--data-dir", servers.PathOf(name), "--peers", $"{name}:1", "--yes");
 
     private static async Task RemoveThirdAsync(Machines servers, bool leaves)
     {
@@ -166,7 +170,8 @@ public sealed class RemovedServerTests
             await servers.WaitForStatusAsync(member, 2, [Degraded, .. parts]);
             await TestBed.HealthAsync(servers[member], static state => state is { Healthy: true, Servers.Count: 2 });
             await Wait.UntilAsync(
-                () => TestBed.CheckHealthAsync(servers[member], Wait.Timeout), static health => health.Status == HealthStatus.Healthy);
+                () => TestBed.CheckHealthAsync(servers[member], Wait.Timeout),
+                static health => health.Status == HealthStatus.Healthy);
         }
     }
 }
