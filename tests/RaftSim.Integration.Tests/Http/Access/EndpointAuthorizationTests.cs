@@ -14,7 +14,7 @@ using static RaftSim.Integration.Tests.Http.Access.SecretAuthentication;
 
 namespace RaftSim.Integration.Tests.Http.Access;
 
-/// <summary>Tests that an endpoint's own policy decides, although the middleware has authorized a page before a rewrite.</summary>
+/// <summary>Tests that an endpoint's own policy decides, although the middleware authorized a page before a rewrite.</summary>
 public sealed class EndpointAuthorizationTests
 {
     private static readonly AuthorizationPolicy _user = new AuthorizationPolicyBuilder().RequireAuthenticatedUser().Build();
