@@ -7,7 +7,7 @@ namespace RaftSim.Cli.Processes;
 
 /// <summary>
 /// The child process of <c>var lock</c> and its descendants. It shares this program's terminal and process group, so that it can
-/// read input. Each signal sent to this program is delivered to it once.
+/// read input. Each signal sent to this program is delivered to it once, and it is killed if this program dies.
 /// </summary>
 internal sealed class LockedProcess : IAsyncDisposable
 {
@@ -22,6 +22,10 @@ internal sealed class LockedProcess : IAsyncDisposable
     private readonly Channel<int> _caughtSignals = Channel.CreateUnbounded<int>();
     private readonly List<IDisposable> _registrations = [];
     private GroupSignalProbe? _groupProbe;
+    private ICommandGuard? _guard;
+
+    // The children of this program that do not belong to the command.
+    private int[] _helpers = [];
     private Task _forwarding = Task.CompletedTask;
     private bool _adoptsOrphans;
     private Process? _child;
@@ -49,12 +53,13 @@ internal sealed class LockedProcess : IAsyncDisposable
         bool diedFromSignal = exitCode == SignalExitCode && _signal is (Signals.SigInt or Signals.SigTerm or Signals.SigHup);
         if (diedFromSignal && _terminal.OwnsProcess && !OperatingSystem.IsWindows())
         {
+            DisposeGuard();
             Signals.Reset(_signal);
             Signals.Send(Environment.ProcessId, _signal);
         }
     }
 
-    /// <summary>Installs the signal handlers.</summary>
+    /// <summary>Installs the signal handlers, and the guard for the signals that cannot be caught.</summary>
     public async Task CatchSignalsAsync()
     {
         // When hosted in another program, the process's signals and other children belong to the host.
@@ -63,13 +68,20 @@ internal sealed class LockedProcess : IAsyncDisposable
         {
             _registrations.Add(_terminal.CatchInterruption().Register(() => OnSignal(Signals.SigTerm)));
         }
-        else if (!OperatingSystem.IsWindows())
+        else if (OperatingSystem.IsWindows())
+        {
+            _guard = new JobObjectGuard();
+        }
+        else
         {
             Signals.ResetSigPipeForChildren();
             Array.ForEach(Signals.Aborting, static signal => Signals.Reset(signal));
             signals = [.. signals, .. Signals.Unused, .. Signals.Aborting, .. Signals.JobControl, Signals.SigWinch];
             _groupProbe = new(signals);
             await _groupProbe.TryTakeSignalAsync(0);
+            ShellGuard guard = new();
+            _guard = guard;
+            _helpers = [_groupProbe.Id, guard.Id];
             _adoptsOrphans = Posix.BecomeSubreaper();
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)Signals.SigChld, _ => LiveProcesses()));
             _registrations.Add(Signals.Catch(Signals.SigCont, Resume));
@@ -89,7 +101,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             Interrupted.ThrowIfCancellationRequested();
             try
             {
-                _child = Process.Start(start)!;
+                _child = _guard?.Start(start) ?? Process.Start(start)!;
             }
             catch (Win32Exception e)
             {
@@ -127,6 +139,7 @@ internal sealed class LockedProcess : IAsyncDisposable
         await _forwarding;
         lock (_gate)
         {
+            DisposeGuard();
             _groupProbe?.Dispose();
             _child?.Dispose();
             _child = null;
@@ -137,9 +150,27 @@ internal sealed class LockedProcess : IAsyncDisposable
         }
     }
 
+    // If an exception has left the command running, the guard stays, and ends it with this process.
+    private void DisposeGuard()
+    {
+        lock (_gate)
+        {
+            if (_child is null or { HasExited: true })
+            {
+                _guard?.Dispose();
+                _guard = null;
+            }
+        }
+    }
+
     private async Task<int> WaitAsync(Process child)
     {
         await child.WaitForExitAsync();
+        lock (_gate)
+        {
+            _guard?.OnCommandExited();
+        }
+
         int code = child.ExitCode;
 
         // A signal to the whole group may have terminated the command before this program received it.
@@ -262,7 +293,7 @@ internal sealed class LockedProcess : IAsyncDisposable
             return _child switch
             {
                 null => [],
-                _ when _adoptsOrphans => Posix.Descendants(_child.Id, _groupProbe!.Id).FindAll(id => id != _groupProbe.Id),
+                _ when _adoptsOrphans => [.. Posix.Descendants([_child.Id, .. _helpers]).Except(_helpers)],
                 _ => _child.HasExited ? [] : [_child.Id],
             };
         }

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
@@ -9,6 +10,7 @@ internal static partial class Posix
     private const int PrSetChildSubreaper = 36;
     private const int PPid = 1;
     private const int WNoHang = 1;
+    private const short SpawnSetPgroup = 2;
     private const short PollIn = 1;
     private const short PollErrOrHup = 8 | 16;
 
@@ -31,6 +33,42 @@ internal static partial class Posix
         return hasSucceeded && signalInfo[0] != 0;
     }
 
+    /// <summary>Starts a child in a new process group, and returns its ID. Only for Linux and macOS.</summary>
+    /// <param name="arguments">The path of the program, and its arguments.</param>
+    /// <param name="environment">Its variables, as NAME=VALUE.</param>
+    /// <param name="descriptor">Replaces all three standard streams, so that the child keeps none of this process open.</param>
+    public static int SpawnInNewGroup(string[] arguments, string[] environment, int descriptor)
+    {
+        // Both types are opaque, and smaller than this on every system.
+        long[] actions = new long[128];
+        long[] attributes = new long[128];
+        ThrowIfFailed(SpawnActionsInit(actions));
+        ThrowIfFailed(SpawnAttributesInit(attributes));
+        try
+        {
+            Array.ForEach([0, 1, 2], stream => ThrowIfFailed(SpawnActionsAddDup2(actions, descriptor, stream)));
+            ThrowIfFailed(SpawnAttributesSetFlags(attributes, SpawnSetPgroup));
+            ThrowIfFailed(Spawn(out int child, arguments[0], actions, attributes, [.. arguments, null], [.. environment, null]));
+            return child;
+        }
+        finally
+        {
+            _ = SpawnActionsDestroy(actions);
+            _ = SpawnAttributesDestroy(attributes);
+        }
+
+        static void ThrowIfFailed(int error)
+        {
+            if (error != 0)
+            {
+                throw new Win32Exception(error);
+            }
+        }
+    }
+
+    /// <summary>Waits until a child of <see cref="SpawnInNewGroup"/> has ended, and frees its ID.</summary>
+    public static void Reap(int child) => _ = WaitPid(child, 0, 0);
+
     /// <summary>Whether the standard output is a pipe without a reader. .NET drops what is written to one.</summary>
     public static bool IsOutputClosed()
     {
@@ -46,8 +84,8 @@ internal static partial class Posix
     }
 
     /// <summary>Returns the live descendants of this process on Linux, and reaps adopted zombies.</summary>
-    /// <param name="reapedByRuntime">The children that .NET reaps itself.</param>
-    public static List<int> Descendants(params int[] reapedByRuntime)
+    /// <param name="started">The children that this process has started itself, which are reaped elsewhere.</param>
+    public static List<int> Descendants(params int[] started)
     {
         ILookup<int, (int Id, int Parent, bool HasEnded)> children =
             Directory.GetDirectories("/proc").SelectMany(ReadStat).ToLookup(static process => process.Parent);
@@ -60,7 +98,7 @@ internal static partial class Posix
                 {
                     found.Add(id);
                 }
-                else if (i == 0 && !reapedByRuntime.Contains(id))
+                else if (i == 0 && !started.Contains(id))
                 {
                     _ = WaitPid(id, 0, WNoHang);
                 }
@@ -102,6 +140,29 @@ internal static partial class Posix
 
     [LibraryImport("libc", EntryPoint = "waitpid")]
     private static partial int WaitPid(int process, nint status, int options);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Spawn(
+        out int child, string path, [In] long[] actions, [In] long[] attributes, [In] string?[] arguments,
+        [In] string?[] environment);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
+    private static partial int SpawnActionsInit([Out] long[] actions);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
+    private static partial int SpawnActionsAddDup2([In, Out] long[] actions, int descriptor, int target);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
+    private static partial int SpawnActionsDestroy([In, Out] long[] actions);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
+    private static partial int SpawnAttributesInit([Out] long[] attributes);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setflags")]
+    private static partial int SpawnAttributesSetFlags([In, Out] long[] attributes, short flags);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_destroy")]
+    private static partial int SpawnAttributesDestroy([In, Out] long[] attributes);
 
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(ref PollFd request, nuint count, int timeoutMs);

@@ -17,6 +17,15 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
         while kill -0 $worker; do wait; done
         """;
 
+    // Each process holds the standard output open: an orphan in another session, a child without the environment, and the
+    // command, which clears its own.
+    private const string Scattered = """
+        trap '' HUP INT TERM
+        (setsid sh -c 'echo ready; exec sleep 600' &)
+        env -i sh -c 'echo ready; sleep 600; :' &
+        exec env -i sh -c 'echo ready; sleep 600; :'
+        """;
+
     private readonly TempDirectory _directory = new();
     private ScriptedServer _server = null!;
 
@@ -96,6 +105,38 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
 
         await ChildServer.SignalAsync(ids[1], "TERM");
         await shell.Out.WaitForAsync("got TERM");
+    }
+
+    [TheoryOn(Systems.Linux)]
+    [InlineData("", "KILL")]
+    [InlineData("-- -", "KILL")]
+    [InlineData("-- -", "STOP", "KILL")]
+    public async Task No_process_of_the_command_outlives_a_killed_holder(string target, params string[] signals)
+    {
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "job"), Scattered);
+        await using ChildServer run = Start($"exec setsid {Lock} sh job");
+        for (int process = 0; process < 3; process++)
+        {
+            await run.Out.WaitForAsync("ready");
+        }
+
+        foreach (string signal in signals)
+        {
+            await ChildServer.SignalAsync(target + run.Id, signal);
+        }
+
+        // This also waits for the end of the output.
+        Assert.Equal(137, await run.EndAsync());
+    }
+
+    [FactOn(Systems.Linux)]
+    public async Task The_command_reads_the_input()
+    {
+        await using ChildServer run = Start($"exec {Lock} 'read -r code; exit $code'");
+
+        await run.In.WriteLineAsync("9");
+
+        Assert.Equal(9, await run.EndAsync());
     }
 
     [TheoryOn(Systems.Linux)]

@@ -66,6 +66,33 @@ public sealed class VarLockTests : IDisposable
         await run.Error.WaitForAsync("the command was stopped, because");
     }
 
+    [Fact]
+    public async Task The_command_ends_when_its_holder_is_killed()
+    {
+        await using ScriptedServer server = await StartAsync(_ => Success);
+        await using ChildServer run = ChildServer.Start(
+            _directory.Path, "var", "lock", server.Option, "-ttl=1h", "a", $"echo ready&& {ShellLines.Forever}");
+        await run.Out.WaitForAsync("ready");
+
+        // This also waits for the end of the output, which the command holds open.
+        await run.KillAsync();
+
+        Assert.DoesNotContain(server.Requests, static request => Is(request, "release"));
+    }
+
+    [FactOn(Systems.Unix)]
+    public async Task A_background_process_outlives_a_command_that_ends_by_itself()
+    {
+        await using ScriptedServer server = await StartAsync(_ => Success);
+        string line = $"({ShellLines.ThenCreate(ShellLines.WaitFor("released"), "alive")}) > /dev/null 2>&1 & exit 3";
+        await using ChildServer run = ChildServer.Start(_directory.Path, "var", "lock", server.Option, "-ttl=1h", "a", line);
+
+        Assert.Equal(3, await run.EndAsync());
+
+        await File.WriteAllTextAsync(Path.Combine(_directory.Path, "released"), "");
+        await Wait.UntilAsync(() => File.Exists(Path.Combine(_directory.Path, "alive")));
+    }
+
     [FactOn(Systems.Linux)]
     public async Task A_signal_goes_to_the_command()
     {

@@ -1,0 +1,70 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+
+namespace RaftSim.Cli.Processes;
+
+/// <summary>
+/// The guard on Windows: a job object whose processes are killed when its only handle is closed, as happens when this process
+/// dies. This process is itself in the job, so its descendants are in it from their creation.
+/// </summary>
+internal sealed partial class JobObjectGuard : ICommandGuard
+{
+    private const int ExtendedLimitInformation = 9;
+    private const uint KillOnJobClose = 0x2000;
+
+    // The handle is never closed explicitly, because that could kill this process, too.
+    private readonly nint _job = CreateJobObject(0, 0);
+
+    /// <summary>Puts this process into a new job.</summary>
+    public JobObjectGuard()
+    {
+        if (_job == 0 || !TrySetLimits(KillOnJobClose) || !AssignProcessToJobObject(_job, GetCurrentProcess()))
+        {
+            throw new UsageException(
+                $"var lock: cannot create the job object that ends the command with it: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public Process Start(ProcessStartInfo start) => Process.Start(start)!;
+
+    /// <inheritdoc/>
+    public void OnCommandExited()
+    {
+        // A job does not know its processes by their IDs.
+    }
+
+    /// <summary>Lets the remaining processes outlive this one.</summary>
+    public void Dispose() => _ = TrySetLimits(0);
+
+    private bool TrySetLimits(uint flags) =>
+        SetInformationJobObject(_job, ExtendedLimitInformation, new() { Flags = flags }, Marshal.SizeOf<ExtendedLimits>());
+
+    [LibraryImport("kernel32.dll", EntryPoint = "CreateJobObjectW", SetLastError = true)]
+    private static partial nint CreateJobObject(nint attributes, nint name);
+
+    [LibraryImport("kernel32.dll", SetLastError = true)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool SetInformationJobObject(nint job, int informationClass, in ExtendedLimits limits, int length);
+
+    [LibraryImport("kernel32.dll", SetLastError = true)]
+    [return: MarshalAs(UnmanagedType.Bool)]
+    private static partial bool AssignProcessToJobObject(nint job, nint process);
+
+    [LibraryImport("kernel32.dll")]
+    private static partial nint GetCurrentProcess();
+
+    // JOBOBJECT_EXTENDED_LIMIT_INFORMATION of winnt.h.
+    [StructLayout(LayoutKind.Sequential)]
+    private struct ExtendedLimits
+    {
+        public long ProcessTime, JobTime;
+        public uint Flags;
+        public nuint WorkingSetMin, WorkingSetMax;
+        public uint ActiveProcesses;
+        public nuint Affinity;
+        public uint PriorityClass, SchedulingClass;
+        public ulong Reads, Writes, OtherOperations, BytesRead, BytesWritten, OtherBytes;
+        public nuint ProcessMemory, JobMemory, PeakProcessMemory, PeakJobMemory;
+    }
+}
