@@ -13,8 +13,8 @@ namespace RaftSim.Client;
 // 3. Every lock expires, because only lock-acquire carries the id. On Nomad, a plain write with an id locks without a timer, and
 //    resets the TTL of a lock that is held.
 // 4. A response is a success only if it names this lock, or for a release, the variable. A proxy's sign-in page has status 200.
-// 5. A request that replaces the items is not sent again if it may have been applied. The holder's write also names the index
-//    that it replaces, so RaftSim refuses a late copy after any other change, including the release. Nomad ignores that index.
+// 5. A request that replaces the items is not sent again if it may have been applied. It also names the index that it
+//    replaces, so RaftSim refuses a late copy after any other change, including the release. Nomad ignores that index.
 
 /// <summary>The lifecycle of one lock ID: acquires the lock once, renews it, and releases it.</summary>
 internal sealed class LockClaim(VarClient client, string path, LockOptions options)
@@ -24,7 +24,6 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
 
     private const double RenewFraction = 0.2;
     private const string KeepItems = "?lock-acquire&keep-items";
-    private const string ReplaceItems = "?lock-acquire&keep-items=false";
 
     // A client-generated lock ID makes lock-acquire idempotent.
     private readonly VarData _idBody = new() { Lock = new(Guid.NewGuid().ToString()) };
@@ -72,7 +71,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
         try
         {
             ApiResponse response = options.Items is { } items
-                ? await PutLockAsync(ReplaceItems, items, retries.AtMostOnce(), cancellation).ConfigureAwait(false)
+                ? await AcquireReplacingItemsAsync(stored, items, retries, cancellation).ConfigureAwait(false)
                 : await AcquireKeepingItemsAsync(stored, retries, cancellation).ConfigureAwait(false);
 
             // The timer may have started with an earlier attempt, so only a renewal shows how long the lock lasts.
@@ -115,8 +114,7 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
             }
 
             ulong index = response.Read(VarData.Read).ModifyIndex;
-            response = await PutLockAsync($"{ReplaceItems}&lock-cas={index}", items, _retries.AtMostOnce(), cancellation)
-                .ConfigureAwait(false);
+            response = await ReplaceItemsAsync(index, items, _retries, cancellation).ConfigureAwait(false);
 
             // An earlier write of this holder, whose outcome was unknown, may have been applied since the renewal.
             if (response.Status is not VarClient.Conflict || index == refusedIndex)
@@ -232,6 +230,32 @@ internal sealed class LockClaim(VarClient client, string path, LockOptions optio
             stored = read.IsDenied ? null : VarClient.ParseVariable(read);
         }
     }
+
+    // A conflict of the index does not mean that the lock is held: the variable has changed since the read, or the token may not
+    // read it. Only such a conflict has the index header, and its body has the index to try next.
+    private async Task<ApiResponse> AcquireReplacingItemsAsync(
+        VarData? stored, IReadOnlyDictionary<string, string> items, RetryPolicy retries, CancellationToken cancellation)
+    {
+        ulong index = stored?.ModifyIndex ?? 0;
+        while (true)
+        {
+            ApiResponse response = await ReplaceItemsAsync(index, items, retries, cancellation).ConfigureAwait(false);
+            bool isIndexConflict =
+                response is { Status: VarClient.Conflict, Json.Exists: true } && response.Header("X-Nomad-Index").Length > 0;
+            ulong current = isIndexConflict ? VarClient.ParseConflict(response).ModifyIndex : index;
+            if (current == index)
+            {
+                return response;
+            }
+
+            cancellation.ThrowIfCancellationRequested();
+            index = current;
+        }
+    }
+
+    private Task<ApiResponse> ReplaceItemsAsync(
+        ulong index, IReadOnlyDictionary<string, string> items, RetryPolicy retries, CancellationToken cancellation) =>
+        PutLockAsync($"?lock-acquire&keep-items=false&lock-cas={index}", items, retries.AtMostOnce(), cancellation);
 
     private async Task<ApiResponse> PutLockAsync(
         string query, IReadOnlyDictionary<string, string>? items, RetryPolicy retries, CancellationToken cancellation)
