@@ -10,7 +10,7 @@ internal static class UnhandledFailureHandler
 {
     private const string ShutdownKey = "RaftSim.Stop";
 
-    /// <summary>Marks a cancellation as a shutdown signal during startup. If it is not caught, the exit code is 0.</summary>
+    /// <summary>Marks a cancellation as a shutdown signal during startup. If it is not caught, it is no failure.</summary>
     public static OperationCanceledException MarkAsShutdown(OperationCanceledException cause) =>
         new("the program was stopped during its start", cause, cause.CancellationToken) { Data = { [ShutdownKey] = true } };
 
@@ -28,7 +28,7 @@ internal static class UnhandledFailureHandler
             : e.ExceptionObject as Exception;
         if (failure?.Data.Contains(ShutdownKey) == true)
         {
-            Environment.Exit(0);
+            Environment.Exit(Environment.ExitCode);
         }
 
         if (failure is ServerFailedException

@@ -61,6 +61,12 @@ internal static class HostingProgram
             return;
         }
 
+        if (args is [FailedServiceTests.Argument, string behavior])
+        {
+            await FailedServiceTests.RunAsync(behavior);
+            return;
+        }
+
         if (args is [Client.BlockedPoolTests.Argument])
         {
             await Client.BlockedPoolTests.BlockAsync();
