@@ -109,7 +109,7 @@ internal static class VariableReads
             end = afterPage.Variables.ElementAtOrDefault(0);
         }
 
-        call.SetIndex(new(found.Index));
+        call.SetIndex(new(Math.Max(found.Index, 1)));
         SetNext(call, end?.Path);
         while (true)
         {

@@ -13,7 +13,8 @@ internal sealed record ApiAddress(string Url, string? Credentials)
     /// <summary>The text that appears in place of a secret.</summary>
     public const string Mask = "***";
 
-    private const string Unix = "unix://";
+    /// <summary>The prefix of a Unix socket's address.</summary>
+    public const string Unix = "unix://";
 
     /// <summary>The file of a Unix domain socket, if the address names one.</summary>
     public string? SocketFile => Url.StartsWith(Unix, StringComparison.Ordinal) ? Url[Unix.Length..] : null;

@@ -134,6 +134,14 @@ internal sealed class EndpointClient : IDisposable
         string error = status is 200 ? "" : $"Unexpected response code: {status} ({Redact(body)})";
         ApiResponse result =
             new(status, error, body, response.Headers) { Address = Address.Url, Hint = isUnavailable ? AddressHint : "" };
+        if (ResponseForms.IsDropped(method, path, result))
+        {
+            string dropped = $"{Address.Url} responded with the index 0, as a Nomad client agent does while it stops";
+            return new(ApiResponse.Unrecognized, dropped, "", response.Headers)
+            {
+                Address = Address.Url, Hint = AddressHint, IsOutage = true,
+            };
+        }
 
         // A redirect can turn a write into a read, whose response may have the same form.
         bool hasSameMethod = (response.RequestMessage?.Method ?? method) == method;
@@ -154,7 +162,7 @@ internal sealed class EndpointClient : IDisposable
         {
             _ when !hasSameMethod => "a redirect",
             _ when isTruncated => "truncated JSON",
-            { Body: "" } => "an empty response",
+            { Body: "" } => "an empty response without a server's headers",
             { Json.Kind: JsonValueKind.Undefined } => "a response that is not JSON",
             _ => "JSON of another form",
         };

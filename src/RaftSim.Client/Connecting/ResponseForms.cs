@@ -19,7 +19,7 @@ internal static class ResponseForms
         bool isCas = path.Contains("?cas=", StringComparison.Ordinal);
         return (method.Method, path.Split('?')[0].Split('/')[1..]) switch
         {
-            ("DELETE", ["v1", "var", ..]) => response.Status is 204,
+            ("DELETE", ["v1", "var", ..]) => response is { Status: 204, Index: > 0 },
             _ when !response.HasResult => false,
             (_, ["v1", "var", ..]) => IsVariable(json),
             (_, ["v1", "vars"]) => json.IsListOf(IsVariable),
@@ -32,7 +32,8 @@ internal static class ResponseForms
 
             (_, ["v1", "operator", "raft", "configuration"]) => json["Servers"].IsListOf(IsObject),
             (_, ["v1", "operator", "raft", "transfer-leadership"]) => IsObject(json["To"]),
-            (_, ["v1", "operator", "raft", "peer"]) or ("PUT", ["v1", "operator", "snapshot"]) => isEmpty,
+            (_, ["v1", "operator", "raft", "peer"]) or ("PUT", ["v1", "operator", "snapshot"]) =>
+                isEmpty && HasServerHeader(response),
             (_, ["v1", "operator", "safe-to-stop"]) => IsBool(json["SafeToStop"]),
             ("PUT", ["v1", "operator", "autopilot", "configuration"]) => isCas ? IsBool(json) : json.Bool,
             (_, ["v1", "operator", "autopilot", "configuration"]) => json["LastContactThreshold"].Duration is not null,
@@ -43,7 +44,7 @@ internal static class ResponseForms
             (_, ["v1", "agent", "members"]) => json["Members"].IsListOf(IsObject),
             (_, ["v1", "agent", "self"]) => IsObject(json["config"]),
             (_, ["v1", "agent", "join"]) => json["num_joined"].Kind is JsonValueKind.Number,
-            (_, ["v1", "agent", "leave" or "force-leave"]) => isEmpty,
+            (_, ["v1", "agent", "leave" or "force-leave"]) => isEmpty && HasServerHeader(response),
             (_, ["v1", "status", "leader"]) => IsString(json),
             (_, ["v1", "status", "peers"]) => json.IsListOf(IsString),
             (_, ["v1", "metrics"]) => isEmpty || response.BodyContains("# HELP ", "# TYPE "),
@@ -65,8 +66,23 @@ internal static class ResponseForms
         _ => true,
     };
 
+    /// <summary>
+    /// Whether a response is that of a stopping Nomad client agent. It drops the request without an error, and reports an empty
+    /// result with the index 0. A real read can have that index, such as an empty list of 0.13.0, but then knows its leader.
+    /// </summary>
+    public static bool IsDropped(HttpMethod method, string path, ApiResponse response) =>
+        (IsAboutVariables(path) || path.StartsWith("/v1/acl/", StringComparison.Ordinal))
+        && (response.Status is 200 or 204 || (response.Status is 404 && method == HttpMethod.Get))
+        && response.Header("X-Nomad-Index") is "0" && response.Header("X-Nomad-KnownLeader") is not "true";
+
     /// <summary>Whether a request is for a variable, or for the list of variables.</summary>
     public static bool IsAboutVariables(string path) => path.StartsWith("/v1/var", StringComparison.Ordinal);
+
+    // Nomad and RaftSim send this header with every response, and it is all that some have. Only Nomad's Task API, which is a
+    // Unix socket, does not.
+    private static bool HasServerHeader(ApiResponse response) =>
+        response.Headers?.Vary.Contains("Accept-Encoding", StringComparer.OrdinalIgnoreCase) is true
+        || response.Address.StartsWith(ApiAddress.Unix, StringComparison.Ordinal);
 
     private static bool IsVariable(JsonFields json) => IsString(json["Path"]) && json["ModifyIndex"].Kind is JsonValueKind.Number;
 

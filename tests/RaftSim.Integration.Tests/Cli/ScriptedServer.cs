@@ -69,6 +69,7 @@ internal sealed class ScriptedServer : IAsyncDisposable
         reply = reply is Success ? SuccessFor(request) : reply;
         reply ??= await new TaskCompletionSource<string>().Task.WaitAsync(context.RequestAborted);
         context.Response.StatusCode = int.Parse(reply[..3], null);
+        context.Response.Headers["X-Nomad-Index"] = context.Response.StatusCode is 204 ? "7" : null;
         if (reply.Length > 4)
         {
             await context.Response.WriteAsync(reply[4..], context.RequestAborted);

@@ -18,11 +18,16 @@ public sealed class ConnectingTests
         string socket = $"/tmp/raftsim-{Guid.NewGuid():N}.sock";
         await using WebApplication web = WebApplication.CreateSlimBuilder().Build();
         web.Urls.Add($"http://unix:{socket}");
-        web.Run(static context => context.Response.WriteAsync("""{"Path":"a","ModifyIndex":5}"""));
+        web.Run(static context => context.Request.Method is "GET"
+            ? context.Response.WriteAsync("""{"Path":"a","ModifyIndex":5}""")
+            : Task.CompletedTask);
         await web.StartAsync();
         using ClusterClient client = new($"unix://{socket}");
 
         Assert.Equal(5UL, (await client.GetVariableAsync("a"))!.ModifyIndex);
+
+        // There, Nomad's response to a removal has none of its headers.
+        Assert.Null(await Record.ExceptionAsync(() => client.RemovePeerAsync("id")));
     }
 
     // An address of a host that drops packets does not keep the client from the next. Linux drops them at a full backlog.

@@ -18,10 +18,11 @@ public sealed class ResponseFormTests : IDisposable
     private const string Id = "e349749b-3303-3ddf-959c-000000000001";
     private const string Autopilot = "/v1/operator/autopilot/";
     private const string Broken = "000 ";
-    private const string Empty = "200 ";
     private const string Foreign = "did not respond like a RaftSim server";
 
-    private static readonly string[] _foreign = ["200 <html>Sign in</html>", Empty, "200 {}", "200 [{}]", "200 1", "202 {}"];
+    private static readonly string[] _foreign =
+        ["200 <html>Sign in</html>", "200 ", "204 ", "200 {}", "200 [{}]", "200 1", "202 {}"];
+
     private static readonly string[] _inconclusive = ["502 ", "503 ", "504 ", Broken, "500 outcome unknown: s1 is not running"];
     private static readonly Dictionary<string, string> _items = new() { ["k"] = "v" };
 
@@ -122,9 +123,7 @@ public sealed class ResponseFormTests : IDisposable
     {
         Assert.Null((await RunAsync(action, request)).Error);
 
-        // These endpoints respond with nothing but their status.
-        bool isEmptyValid = request.Split('/')[^1] is "peer" or "leave" or "force-leave" or "snapshot";
-        foreach (string response in _foreign.Except(isEmptyValid ? [Empty] : []))
+        foreach (string response in _foreign)
         {
             (string? error, _) = await RunAsync(action, request, response);
 
@@ -227,6 +226,7 @@ public sealed class ResponseFormTests : IDisposable
             string reply = own ?? ExampleFor(context.Request);
             context.Response.StatusCode = int.Parse(reply[..3], null);
             context.Response.Headers["X-Nomad-Index"] = own is null ? "7" : null;
+            context.Response.Headers.Vary = own is null ? "Accept-Encoding" : null;
             await (reply.Length > 4 ? context.Response.WriteAsync(reply[4..], context.RequestAborted) : Task.CompletedTask);
         });
         return (await ErrorOfAsync(action, proxy.Urls.Single()), sent);

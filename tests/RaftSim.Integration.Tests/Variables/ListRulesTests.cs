@@ -73,13 +73,6 @@ public sealed class ListRulesTests
         await using ServerHost host = await VariableApiTests.SingleAsync();
         await using GuardedApi api = await GuardedApi.OfAsync(host);
         await api.BootstrapAsync();
-        string[] paths = [.. Enumerable.Range(1_000, 3_500).Select(static number => $"v{number}")];
-        foreach (string[] batch in paths.Chunk(100))
-        {
-            await Task.WhenAll(batch.Select(path => new RaftClient(host)
-                .ApplyAsync<VariableCommand, VariableResult>(new SetVariable(path, _items), VariableJson.Serializer)));
-        }
-
         string[] policies = ["p0", "p1", "p2", "p3"];
         foreach (string name in policies)
         {
@@ -90,6 +83,14 @@ public sealed class ListRulesTests
         }
 
         string secret = GuardedApi.TextOf(await api.PutAsync("token", new { Type = "client", Policies = policies }), "SecretID");
+        Assert.Equal("1", (await api.GetAsync("/v1/vars", secret)).Header("X-Nomad-Index"));
+        string[] paths = [.. Enumerable.Range(1_000, 3_500).Select(static number => $"v{number}")];
+        foreach (string[] batch in paths.Chunk(100))
+        {
+            await Task.WhenAll(batch.Select(path => new RaftClient(host)
+                .ApplyAsync<VariableCommand, VariableResult>(new SetVariable(path, _items), VariableJson.Serializer)));
+        }
+
         string[] visible = [.. paths.Where(static path => path is not ([.., '7'] or [_, '1', '9', ..]))];
         Assert.Equal("v1000 v1001", GuardedApi.AllOf(await api.GetAsync("/v1/vars?per_page=2", secret), "Path"));
         foreach (int size in (int[])[0, 900, 1_500])
