@@ -14,6 +14,7 @@ public sealed class FailedServiceTests
 
     [Theory]
     [InlineData("throws", 1)]
+    [InlineData("throws in ExecuteAsync", 1)]
     [InlineData("times out", 1)]
     [InlineData("throws during the start", 1)]
     [InlineData("throws after setting a code", 5)]
@@ -49,6 +50,8 @@ public sealed class FailedServiceTests
                 return new LoopbackHub().Connect(new("s1:1"), received);
             };
         });
+        TaskCompletionSource work = new();
+        builder.Services.AddHostedService(_ => new Worker(work.Task));
         if (behavior is "throws, which is ignored")
         {
             builder.Services.Configure<HostOptions>(
@@ -57,6 +60,11 @@ public sealed class FailedServiceTests
 
         using IHost host = builder.Build();
         await host.StartAsync();
+        if (behavior is "throws in ExecuteAsync")
+        {
+            work.SetException(new InvalidOperationException("the work has failed"));
+        }
+
         if (behavior is not "is disposed without a stop")
         {
             Act(behavior, service, host.Services.GetRequiredService<IHostApplicationLifetime>());
@@ -91,6 +99,11 @@ public sealed class FailedServiceTests
                 lifetime.StopApplication();
                 break;
         }
+    }
+
+    private sealed class Worker(Task work) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => work.WaitAsync(stoppingToken);
     }
 
     // Each way to end it returns only after the host has reacted.
