@@ -41,17 +41,21 @@ internal sealed partial class JobObjectGuard : ICommandGuard
         SetInformationJobObject(_job, ExtendedLimitInformation, new() { Flags = flags }, Marshal.SizeOf<ExtendedLimits>());
 
     [LibraryImport("kernel32.dll", EntryPoint = "CreateJobObjectW", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     private static partial nint CreateJobObject(nint attributes, nint name);
 
     [LibraryImport("kernel32.dll", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     [return: MarshalAs(UnmanagedType.Bool)]
     private static partial bool SetInformationJobObject(nint job, int informationClass, in ExtendedLimits limits, int length);
 
     [LibraryImport("kernel32.dll", SetLastError = true)]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     [return: MarshalAs(UnmanagedType.Bool)]
     private static partial bool AssignProcessToJobObject(nint job, nint process);
 
     [LibraryImport("kernel32.dll")]
+    [DefaultDllImportSearchPaths(DllImportSearchPath.System32)]
     private static partial nint GetCurrentProcess();
 
     // JOBOBJECT_EXTENDED_LIMIT_INFORMATION of winnt.h.
