@@ -15,8 +15,8 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
     // The index through which the logs are taken to match.
     private long _matched;
 
-    // The last index that the follower has acknowledged and is not known to have lost.
-    private long _durable;
+    /// <summary>The last index that the follower has acknowledged as durable, and is not known to have lost.</summary>
+    public long DurableIndex { get; private set; }
 
     /// <summary>The highest index that a request has carried.</summary>
     public long SentThrough { get; private set; }
@@ -95,19 +95,21 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
     public void ForgetAcknowledgements()
     {
         _matched = 0;
-        _durable = 0;
+        DurableIndex = 0;
     }
 
     // One request is sent at a time, so a response is newer than every acknowledgement. The follower's log is too short, or has
     // another entry in the place of an acknowledged one. Only an entry of an earlier term may also be rejected as compacted.
     private bool ShowsLoss(ReplicationStatus status, long previous, bool followsOwnEntry) =>
         !IsSnapshot && status.Result == HeartbeatResult.Rejected
-        && (status.LastIndex < _durable || (previous <= _durable && followsOwnEntry));
+        && (status.LastIndex < DurableIndex || (previous <= DurableIndex && followsOwnEntry));
 
     private ReplicationStatus Interpret(ReplicationStatus status, long previous, long last)
     {
-        // A follower rejects a snapshot that it already has, as after a lost response. DotNext would send it forever.
-        if (IsSnapshot && status.Result == HeartbeatResult.Rejected)
+        // A follower rejects a snapshot that it already has, as after a lost response. DotNext would send it forever. Its
+        // entries are committed, but the follower may not have synced them.
+        bool hasSnapshot = IsSnapshot && status.Result == HeartbeatResult.Rejected;
+        if (hasSnapshot)
         {
             status = status with { Result = HeartbeatResult.Replicated };
         }
@@ -115,7 +117,7 @@ internal sealed class AppendSender(NodeLog log, long term, TimeSpan heartbeat)
         if (status.Result is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm)
         {
             _matched = last;
-            _durable = last;
+            DurableIndex = hasSnapshot ? DurableIndex : last;
             AckedIndex = last;
             _backoff = 0;
             return status with { LastIndex = last };

@@ -157,7 +157,7 @@ internal sealed class MemberReplicator(IRaftClusterMember member, MemberReplicat
             Duration delay = MonoTime.Max(_nextProbeAt, now) - now;
             await Task.Delay(delay.ToTimeSpan(), token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _nextProbeAt = all.Clock() + all.HeartbeatInterval;
-            lastIndex = await TryProbeAsync(Progress.Match, token).ConfigureAwait(false);
+            lastIndex = await TryProbeAsync(Sender.DurableIndex, token).ConfigureAwait(false);
         }
 
         _isIdle = true;
