@@ -109,7 +109,8 @@ public sealed class InitTests
             $"must be the directory of one server, such as {Path.Combine(".", "s1")}",
             await InProcess.FailAsync(servers.PathOf(""), null, "storage", "init", "--data-dir", "."), StringComparison.Ordinal);
 
-        async Task<string> InitAsync() => (await InProcess.EndAsync(0, ".", null, "storage", "init", "--data-dir", directory)).Out;
+        async Task<string> InitAsync() =>
+            (await InProcess.EndAsync(0, ".", null, "storage", "init", "--data-dir", directory)).Out;
     }
 
     // A copy of an old file keeps its name, and a clock that was wrong shows in both.
