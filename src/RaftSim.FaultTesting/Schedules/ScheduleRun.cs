@@ -17,7 +17,7 @@ internal sealed class ScheduleRun
 
     private readonly Dictionary<int, long> _pausedUntil = [];
 
-    // The servers whose removal was requested, and those for which it was acknowledged. The latter stay down.
+    // The servers whose removal was requested, and those for which it was acknowledged. The latter stay down until a join.
     private readonly HashSet<int> _mayHaveLeft = [];
     private readonly SortedSet<int> _left = [];
     private long _now;
@@ -298,6 +298,7 @@ internal sealed class ScheduleRun
         {
             int former = _left.Min;
             _left.Remove(former);
+            _mayHaveLeft.Remove(former);
             Readmissions.Begin(former);
             await StartAtAddressAsync(former);
         }

@@ -157,7 +157,7 @@ public sealed class MembershipRecoveryTests
     [Theory]
     [InlineData("1 4",
         "10.0.0.4:1 is not in the latest configuration in its log, at index 1; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1. "
-        + "Omit a server that was removed: it can join after the recovery")]
+        + "Omit a server that was removed: it can join after the recovery, with an empty data directory")]
     [InlineData("2", "must include 10.0.0.1:1, the server that this directory belongs to")]
     [InlineData("3 2 1", "these are already the voters of the latest configuration in its log, at index 1: "
         + "there is nothing to recover")]

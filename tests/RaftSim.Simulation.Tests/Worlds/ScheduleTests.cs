@@ -33,6 +33,17 @@ public sealed class ScheduleTests
     }
 
     [Fact]
+    public async Task A_server_that_has_left_is_a_member_again_after_a_join()
+    {
+        int voters = 0;
+        FaultTest test = new() { AfterHealing = cluster => voters = cluster.Leader!.Voters.Count };
+
+        await test.RunAsync(new(3, seed: 1, [FaultStep.Leave(1), FaultStep.Wait(500), FaultStep.Join()]));
+
+        Assert.Equal(3, voters);
+    }
+
+    [Fact]
     public void A_defect_is_found_and_shrunk_to_its_cause()
     {
         // Every second machine counts the third command wrong.
