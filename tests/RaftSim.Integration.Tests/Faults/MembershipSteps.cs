@@ -114,7 +114,7 @@ internal static class MembershipSteps
         }
     }
 
-    // The leader readmits an initial peer that keeps running, so a late acknowledgement may find the server a voter again.
+    // The leader readmits a running server that has no log yet, so a late acknowledgement may find the server a voter again.
     // Returns null in that case, as for an unknown outcome. The server is stopped first, because then no later admission can
     // lead to its promotion.
     private static async Task<ServerReply?> UnlessReadmittedAsync(

@@ -75,7 +75,7 @@ public sealed class HelpTests
     [Theory]
     [InlineData("raftsim help op", "operator\n")]
     [InlineData("raftsim help con", "connection\n")]
-    [InlineData("raftsim help storage ", "inspect\nrecover\nverify\n")]
+    [InlineData("raftsim help storage ", "init\ninspect\nrecover\nverify\n")]
     [InlineData("raftsim help operator raft rem", "remove-peer\n")]
     public async Task Commands_are_completed_after_help(string line, string words) =>
         Assert.Equal(words, (await InProcess.EndAsync(0, ".", null, "[suggest]", line)).Out);

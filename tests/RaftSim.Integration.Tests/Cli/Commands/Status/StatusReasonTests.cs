@@ -227,7 +227,7 @@ public sealed class StatusReasonTests : IDisposable
     // On dotnext, the old majority learns the recovered server's term, and so loses its leader.
     [Theory]
     [InlineData(Engines.Builtin, 2, "s3 at s3:1 has the log of a recovery")]
-    [InlineData(Engines.DotNext, 3, "has writes that the others lack")]
+    [InlineData(Engines.DotNext, 3, "was removed by a recovery, and its data directory may have writes")]
     public async Task An_old_majority_keeps_running_and_names_the_recovery(string engine, int exit, string reason)
     {
         await GrowToThreeAndStopAsync(engine);
