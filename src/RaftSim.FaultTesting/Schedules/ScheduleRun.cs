@@ -30,6 +30,7 @@ internal sealed class ScheduleRun
         History = new(cluster);
         Clients = new(cluster, History);
         Operations = new(this);
+        Readmissions = new(cluster);
         Jobs = [.. cluster.Setup.Jobs.Select(job => new LeaderJobHost(this, job))];
         cluster.SampleQueries = History.Queries;
         cluster.SendForJob = (server, command) =>
@@ -48,6 +49,8 @@ internal sealed class ScheduleRun
     public BackgroundClients Clients { get; }
 
     public ScheduledClients Operations { get; }
+
+    public Readmissions Readmissions { get; }
 
     public List<LeaderJobHost> Jobs { get; }
 
@@ -116,6 +119,7 @@ internal sealed class ScheduleRun
     public async Task TickAsync()
     {
         Jobs.ForEach(static job => job.Poll());
+        Readmissions.Poll();
         await Cluster.TickAsync();
         _now += ClusterDriver.TickMilliseconds;
         CheckFailedException.ThrowIf(History.Violation);
@@ -294,6 +298,7 @@ internal sealed class ScheduleRun
         {
             int former = _left.Min;
             _left.Remove(former);
+            Readmissions.Begin(former);
             await StartAtAddressAsync(former);
         }
         else if (Cluster.Count < Cluster.Setup.Capacity)
@@ -332,15 +337,23 @@ internal sealed class ScheduleRun
     public Task LeaveAsync(int server) =>
         RemoveAsync(server, RequestAsync(server, new LeaveRequest(), ResponseTimeoutMilliseconds));
 
-    /// <summary>Waits for the response to a removal, and stops the server permanently if it is acknowledged.</summary>
+    /// <summary>
+    /// Waits for the response to a removal, and stops the server permanently if it is acknowledged. Otherwise the server is meant
+    /// to stay, and joins again if the removal takes effect after all.
+    /// </summary>
     public async Task RemoveAsync(int server, Task<ServerReply?> response)
     {
         _mayHaveLeft.Add(server);
+        Readmissions.End(server);
         if (await response is DoneReply)
         {
             _left.Add(server);
             Cluster.RecordLeave(server);
             await CrashAsync(server);
+        }
+        else if (!_left.Contains(server))
+        {
+            Readmissions.Begin(server);
         }
     }
 
