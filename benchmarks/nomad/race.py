@@ -163,9 +163,10 @@ def time_start(cluster):
         health = cluster.read(cluster.servers[0], "/v1/operator/autopilot/health")
         return health and health["FailureTolerance"] == 1
 
+    cluster.initialize()
     cpu = cpu_of_ended_children()
     start = time.perf_counter()
-    cluster.start()
+    cluster.start_servers()
     cluster.wait_until("a healthy cluster", is_healthy)
     elapsed = time.perf_counter() - start
     discard(cluster)

@@ -47,6 +47,15 @@ def reserve_port():
                 continue
 
 
+def request_cluster(raftsim, directory):
+    """Runs storage init with the command line `raftsim`. Release 0.13.0 and earlier lack it, and form a cluster without it."""
+    def storage(*arguments):
+        return subprocess.check_output([*raftsim, "storage", *arguments], env=ENVIRONMENT, stdin=subprocess.DEVNULL, text=True)
+
+    if "\n  init " in storage("--help"):
+        storage("init", "--data-dir", directory)
+
+
 @dataclass
 class Answer:
     """The reply to a request, or the exit code and output of a command."""
@@ -91,7 +100,14 @@ class Cluster:
     def join_address(self, server):
         raise NotImplementedError
 
+    def initialize(self):
+        """Takes the step that a new cluster needs beside the start of its servers. Nomad has none."""
+
     def start(self):
+        self.initialize()
+        self.start_servers()
+
+    def start_servers(self):
         for server in self.servers:
             with open(self.folder / f"{server.name}.log", "wb") as log:
                 server.process = subprocess.Popen(
@@ -250,6 +266,10 @@ class RaftSimCluster(Cluster):
 
     def join_address(self, server):
         return f"127.0.0.1:{server.raft}"
+
+    def initialize(self):
+        command = self.command_of(self.servers[0])
+        request_cluster(command[:command.index("server")], self.folder / self.servers[0].name)
 
     def command_of(self, server):
         command = [

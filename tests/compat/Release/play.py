@@ -11,7 +11,7 @@ from operator import getitem
 from pathlib import Path
 from typing import Any
 
-from clusters import ENVIRONMENT, MANAGEMENT, RaftSimCluster
+from clusters import ENVIRONMENT, MANAGEMENT, POLL_SECONDS, RaftSimCluster
 
 OLD, NEW, WORK = (Path(argument).resolve() for argument in sys.argv[1:])
 VARIABLES = 'namespace "default" { variables { path "*" { capabilities = ["%s"] } } }'
@@ -32,7 +32,7 @@ BODIES = {
     "/v1/acl/token": '{"Type":"management"}', "/autopilot/configuration": '{"CleanupDeadServers":false,"LastContactThreshold":"30s"}'}
 
 # Each case that breaks on purpose, with words of its upgrade step in the changelog.
-UPGRADE_STEPS: dict[str, str] = {}
+UPGRADE_STEPS: dict[str, str] = {"raftsim server: --single-server is gone": "Remove `--single-server`"}
 
 
 def program_of(tree):
@@ -59,7 +59,8 @@ def missing_options(pages):
     for command, text in pages.items():
         now = run(NEW, ["help", *command]).stdout
         for option in set(re.findall(r"^  (--[a-z-]+)", text, re.MULTILINE)) - set(re.findall(r"--[a-z-]+", now)):
-            yield f"raftsim {' '.join(command)}: {option} is gone"
+            if (what := f"raftsim {' '.join(command)}: {option} is gone") not in UPGRADE_STEPS:
+                yield what
 
 
 def commands_of(pages):
@@ -129,8 +130,16 @@ class Build(RaftSimCluster):
 
     def _is_settled(self) -> bool:
         """The health report can predate a command that has removed a server."""
-        configuration = self.read(self.servers[0], "/v1/operator/raft/configuration") or {"Servers": []}
-        return sum(server["Voter"] for server in configuration["Servers"]) == len(self.servers) and super()._is_settled()
+        for member in self.servers:
+            if configuration := self.read(member, "/v1/operator/raft/configuration"):
+                self._join_removed(member, configuration)
+                return sum(server["Voter"] for server in configuration["Servers"]) == len(self.servers) and super()._is_settled()
+        return False
+
+    def _join_removed(self, member, configuration):
+        """A server that a command has removed returns only on request."""
+        for address in {*map(self.join_address, self.servers)} - {server["Address"] for server in configuration["Servers"]}:
+            self.send(member, "PUT", f"/v1/agent/join?address={address}", seconds=POLL_SECONDS)
 
     def tokens(self):
         yield "no token", ""

@@ -10,7 +10,7 @@ from pathlib import Path
 
 NOMAD_TESTS = Path(__file__).resolve().parents[1] / "Nomad"
 sys.path.append(str(NOMAD_TESTS))
-from clusters import ENVIRONMENT, PATIENCE_SECONDS, Server
+from clusters import ENVIRONMENT, PATIENCE_SECONDS, Server, request_cluster
 
 SIGNALS = {"kill": signal.SIGKILL, "stop": signal.SIGTERM, "pause": signal.SIGSTOP, "resume": signal.SIGCONT}
 SETTINGS = "/v1/operator/autopilot/configuration"
@@ -43,6 +43,8 @@ class LiveCluster:
 
     def form(self):
         """Starts the first servers, and returns the time of the election, and the autopilot settings when they are in force."""
+        if self.kind != "nomad":
+            request_cluster(["dotnet", self.program], self.folder / self.founders[0].name)
         for server in self.founders:
             self.act("add", server.name)
         self.leader()

@@ -16,7 +16,7 @@ test("A page that hears nothing of its cluster says so", t => withCluster(2, asy
       await until(async () => (await fetch(`${s1.url}/v1/operator/raft/peer?id=${Id}`, { method: "DELETE" })).ok);
       await says(page, "headline", "s3 was removed from its cluster");
       assert.equal(await page.textContent("#act"), "Check another server");
-      assert.match(await page.textContent("#advice"), /To add the server, restart it with/);
+      assert.match(await page.textContent("#advice"), /To bring it back, run 'raftsim server join /);
       assert.doesNotMatch(await page.innerText("#table"), /leader|healthy|reachable/);
       assert.doesNotMatch(await page.innerText("#verdict"), /without a leader/);
       await shot(page, "removed-server");

@@ -126,16 +126,17 @@ async function freePorts(count) {
 export async function withCluster(count, use, ...options) {
   const ports = await freePorts(2 * count), home = await mkdtemp(join(folder, "cluster-"));
   const peers = Array.from({ length: count }, (_, i) => `s${i + 1}=127.0.0.1:${ports[2 * i + 1]}`);
-  const servers = peers.map((_, i) => makeServer(`s${i + 1}`, `127.0.0.1:${ports[2 * i]}`, home, [
-    "--rpc", `127.0.0.1:${ports[2 * i + 1]}`, "--peers", peers.join(), `--single-server=${count === 1}`, ...options]));
+  const shared = ["--peers", peers.join(), "--join", peers.map(peer => peer.split("=")[1]).join(), ...options];
+  const servers = peers.map((_, i) => makeServer(`s${i + 1}`, ports[2 * i], ports[2 * i + 1], home, shared));
+  const init = await raftsim("storage", "init", "--data-dir", join(home, "s1"));
+  assert.equal(init.code, 0, init.output);
   try {
     await Promise.all(servers.map(server => server.start()));
     // 403: it asks for a token.
     await until(async () => [200, 403].includes((await fetch(`${servers[0].url}/v1/operator/autopilot/health`)).status));
     await use(servers, async () => {
       const [http, rpc] = await freePorts(2);
-      servers.push(makeServer(`s${servers.length + 1}`, `127.0.0.1:${http}`, home, [
-        "--rpc", `127.0.0.1:${rpc}`, "--join", `127.0.0.1:${ports[1]}`, ...options]));
+      servers.push(makeServer(`s${servers.length + 1}`, http, rpc, home, shared));
       await servers.at(-1).start();
       return servers.at(-1);
     });
@@ -144,9 +145,10 @@ export async function withCluster(count, use, ...options) {
   }
 }
 
-function makeServer(name, http, home, options) {
-  const args = [program, "server", "--name", name, "--data-dir", name, "--http", http, ...options];
-  const server = { name, url: `http://${http}`, stop: () => Promise.resolve() };
+function makeServer(name, http, rpc, home, options) {
+  const args = [
+    program, "server", "--name", name, "--data-dir", name, "--http", `127.0.0.1:${http}`, "--rpc", `127.0.0.1:${rpc}`, ...options];
+  const server = { name, url: `http://127.0.0.1:${http}`, stop: () => Promise.resolve() };
   server.start = async () => {
     const child = spawn("dotnet", args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] });
     const end = new Promise(resolve => child.once("exit", resolve));

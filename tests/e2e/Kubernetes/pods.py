@@ -18,6 +18,7 @@ from pathlib import Path
 PROGRAM, DOCKERFILE, *ENGINES = sys.argv[1:]
 NETWORK = "127.46.0.1"
 SERVICE = "127.46.0.2"
+NO_DATA = b"has no data, and has found no cluster"
 running = {}
 ready = {}
 hooks = []
@@ -120,6 +121,19 @@ def start(line, *pods):
                 ["dotnet", PROGRAM, *own.split()], env=manifest.variables(pod), stdout=log, stderr=log)
 
 
+def execute(pod, line):
+    """Runs raftsim in a pod, and returns its exit code and output."""
+    done = subprocess.run(
+        ["dotnet", PROGRAM, *line.replace(" /data", f" volume{pod}").split()], env=manifest.variables(pod), text=True,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    return done.returncode, done.stdout
+
+
+def initialize(pod, line):
+    exit_code, output = execute(pod, line)
+    assert exit_code == 0, output
+
+
 def stop(*pods, loses_volume=False):
     for pod in pods:
         ready[pod] = False
@@ -202,6 +216,10 @@ def play_set(line):
     # A server that has never had a leader cannot check the hook's token. The hook then gives up.
     run_pre_stop_hook(0, exit_code=1)
     start(line, 1, 2)
+    wait_until("empty pods say what they wait for", lambda: all(NO_DATA in (send(pod, None, "/ready")[1] or b"") for pod in running))
+    exit_code, output = execute(0, "status")
+    assert exit_code == 3 and NO_DATA.decode() in output, output
+    initialize(0, "storage init --data-dir /data/raft")
     settle("three pods form a cluster")
     require_refusal(0, None)
     require_refusal(0, manifest.variables(0)["NOMAD_TOKEN"])
@@ -230,8 +248,10 @@ def play_set(line):
 
 def play_containers():
     """Starts the servers of the Dockerfile, and returns their management token."""
-    line = re.search(r"server --name.*?(?=\n#   done)", Path(DOCKERFILE).read_text(), re.DOTALL)[0]
+    comment = Path(DOCKERFILE).read_text()
+    line = re.search(r"server --name.*?(?=\n#   done)", comment, re.DOTALL)[0]
     start(line.replace("\\\n#", ""), 1, 2, 3)
+    initialize(1, re.search(r"docker exec s1 raftsim (storage init .*)", comment)[1])
     wait_until("the containers are ready", lambda: all(passes(pod, "readiness") for pod in running))
     require_refusal(1, None)
     variables = manifest.variables(1) | {"NOMAD_TOKEN": ""}

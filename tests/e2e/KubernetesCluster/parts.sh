@@ -126,25 +126,11 @@ shrink_to() {
 play_scaling() {
   grow_to_five
   shrink_to 4 3 2
-  shrink_to_one
+  follow 'server leave'
+  check 1 "shrinking to 1"
   kubectl scale statefulset raftsim --replicas 3
   check 3 "growing from one to three"
   await "MinQuorum is 3 again" in_client raftsim operator autopilot set-config -min-quorum=3
-}
-
-# The second pod has only 10 s to leave. If it misses them, the manual says to scale back.
-shrink_to_one() {
-  local attempt
-  for attempt in 1 2 3; do
-    if follow 'server leave'; then
-      check 1 "shrinking to 1"
-      return
-    fi
-
-    kubectl scale statefulset raftsim --replicas 2
-    check 2 "scaling back after attempt $attempt"
-  done
-  fail "the second pod never left the cluster"
 }
 
 # As the leader, the new server answers the check's read from what it has received.
@@ -162,6 +148,44 @@ play_stopping() {
   await "all pods have stopped" has_no_pods
   kubectl scale statefulset raftsim --replicas 3
   check 3 "stopping all pods"
+}
+
+no_data='has no data, and has found no cluster'
+
+has_logged() { kubectl logs "$1" | grep -- "$2"; }
+
+# says_no_data POD: its readiness endpoint and raftsim status name the cause.
+says_no_data() {
+  local status
+  in_client bash request "https://$1.raftsim-peers:4646" GET /ready | grep -F "$no_data" || return
+  status=$(kubectl exec "$1" -- raftsim status 2>&1) && return 1
+  grep -F "$no_data" <<< "$status"
+}
+
+initialize() {
+  await "raftsim-0 runs" kubectl exec raftsim-0 -- true
+  documented kubectl exec raftsim-0 -- raftsim storage init --data-dir /data/raft
+}
+
+# All volumes are deleted. No cluster forms until the operator asks for one, and the pods say what they wait for.
+play_no_data() {
+  local pod
+  follow '--replicas 0'
+  await "all pods have stopped" has_no_pods
+  kubectl delete pvc data-raftsim-{0,1,2}
+  download acknowledged before-loss
+  kubectl scale statefulset raftsim --replicas 3
+  for pod in raftsim-{0,1,2}; do await "$pod logs that it has no data" has_logged "$pod" "$no_data"; done
+
+  # No event shows that nothing forms. This outlasts the cache of DNS and the formation delay.
+  sleep 45
+  for pod in raftsim-{0,1,2}; do await "$pod says that it has no data" says_no_data "$pod"; done
+  download acknowledged
+  cmp -s before-loss acknowledged || fail "pods without data have acknowledged a write"
+
+  cp before-loss may-be-lost
+  initialize
+  check 3 "deleting all volumes, and initializing a new cluster"
 }
 
 # has_write POD PATH: asks for that server's own copy, which raftsim var get cannot do.
@@ -183,16 +207,16 @@ lose_initial_peers() {
 # field NAME ORDINAL: prints a line of that volume's inspection.
 field() { sed -n "s/^$1  *//p" "inspection-$2"; }
 
-# Prints the ordinal with the longest log of the survivors' cluster. The empty pods may have formed another one.
+# Prints the ordinal with the longest log.
 longest_log() {
   local ordinal
   for ordinal in 1 2 3 4; do
-    [ "$(field Cluster "$ordinal")" != "$(field Cluster 3)" ] || echo "$(field 'Last entry' "$ordinal") $ordinal"
+    echo "$(field 'Last entry' "$ordinal") $ordinal"
   done | grep 'of term' | sort -k 4,4n -k 1,1n | awk 'END { print $NF }'
 }
 
 play_recovery() {
-  local ordinal longest options
+  local ordinal longest
   grow_to_five
   lose_initial_peers
   follow '--replicas 0'
@@ -210,18 +234,9 @@ play_recovery() {
     [ "$ordinal" = "$longest" ] || documented_for "$ordinal" kubectl exec raftsim-volume-4 -- mv -T /data/raft /data/raft.old
   done
   documented kubectl delete pvc data-raftsim-0
-  follow 'kubectl replace'
+  follow 'name=raftsim-volume'
   check 5 "recovering raftsim-$longest"
-
-  # With --peers, the empty pods would form a second cluster only in some runs.
-  options=$(kubectl get pod raftsim-0 --output 'jsonpath={.spec.containers[0].args}')
-  [[ $options == *--join=* && $options != *--peers=* ]] || fail "the pods must have --join and no --peers: $options"
-
-  # The manifest brings --peers back, for the parts that follow.
   shrink_to 4 3
-  kubectl apply -f raftsim.yaml
-  await_rollout
-  check 3 "applying the manifest again"
 }
 
 # with_archives SCRIPT: runs it in the directory of the archives. The pod ends, because a job may need the volume on another node.
@@ -296,8 +311,6 @@ unprotected_manifest() {
 
 has_event() { kubectl get events --field-selector "involvedObject.name=$1,reason=$2" --output name | grep .; }
 
-has_logged() { kubectl logs "$1" | grep -- "$2"; }
-
 # The manifest is first applied without the manual's steps: without the secrets, and then with them.
 play_protection() {
   delete_workloads --timeout "${wait_limit}s"
@@ -305,6 +318,7 @@ play_protection() {
   start_client
   start_writer
   unprotected_manifest | kubectl apply -f -
+  initialize
   check 3 "forming without TLS"
 
   kubectl delete events --all > /dev/null

@@ -49,12 +49,12 @@ class Server:
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(["dotnet", PROGRAM, *line.split(), *OPTIONS], env=ENVIRONMENT, stdout=log, stderr=log)
 
-    def verify(self):
+    def run_storage(self, command):
         done = subprocess.run(
-            ["dotnet", PROGRAM, "storage", "verify", "--data-dir", self.directory], env=ENVIRONMENT, capture_output=True,
+            ["dotnet", PROGRAM, "storage", command, "--data-dir", self.directory], env=ENVIRONMENT, capture_output=True,
             text=True, check=False)
         if done.returncode != 0:
-            raise Failure(f"storage verify refuses {self.name}: {done.stdout}{done.stderr}")
+            raise Failure(f"storage {command} refuses {self.name}: {done.stdout}{done.stderr}")
 
     def request(self, path, method="GET", body=None):
         """Returns the JSON of a successful response, or None."""
@@ -162,7 +162,7 @@ def cut(*victims, stalled=()):
     for server, process in zip(victims, processes):
         process.wait()
         server.disk.restore_power()
-    random.choice(victims).verify()
+    random.choice(victims).run_storage("verify")
 
 
 def start(*chosen):
@@ -205,12 +205,28 @@ def cut_catching_up(_, followers):
 
 
 def cut_all_during_change(leader, followers):
-    """A removed server that still runs is added and promoted again."""
-    removal = f"/v1/operator/raft/peer?address={followers[0].host}:4647"
-    threading.Thread(target=leader.request, args=(removal, "DELETE"), daemon=True).start()
+    """An operator removes a running server, and lets it join again. It is then promoted."""
+    address = f"{followers[0].host}:4647"
+
+    def join():
+        leader.request(f"/v1/agent/join?address={address}", "PUT")
+
+    def remove_and_join():
+        leader.request(f"/v1/operator/raft/peer?address={address}", "DELETE")
+        join()
+
+    def has_returned():
+        join()
+        return find_leader()
+
+    threading.Thread(target=remove_and_join, daemon=True).start()
     time.sleep(random.uniform(0, random.choice((0.1, 2))))
     cut(*servers, stalled=random.sample(servers, random.randint(0, 2)))
     start(*servers)
+
+    # After a write of the next leader, the removal is either committed or lost.
+    load.await_writes(WRITERS + 1)
+    wait_for("the return of the removed server", has_returned)
 
 
 def have_converged():
@@ -225,6 +241,7 @@ def play():
         # client's write is lost.
         scenarios.remove(cut_catching_up)
 
+    servers[0].run_storage("init")
     start(*servers)
     played = collections.Counter()
     for number in range(1, int(CUTS) + 1):

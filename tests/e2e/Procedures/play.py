@@ -13,21 +13,30 @@ from pathlib import Path
 PROGRAM, DOCS, ENGINE, NETWORK, PART, SETTINGS = sys.argv[1:]
 assert SETTINGS in ("default", "production"), f"SETTINGS {SETTINGS}: must be default or production"
 IS_PRODUCTION = SETTINGS == "production"
-PAGES = ("OPERATIONS.md", "KUBERNETES.md", "UPGRADING.md")
+PAGES = ("OPERATIONS.md", "RECOVERY.md", "KUBERNETES.md", "UPGRADING.md")
 MANUAL = " ".join(word for page in PAGES for word in Path(DOCS, page).read_text().split())
 ENVIRONMENT = {name: value for name, value in os.environ.items() if not re.match(r"(?i)(nomad|raftsim|otel)_|.*_proxy$", name)}
+NO_DATA = "has no data, and has found no cluster"
 running = {}
 hosts = {}
-usual_options = {}
+own_options = {}
 written = []
+
+# The servers in --peers and in --join, which are the same in all units.
+initial_peers = []
+join_list = []
+
+
+def host_of(server):
+    return hosts.setdefault(server, f"{NETWORK}{server}")
 
 
 def peers(*servers):
-    return "--peers " + ",".join(f"s{server}={hosts.get(server, NETWORK + str(server))}:4647" for server in servers)
+    return "--peers " + ",".join(f"s{server}={host_of(server)}:4647" for server in servers)
 
 
-def join():
-    return f"--join {hosts[min(running)]}:4647"
+def list_in_units(*servers):
+    initial_peers[:] = join_list[:] = servers
 
 
 def recommended_options(server):
@@ -43,8 +52,8 @@ def create_certificates():
     ENVIRONMENT.update(NOMAD_CACERT="nomad-agent-ca.pem", CURL_CA_BUNDLE="nomad-agent-ca.pem", CURL_HOME=".")
 
 
-def create_first_token():
-    return re.search(r"Secret ID *= (\S+)", shell("raftsim acl bootstrap"))[1]
+def create_first_token(options=""):
+    return re.search(r"Secret ID *= (\S+)", shell(f"raftsim acl bootstrap {options}"))[1]
 
 
 def bootstrap_access_control():
@@ -57,14 +66,31 @@ def with_scheme(text):
     return re.sub("https?://", "https://" if IS_PRODUCTION else "http://", text)
 
 
-def start(server, options):
-    usual_options[server] = options
+def launch(server, options):
     if IS_PRODUCTION:
         options += f" {recommended_options(server)}"
-    host = hosts.setdefault(server, f"{NETWORK}{server}")
-    line = f"server --engine {ENGINE} --name s{server} --data-dir s{server} --http {host}:4646 --rpc {host}:4647 {options}"
+    line = f"server --engine {ENGINE} --data-dir s{server} --http {host_of(server)}:4646 --rpc {host_of(server)}:4647 {options}"
     with open(f"s{server}.log", "ab") as log:
         running[server] = subprocess.Popen(["dotnet", PROGRAM, *line.split()], env=ENVIRONMENT, stdout=log, stderr=log)
+
+
+def start(*servers):
+    """Starts servers with their usual options. A new one is then added to the --join of all."""
+    join = ",".join(f"{host_of(server)}:4647" for server in join_list)
+    for server in servers:
+        launch(server, f"--name s{server} {peers(*initial_peers)} --join {join} {own_options.get(server, '')}")
+    join_list.extend(server for server in servers if server not in join_list)
+
+
+def add(*servers):
+    start(*servers)
+    for server in servers:
+        ready(server)
+
+
+def initialize(server):
+    assert "raftsim storage init --data-dir /var/lib/raftsim" in MANUAL
+    shell(f"raftsim storage init --data-dir s{server}")
 
 
 def stop(*servers, wipes=False, how=signal.SIGTERM):
@@ -109,6 +135,30 @@ def await_response(server, path="regions"):
     shell(f"curl --fail --retry 120 --retry-delay 1 --retry-all-errors http://{hosts[server]}:4646/v1/{path}")
 
 
+def await_text(text, read):
+    deadline = time.monotonic() + 120
+    while text not in " ".join((found := read()).split()):
+        assert time.monotonic() < deadline, f"{ENGINE}: waited in vain for '{text}' in: {found}"
+        time.sleep(0.5)
+
+
+def await_log(server, text):
+    await_text(text, Path(f"s{server}.log").read_text)
+
+
+def await_status(server, text):
+    await_text(text, lambda: attempt(f"raftsim status -address http://{hosts[server]}:4646").stdout)
+
+
+def await_unready(server, text):
+    await_text(text, lambda: attempt(f"curl --silent http://{hosts[server]}:4646/ready").stdout)
+
+
+def await_kept_out(removed, member):
+    await_unready(removed, "this server was removed from its cluster")
+    await_status(member, "Degraded: 1 removed server still running")
+
+
 def stop_safely(server, **how):
     do("raftsim operator safe-to-stop -wait 5m s2", server)
     stop(server, **how)
@@ -129,52 +179,49 @@ def check_writes(what):
     print(f"{ENGINE}: {what}", flush=True)
 
 
+def leave(server):
+    do("raftsim server leave -address https://10.0.0.4:4646", server)
+    assert running.pop(server).wait() == 0, f"{ENGINE}: systemd would restart s{server} after its leave"
+
+
 def grow_and_shrink():
-    start(4, join())
-    ready(4)
-    start(5, "--join none")
-    await_response(5)
-    do("raftsim server join 10.0.0.4:4647", 5)
-    ready(5)
+    add(4)
+    add(5)
     check("two servers are added")
     do("raftsim operator raft transfer-leadership s2", 5)
-    do("raftsim server leave -address https://10.0.0.4:4646", 5)
-    running.pop(5).wait()
+    leave(5)
     stop(4, how=signal.SIGKILL)
     do("raftsim server force-leave s4", 4)
     check("the leader leaves, and a failed server is removed")
-    start(4, join())
-    ready(4)
-    check("a removed server returns")
-    do("raftsim server leave -address https://10.0.0.4:4646", 4)
-    running.pop(4).wait()
+    for server in (4, 5):
+        start(server)
+        await_kept_out(server, member=1)
+        do("raftsim server join 10.0.0.4:4647", server)
+        ready(server)
+        await_status(1, "Healthy")
+        check(f"s{server} stays out until it is asked to join")
+        leave(server)
+    rejoin(4)
+    check("a removed server returns with an empty directory")
+    leave(4)
 
 
 def replace_and_move():
     for server in (1, 2, 3):
         stop_safely(server, wipes=True)
-        start(server, join())
-        ready(server)
+        add(server)
     check("all disks are replaced")
     for server in (1, 2, 3):
         do("curl -H @- --fail --retry 300 --retry-delay 1 'https://10.0.0.1:4646/v1/operator/safe-to-stop?server=s2'", server)
         stop(server)
         hosts[server] = f"{NETWORK}{server + 10}"
-        start(server, peers(1, 2, 3))
-        ready(server)
+        add(server)
     check("all servers move in turn")
     stop(1, 2, 3)
     hosts.update({server: f"{NETWORK}{server + 20}" for server in (1, 2, 3)})
-    for server in (1, 2, 3):
-        start(server, peers(1, 2, 3))
-    for server in (1, 2, 3):
-        ready(server)
+    list_in_units(1, 2, 3)
+    add(1, 2, 3)
     check("all servers move at once")
-
-
-def restart(*servers):
-    for server in servers:
-        start(server, usual_options[server])
 
 
 def await_last_write(server):
@@ -206,24 +253,22 @@ def recover_longest(remaining, empty=()):
     longest = max((server for server in logs if logs[server][0] in clusters), key=logs.get)
     assert "raftsim storage recover --data-dir /var/lib/raftsim --peers s1=10.0.0.1:4647" in MANUAL
     shell(f"raftsim storage recover --data-dir s{longest} {peers(longest)} --yes")
-    restart(longest)
-    ready(longest)
-    rejoin(longest, *(server for server in remaining if server != longest))
+    add(longest)
+    rejoin(*(server for server in remaining if server != longest))
     return longest
 
 
-def rejoin(member, *servers):
+def rejoin(*servers):
     for server in servers:
         move_aside(server)
-        start(server, f"--join {hosts[member]}:4647")
-    for server in servers:
-        ready(server)
+    add(*servers)
 
 
 def recover():
     await_last_write(1)
     stop(2, 3, how=signal.SIGKILL, wipes=True)
-    rejoin(recover_longest([1]), 2, 3)
+    recover_longest([1])
+    rejoin(2, 3)
     check("a lost majority is recovered")
 
 
@@ -245,20 +290,71 @@ def is_safe_to_stop(*servers):
     return json.loads(shell(f"curl --silent {url}"))["SafeToStop"]
 
 
-def form(options):
+def start_new_cluster(*founders):
+    list_in_units(*founders)
+    start(*founders)
+    initialize(founders[0])
+    for founder in founders:
+        ready(founder)
+
+
+def form(options="", founders=(1, 2, 3)):
+    """The options are for the default settings."""
     if IS_PRODUCTION:
         create_certificates()
-    for founder in (1, 2, 3):
-        start(founder, f"{peers(1, 2, 3)} {options(founder)}")
-    for founder in (1, 2, 3):
-        ready(founder)
+    elif options:
+        own_options.update(dict.fromkeys(founders, options))
+    start_new_cluster(*founders)
     if IS_PRODUCTION:
         bootstrap_access_control()
     check("the cluster forms")
 
 
+def play_growth():
+    """One server grows to three. Then that server, which is the only initial peer, loses its disk twice."""
+    form(founders=[1])
+    for server in (2, 3):
+        add(server)
+        check(f"the cluster grows to {server}")
+    initialize(1)
+    stop_safely(1, wipes=True)
+    add(1)
+    check("the disk of the first server is replaced")
+    stop_safely(1, wipes=True)
+    initialize(1)
+    add(1)
+    await_log(1, "withdraws the request")
+    check("a mistaken initialization forms no second cluster")
+
+
+def play_no_data():
+    """All servers boot without their volumes. Two volumes are then mounted, and the third is lost."""
+    form()
+    stop(1, 2, 3, how=signal.SIGKILL)
+    for server in (1, 2, 3):
+        Path(f"s{server}").rename(f"volume{server}")
+        Path(f"s{server}.log").unlink()
+    start(1, 2, 3)
+    for server in (1, 2, 3):
+        await_log(server, NO_DATA)
+    for server in (1, 2, 3):
+        await_status(server, NO_DATA)
+        await_unready(server, NO_DATA)
+    write = attempt("raftsim var put step/empty k=v")
+    assert write.returncode != 0 and NO_DATA in write.stderr, f"{ENGINE}: a write without data: {write}"
+    stop(1, 2, 3)
+    for server in (2, 3):
+        move_aside(server)
+        Path(f"volume{server}").rename(f"s{server}")
+    assert inspect_logs([1, 2, 3]).keys() == {2, 3}
+    add(2, 3)
+    add(1)
+    await_status(1, "Healthy")
+    check("servers without their data wait until it is back")
+
+
 def play_membership():
-    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 3")
+    form("--min-quorum 3")
     grow_and_shrink()
     replace_and_move()
     recover()
@@ -279,20 +375,16 @@ def await_tolerance():
 
 def play_replacement():
     """Replaces all machines three times by servers of the same version. Server N + 10 replaces server N."""
-    form(lambda _: "")
+    form()
     for old in sorted(running):
         stop(old, how=signal.SIGKILL)
-        start(old + 10, join())
-        ready(old + 10)
+        add(old + 10)
         await_tolerance()
         check(f"s{old} fails, and is then replaced")
     for size in (1, 3):
         servers = sorted(running)
         for batch in (servers[first:first + size] for first in range(0, len(servers), size)):
-            for old in batch:
-                start(old + 10, join())
-            for old in batch:
-                ready(old + 10)
+            add(*(old + 10 for old in batch))
             for old in batch:
                 stop_safely(old)
         await_tolerance()
@@ -300,9 +392,9 @@ def play_replacement():
 
 
 def play_lost_disks(forms_cluster):
-    """The three initial peers of five servers lose their disks, and restart. Only server 5 has the last write."""
-    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 5")
-    rejoin(1, 4, 5)
+    """The three initial peers of five servers lose their disks, and are initialized by mistake. Only s5 has the last write."""
+    form("--min-quorum 5")
+    add(4, 5)
     check("the cluster grows to five")
     stop_safely(4)
     check_writes("s4 misses a write")
@@ -311,32 +403,64 @@ def play_lost_disks(forms_cluster):
     if forms_cluster:
         stop(5)
     else:
-        restart(4)
-    restart(1, 2, 3)
+        start(4)
+    initialize(1)
+    start(1, 2, 3)
     for server in running:
         await_response(server)
     if forms_cluster:
         ready(1)
+    else:
+        await_log(1, "withdraws the request")
     recover_longest([1, 2, 3, 4, 5], empty=[1, 2, 3])
     check("the cluster is recovered beside " + ("a new one" if forms_cluster else "empty initial peers"))
 
 
+def save_from_copy(server):
+    """Saves the writes of a stopped server, and returns the variables in that archive. Server 38 is the copy, and 39 the reader."""
+    shell(f"cp -a s{server} s38")
+    shell(f"raftsim storage recover --data-dir s38 --peers s{server}={host_of(38)}:4647 --yes")
+    launch(38, f"--name s{server}")
+    ready(38)
+    shell(f"raftsim operator snapshot save -address http://{hosts[38]}:4646 copy.snap")
+    stop(38)
+
+    initialize(39)
+    launch(39, "--name reader")
+    ready(39)
+    reader = f"-address http://{hosts[39]}:4646"
+    token = f"-token {create_first_token(reader)}" if IS_PRODUCTION else ""
+    shell(f"raftsim operator snapshot restore {reader} {token} copy.snap")
+    saved = shell(f"raftsim var list {reader} -out terse step/").split()
+    stop(39)
+    return saved
+
+
 def play_pruned():
     """Server 3 is removed while it is down, and returns after server 1 is lost. That one returns after the recovery."""
-    form(lambda _: "")
+    form()
     stop(3, how=signal.SIGKILL)
     if IS_PRODUCTION:
         do("manage raftsim-0 operator autopilot set-config -min-quorum=2")
         do("raftsim server force-leave s4", 3)
     await_tolerance()
     check("s3 is pruned")
+    await_last_write(1)
+    before_loss = written.copy()
     stop(1, how=signal.SIGKILL)
-    restart(3)
+    start(3)
     await_response(3)
     recovered = recover_longest([2, 3])
     check("the cluster is recovered beside a pruned server")
-    rejoin(recovered, 1)
-    check("a lost machine returns")
+    start(1)
+    await_kept_out(1, member=recovered)
+    refusal = attempt(f"raftsim server join -address http://{hosts[recovered]}:4646 {hosts[1]}:4647")
+    assert refusal.returncode != 0 and "replaced-writes" in refusal.stdout + refusal.stderr, f"{ENGINE}: {refusal}"
+    stop(1)
+    assert save_from_copy(1) == before_loss, f"{ENGINE}: the data of the lost machine has changed"
+    rejoin(1)
+    await_status(1, "Healthy")
+    check("a lost machine stays out with its data, and returns without it")
 
 
 def corrupt(*servers):
@@ -348,15 +472,16 @@ def corrupt(*servers):
 
 def play_corruption():
     """One server is corrupt, then all but one are corrupt or lost, and then all are corrupt."""
-    form(lambda _: "" if IS_PRODUCTION else "--min-quorum 3")
+    form("--min-quorum 3")
     stop_safely(2)
     corrupt(2)
-    rejoin(1, 2)
+    rejoin(2)
     check("a corrupt server rejoins")
     await_last_write(3)
     stop(1, 2, how=signal.SIGKILL)
     corrupt(1)
-    rejoin(recover_longest([1, 3]), 2)
+    recover_longest([1, 3])
+    rejoin(2)
     check("the only intact log is recovered")
     do("raftsim operator snapshot save backup.snap")
     stop(1, 2, 3)
@@ -364,9 +489,7 @@ def play_corruption():
     assert not inspect_logs([1, 2, 3]), f"{ENGINE}: a corrupt log looks intact"
     for server in (1, 2, 3):
         move_aside(server)
-        start(server, peers(1, 2, 3))
-    for server in (1, 2, 3):
-        ready(server)
+    start_new_cluster(1, 2, 3)
     if IS_PRODUCTION:
         old_token = ENVIRONMENT.pop("NOMAD_TOKEN")
         ENVIRONMENT["NOMAD_TOKEN"] = create_first_token()
@@ -383,34 +506,38 @@ def play_upgrade(has_zones):
         role = "--non-voting-server" if server % 10 == 4 else zone
         return f"--enable-custom-upgrades --upgrade-version {1 + server // 10} {role}"
 
-    def add(servers):
-        for server in servers:
-            start(server, f"{join()} {options(server)}")
-        for server in servers:
-            ready(server)
+    def list_voters():
+        list_in_units(*(server for server in running if server % 10 != 4))
 
-    form(options)
-    add([4])
-    add([11, 12])
+    own_options.update({server: options(server) for server in range(1, 35)})
+    form()
+    add(4)
+    add(11, 12)
     assert not is_safe_to_stop(1, 2), "ready servers without a vote count as voters"
-    add([13, 14])
+    add(13, 14)
     line = "raftsim operator safe-to-stop -wait 5m -address https://10.0.0.4:4646 s1 s2 s3"
     assert line in MANUAL
     shell(f"{line.replace('10.0.0.4', hosts[11])} s4")
     stop(1, 2, 3, 4)
+    list_voters()
     check_writes("all machines are replaced at once")
     for size in (2, 1):
         old = sorted(running)
         for batch in (old[first:first + size] for first in range(0, len(old), size)):
-            add([server + 10 for server in batch])
+            add(*(server + 10 for server in batch))
             for server in batch:
                 stop_safely(server)
                 check_writes(f"s{server} is replaced, in batches of {size}")
+        list_voters()
 
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 try:
-    if PART == "membership":
+    if PART == "growth":
+        play_growth()
+    elif PART == "no-data":
+        play_no_data()
+    elif PART == "membership":
         play_membership()
     elif PART == "replacement":
         play_replacement()

@@ -9,7 +9,7 @@ import threading
 import time
 from collections import Counter
 
-from clusters import ENVIRONMENT, Cluster, reserve_port
+from clusters import ENVIRONMENT, Cluster, request_cluster, reserve_port
 from nginx import Nginx
 
 SECRET = "the first secret of the cluster"
@@ -37,6 +37,9 @@ class Hosts(Cluster):
         self.kill(self.servers)
         self.kill_vanished()
         self.nginx.stop()
+
+    def initialize_with(self, raftsim):
+        request_cluster(["dotnet", raftsim], self.folder / f"{self.servers[0].name}-data")
 
     def form(self):
         for server in self.servers:

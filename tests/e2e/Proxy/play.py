@@ -155,10 +155,11 @@ def upgrade(hosts, new):
             hosts.restart(server)
 
 
-def main(mode, engine, folder, new, old):
+def main(mode, engine, folder, raftsim, new, old):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     new, old = ["dotnet", new], ["dotnet", old]
     if mode == "upgrade":
+        # Release 0.13.0 forms a cluster without a request.
         for storage in ("durable", "ephemeral"):
             with Hosts(f"{engine}, {storage}", Path(folder, storage), engine, old, storage == "ephemeral") as hosts:
                 hosts.form()
@@ -167,6 +168,7 @@ def main(mode, engine, folder, new, old):
         return
 
     with Hosts(engine, folder, engine, new) as hosts:
+        hosts.initialize_with(raftsim)
         hosts.form()
         if mode == "short":
             with hosts.step("a reload, and a follower vanishes", may_fail_writes=True):

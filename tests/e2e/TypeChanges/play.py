@@ -10,7 +10,7 @@ import sys
 import time
 from pathlib import Path
 
-ENGINE, PART, OLDER_HOST, NEWER_HOST = sys.argv[1:]
+ENGINE, PART, PROGRAM, OLDER_HOST, NEWER_HOST = sys.argv[1:]
 SERVERS = (1, 2, 3)
 ALL_ROLES = "State,Command,CommandResult,Query,QueryResult,Event"
 SEGMENTS = "server/log-*.seg" if ENGINE == "dotnext" else "log-*.seg"
@@ -84,6 +84,10 @@ class Cluster:
         stop(*running)
         for server in SERVERS:
             shutil.rmtree(f"s{server}", ignore_errors=True)
+
+        # Release 0.13.0 forms a cluster without a request.
+        if version[0] == NEWER_HOST:
+            subprocess.run(["dotnet", PROGRAM, "storage", "init", "--data-dir", "s1"], stdout=subprocess.DEVNULL, check=True)
         self.deploy(version, *SERVERS)
 
     def start(self, version, server):
@@ -91,7 +95,7 @@ class Cluster:
         peers = [f"--Raft:Peers:{peer - 1}=s{peer}={address(peer)}:4647" for peer in SERVERS]
         line = (
             f"--urls=http://{address(server)}:4646 --Engine={ENGINE} --Raft:Name=s{server} --Raft:DataFolder=s{server} "
-            f"--Raft:FormationDelay=0s --Raft:InitialAutopilot:MinQuorum=3 --Raft:SnapshotEntries={self.snapshot_entries} "
+            f"--Raft:InitialAutopilot:MinQuorum=3 --Raft:SnapshotEntries={self.snapshot_entries} "
             "--Logging:LogLevel:Microsoft=Warning")
         with open(f"s{server}.log", "wb") as output:
             running[server] = subprocess.Popen(
