@@ -146,8 +146,8 @@ export async function withCluster(count, use, ...options) {
 }
 
 function makeServer(name, http, rpc, home, options) {
-  const args = [
-    program, "server", "--name", name, "--data-dir", name, "--http", `127.0.0.1:${http}`, "--rpc", `127.0.0.1:${rpc}`, ...options];
+  const args = [program, "server", "--name", name, "--data-dir", name,
+    "--http", `127.0.0.1:${http}`, "--rpc", `127.0.0.1:${rpc}`, ...options];
   const server = { name, url: `http://127.0.0.1:${http}`, stop: () => Promise.resolve() };
   server.start = async () => {
     const child = spawn("dotnet", args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] });

@@ -84,6 +84,10 @@ def passes(pod, probe):
     return status == 200
 
 
+def says_no_data(pod):
+    return NO_DATA in (send(pod, None, "/ready")[1] or b"")
+
+
 def wait_until(what, holds):
     end = time.monotonic() + 180
     while not holds():
@@ -216,7 +220,7 @@ def play_set(line):
     # A server that has never had a leader cannot check the hook's token. The hook then gives up.
     run_pre_stop_hook(0, exit_code=1)
     start(line, 1, 2)
-    wait_until("empty pods say what they wait for", lambda: all(NO_DATA in (send(pod, None, "/ready")[1] or b"") for pod in running))
+    wait_until("empty pods say what they wait for", lambda: all(map(says_no_data, running)))
     exit_code, output = execute(0, "status")
     assert exit_code == 3 and NO_DATA.decode() in output, output
     initialize(0, "storage init --data-dir /data/raft")

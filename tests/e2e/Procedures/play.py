@@ -417,7 +417,7 @@ def play_lost_disks(forms_cluster):
 
 
 def save_from_copy(server):
-    """Saves the writes of a stopped server, and returns the variables in that archive. Server 38 is the copy, and 39 the reader."""
+    """Saves the writes of a stopped server, and returns the archive's variables. Server 38 is the copy, and 39 the reader."""
     shell(f"cp -a s{server} s38")
     shell(f"raftsim storage recover --data-dir s38 --peers s{server}={host_of(38)}:4647 --yes")
     launch(38, f"--name s{server}")
