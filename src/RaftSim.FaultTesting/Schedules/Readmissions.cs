@@ -30,7 +30,7 @@ internal sealed class Readmissions(ClusterDriver cluster)
             if (cluster.StateOf(server).EntryIn(cluster.StateOf(leader).Configuration) is null && server != leader
                 && _joining.TryAdd(server, true))
             {
-                cluster.Send(server, new JoinRequest([cluster.AddressOf(leader)]), reply => _joining.TryRemove(server, out _));
+                cluster.Send(server, new JoinRequest([cluster.AddressOf(leader)]), _ => _joining.TryRemove(new(server, true)));
             }
         }
     }
