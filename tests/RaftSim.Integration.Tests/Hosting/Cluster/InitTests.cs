@@ -41,6 +41,8 @@ public sealed class InitTests
         RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => last.GetAutopilotAsync());
         Assert.Equal(RaftRequestError.NoLeader, failure.Error);
         Assert.Matches(Advice, failure.Message);
+        ServerReply stale = await last.RequestAsync(new QueryRequest(new byte[1], Stale: true)).DefaultTimeout();
+        Assert.Matches(Advice, Assert.IsType<ErrorReply>(stale).Text);
         await servers.WaitForStatusAsync("s2", 3, NoData, "bring that back", "raftsim storage init");
 
         Assert.True(servers.Init("s3"));
