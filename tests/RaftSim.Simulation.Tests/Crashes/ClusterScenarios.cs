@@ -96,7 +96,10 @@ internal static class ClusterScenarios
             () => isGone |= stage.World.Leader is not null && stage.World.SuffrageOf(removed) is null,
             () => new RemoveServerRequest(id.Value, null),
             "it is removed");
-        stage.Await(() => stage.World.SuffrageOf(removed) == Suffrage.Voter, "it is back and votes");
+        stage.RetryUntil(
+            () => stage.World.SuffrageOf(removed) == Suffrage.Voter,
+            () => new JoinRequest([.. Enumerable.Range(0, stage.World.ServerCount).Select(stage.World.AddressOf)]),
+            "it is back and votes");
     }
 
     private static void Prune(CrashDriver stage)
