@@ -101,6 +101,8 @@ public sealed class RecoveredCopyTests : IAsyncLifetime, IDisposable
         await servers[..1].StabilizeAsync();
         await _cluster.StopAllAsync();
         servers = [await StartAsync("s1", ByPeers), await StartAsync("s5", ByJoin), await StartAsync("s6", ByJoin)];
+        await Wait.UntilAsync(
+            () => servers[1].RequestAsync(new JoinRequest([AddressOf("s1")])), static reply => reply is JoinReply { Joined: 1 });
 
         Assert.Equal(Writes, await TestBed.SumAsync(await servers.StabilizeAsync()));
     }
@@ -109,17 +111,28 @@ public sealed class RecoveredCopyTests : IAsyncLifetime, IDisposable
 
     private static bool IsInquiry(Envelope envelope) => envelope.Message.Body is Announcement { InquiringCluster.IsNone: false };
 
+    private static async Task SetPruningAsync(ServerHost through, bool prunes)
+    {
+        AutopilotConfigReply now = await TestBed.ReplyAsync<AutopilotConfigReply>(through, new GetAutopilotConfigRequest(false));
+        await TestBed.ReplyAsync<SetAutopilotConfigReply>(
+            through, new SetAutopilotConfigRequest(now.Config with { CleanupDeadServers = prunes }, null));
+    }
+
     // Returns s1 to s3. The stopped s4 has all writes.
     private async Task<ServerHost[]> FormWithoutFourthAsync(string engine, bool prunes)
     {
         _cluster.Engine = engine;
+        _cluster.Init("s1");
         ServerHost[] servers = await Task.WhenAll(Enumerable.Range(1, 4).Select(number => StartAsync($"s{number}", ByPeers)));
         await TestBed.AddAsync(await servers.StabilizeAsync(), Writes);
         await servers.StabilizeAsync();
         await servers[3].StopAsync().DefaultTimeout();
         if (prunes)
         {
-            await TestBed.RemoveAsync(servers[0], new RemoveServerRequest(null, AddressOf("s4").Value));
+            // After an operator's removal, the leader would refuse s4 in any case.
+            await SetPruningAsync(servers[0], prunes: true);
+            await Wait.UntilAsync(() => !servers[0].Status.Configuration.Contains(servers[3].Status.Id));
+            await SetPruningAsync(servers[0], prunes: false);
         }
 
         await servers[..3].StabilizeAsync(voters: prunes ? 3 : 4);

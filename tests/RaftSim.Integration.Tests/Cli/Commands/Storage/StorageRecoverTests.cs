@@ -136,7 +136,7 @@ public sealed class StorageRecoverTests : IDisposable
     [Theory]
     [InlineData("10.0.0.1:1,10.0.0.9:1",
         "10.0.0.9:1 is not in the latest configuration in its log, at index 5; it lists 10.0.0.1:1, 10.0.0.2:1, 10.0.0.3:1. "
-        + "Omit a server that was removed: it can join after the recovery")]
+        + "Omit a server that was removed: it can join after the recovery, with an empty data directory")]
     [InlineData("10.0.0.2:1", "must include 10.0.0.1:1, the server that this directory belongs to")]
     [InlineData("a=10.0.0.1:1,b=10.0.0.1:1", "must not list b=10.0.0.1:1 twice")]
     [InlineData("a=10.0.0.1:1,a=10.0.0.2:1", "must not list a=10.0.0.2:1 twice")]
