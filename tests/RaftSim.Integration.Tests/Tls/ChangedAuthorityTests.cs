@@ -116,15 +116,15 @@ public sealed class ChangedAuthorityTests : IDisposable
     private Task<LocalCluster> StartAsync(int servers, string engine) => TestBed.StartAsync(servers, configure: options =>
     {
         TestBed.KeepDeadServers(options);
-        if (!_certificates.ContainsKey(options.Name))
+        if (!_certificates.TryGetValue(options.Name, out TlsCertificates? certificates))
         {
             TlsOptions files = _old.Issue();
             files.CaFile = _old.PathOf($"{options.Name}-ca.pem");
             File.Copy(_old.CaFile, files.CaFile);
-            _certificates[options.Name] = TlsCertificates.Open(files);
+            _certificates[options.Name] = certificates = TlsCertificates.Open(files);
         }
 
-        options.Certificates = _certificates[options.Name];
+        options.Certificates = certificates;
     }, engine: engine);
 
     private void Install(LocalServer server, TestAuthority issuer, params TestAuthority[] trusted)

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using RaftSim.Http;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Runtime;
-using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Hosting;
 

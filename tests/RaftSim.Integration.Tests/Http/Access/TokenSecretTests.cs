@@ -6,7 +6,6 @@ using RaftSim.Http;
 using RaftSim.Http.Access;
 using RaftSim.Integration.Tests.Cli;
 using RaftSim.Integration.Tests.Grpc;
-using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
 
 namespace RaftSim.Integration.Tests.Http.Access;
