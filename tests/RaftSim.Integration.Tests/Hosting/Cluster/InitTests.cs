@@ -66,7 +66,7 @@ public sealed class InitTests
         await servers.WaitForStatusAsync("s1", 3, NoData);
         await servers.StopAsync(Three);
 
-        Assert.All(Three, name => Assert.Equal(LogIndex.Zero, servers[name].Status.LastIndex));
+        AssertEach(Three, name => Assert.Equal(LogIndex.Zero, servers[name].Status.LastIndex));
         Array.ForEach(Three, name => servers.Move(name, $"{name}-mount-point"));
         Array.ForEach(Three, name => servers.Move($"{name}-volume", name));
         await servers.StartAllAsync(Three);
@@ -183,7 +183,7 @@ public sealed class InitTests
         await File.WriteAllTextAsync(Path.Combine(directory.Path, "appsettings.json"), """{"RaftSim":{"SingleServer":true}}""");
         errors.Add(await InProcess.FailAsync(directory.Path, null, server));
 
-        Assert.All(errors, static error => Assert.Contains(UpgradeStep, error, StringComparison.Ordinal));
+        AssertEach(errors, static error => Assert.Contains(UpgradeStep, error, StringComparison.Ordinal));
         Assert.False(Directory.Exists(Path.Combine(directory.Path, "s1")));
     }
 
