@@ -30,9 +30,9 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     /// <remarks>The first call initializes the cluster.</remarks>
     public Task StartAsync(int[] servers, params string[] options)
     {
-        if (Array.TrueForAll(_servers, static server => server is null))
+        if (servers is [int first, ..] && Array.TrueForAll(_servers, static server => server is null))
         {
-            ServerHost.InitCluster(DirectoryOf(servers[0]));
+            ServerHost.InitCluster(DirectoryOf(first));
         }
 
         return Task.WhenAll(servers.Select(server => StartOneAsync(server, options)));
