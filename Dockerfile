@@ -14,7 +14,7 @@
 #   done
 #   docker exec s1 raftsim storage init --data-dir /data
 #   docker exec s1 raftsim acl bootstrap
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .
 # The commit that `raftsim --version` names: --build-arg SourceRevisionId=$(git rev-parse HEAD)
@@ -23,7 +23,7 @@ ARG SourceRevisionId
 RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app \
     --self-contained -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=true
 
-FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+FROM mcr.microsoft.com/dotnet/runtime-deps:11.0
 COPY --from=build /app /opt/raftsim
 ENV PATH=/opt/raftsim:$PATH
 # A new volume gets the owner of this directory. Kubernetes needs the user as a number.

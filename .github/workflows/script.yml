@@ -27,6 +27,6 @@ jobs:
       - run: git config --global --add safe.directory '*'
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: mamba-org/setup-micromamba@v3
       - run: ${{ inputs.command }}

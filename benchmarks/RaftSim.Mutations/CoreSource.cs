@@ -71,7 +71,7 @@ internal sealed class CoreSource
     public void Build(IReadOnlyList<Bug> bugs, string directory)
     {
         Copy(AppContext.BaseDirectory, directory);
-        Array.ForEach(_projects, project => Copy(Path.Combine(Root, project, "bin/Debug/net10.0"), directory));
+        Array.ForEach(_projects, project => Copy(Path.Combine(Root, project, "bin/Debug/net11.0"), directory));
         CSharpCompilation compilation = bugs
             .SelectMany((bug, number) => bug.Edits.Select(edit => (Edit: edit, Bug: number)))
             .GroupBy(each => each.Edit.Node.SyntaxTree)

@@ -4,7 +4,7 @@ set -euo pipefail
 
 version=1.11.3
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-program=$here/../../../src/RaftSim.Cli/bin/Debug/net10.0/raftsim.dll
+program=$here/../../../src/RaftSim.Cli/bin/Debug/net11.0/raftsim.dll
 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2> /dev/null || true; wait; rm -rf "$work"' EXIT
 export CHECKPOINT_DISABLE=1 PYTHONDONTWRITEBYTECODE=1

@@ -36,7 +36,8 @@ UPGRADE_STEPS: dict[str, str] = {"raftsim server: --single-server is gone": "Rem
 
 
 def program_of(tree):
-    return tree / "src/RaftSim.Cli/bin/Debug/net10.0/raftsim.dll"
+    """A release may target an earlier .NET, and a checkout may still have a build for one."""
+    return max(tree.glob("src/RaftSim.Cli/bin/Debug/net*/raftsim.dll"))
 
 
 def run(tree, arguments, folder=WORK, variables=None):
