@@ -33,8 +33,9 @@ internal static partial class Rfc3339Time
         return isInRange || isZero;
     }
 
+    // RFC 3339 has no hour 24, which .NET accepts.
     [GeneratedRegex(
-        @"^(?<seconds>[0-9T:-]{19})(?:\.(?<nanos>[0-9]{1,9})(?>[0-9]*))?(?<zone>Z|[+-][0-9]{2}:[0-9]{2})\z",
+        @"^(?<seconds>[0-9-]{10}T(?!24)[0-9:]{8})(?:\.(?<nanos>[0-9]{1,9})(?>[0-9]*))?(?<zone>Z|[+-][0-9]{2}:[0-9]{2})\z",
         RegexOptions.None, matchTimeoutMilliseconds: -1)]
     private static partial Regex Parts();
 }
