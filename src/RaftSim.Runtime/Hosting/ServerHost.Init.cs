@@ -14,6 +14,11 @@ public sealed partial class ServerHost
     public static bool InitCluster(string dataFolder)
     {
         ArgumentException.ThrowIfNullOrEmpty(dataFolder);
+        if (File.Exists(dataFolder))
+        {
+            throw new DataFolderException(Path.GetFullPath(dataFolder), "is a file, not a directory");
+        }
+
         try
         {
             if (UnusedDirectory.HasCluster(dataFolder))

@@ -137,6 +137,18 @@ public sealed class InitTests
     }
 
     [Fact]
+    public void A_file_is_refused_as_a_data_directory()
+    {
+        using TempDirectory directory = new();
+        string path = Path.Combine(directory.Path, "data");
+        File.WriteAllBytes(path, []);
+
+        DataFolderException refusal = Assert.Throws<DataFolderException>(() => ServerHost.InitCluster(path));
+
+        Assert.EndsWith("is a file, not a directory", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_ephemeral_first_peer_waits_for_those_with_data_directories()
     {
         await using Machines servers = new(Engines.Builtin, Three, []);
