@@ -75,10 +75,8 @@ internal static class InstallationFaults
     private static void BringBack(InstalledCluster cluster, int server, int member, Prng random)
     {
         SimWorld world = cluster.World;
-
-        // A late copy of an announcement from before its first admission may bring it back.
         cluster.Await(
-            () => world.Node(server).OutsideError?.Reason == ReasonCode.Removed || IsMember(),
+            () => world.Node(server).OutsideError?.Reason == ReasonCode.Removed,
             $"server {server} does not learn of its removal");
         world.RunFor(random.Between(Duration.Zero, Duration.Seconds(3)));
         if (random.Chance(1, 3))

@@ -72,6 +72,7 @@ public sealed class WireRoundTripTests
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
             LastTerm = new(5), HasInitRequest = hasInitRequest, IsOperatorJoin = isOperatorJoin, SupportsOperatorJoin = true,
+            IndexToConfirm = new(6), ConfirmedIndex = new(7),
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
@@ -79,6 +80,7 @@ public sealed class WireRoundTripTests
         Assert.Equal(
             (new Term(5), hasInitRequest, isOperatorJoin), (received.LastTerm, received.HasInitRequest, received.IsOperatorJoin));
         Assert.True(received.SupportsOperatorJoin);
+        Assert.Equal((new LogIndex(6), new LogIndex(7)), (received.IndexToConfirm, received.ConfirmedIndex));
     }
 
     [Fact]

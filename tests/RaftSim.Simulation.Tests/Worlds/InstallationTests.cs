@@ -1,3 +1,4 @@
+using RaftSim.Server;
 using RaftSim.Simulation.Faults;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -16,6 +17,38 @@ public sealed class InstallationTests
     [Fact]
     public void A_removed_server_is_refused_until_an_operator_brings_it_back() =>
         Assert.Contains(Play(3, InstallationFaults.RemoveAndReturn), static code => code.Reason == ReasonCode.Removed);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_volume_of_a_fixed_id_returns_after_an_empty_successor_unless_it_was_removed(bool isRemoved)
+    {
+        InstalledCluster cluster = new(new(7), servers: 3);
+        SimWorld world = cluster.World;
+        world.Kill(2);
+        world.At(2).Disk.Wipe();
+        world.At(2).Options = world.At(2).Options with { Id = new("fixed") };
+        world.Restart(2);
+        cluster.Form();
+        DiskId volume = world.DiskOf(2);
+        if (isRemoved)
+        {
+            world.Kill(2);
+            cluster.Await(
+                () => cluster.Committed is { Absent: [] } members && !members.Contains(new("fixed")), "it is not removed",
+                () => world.Request(0, new RemoveServerRequest("fixed", null)));
+        }
+
+        Action mount = cluster.Unmount(2);
+        cluster.Await(() => cluster.IsComplete && !HasVolume(), "the successor does not join");
+        mount();
+
+        cluster.Await(() => HasVolume() || world.Node(2).OutsideError?.Reason == ReasonCode.Removed, "nothing is decided");
+        world.RunFor(Duration.Seconds(30));
+        Assert.Equal(!isRemoved, HasVolume());
+
+        bool HasVolume() => cluster.Committed?.Members.Any(member => member.Disk == volume) == true;
+    }
 
     private static List<EventCode> Play(int servers, Action<InstalledCluster, Prng> story)
     {

@@ -130,7 +130,44 @@ public sealed class JoiningTests
         world.Await(() => !world.IsUp(leaving), "the process ends");
     }
 
-    // A very late announcement readmits it. The late reply would otherwise stop a voter, and with it the cluster of two.
+    [Theory]
+    [Seeds]
+    public void No_late_announcement_readmits_a_removed_server(ulong seed)
+    {
+        SimWorld world = World(seed, new());
+        List<Envelope> sent = [];
+        world.Network.Rule = (from, _, envelope) =>
+        {
+            if (from == 3 && envelope.Message.Body is Announcement)
+            {
+                sent.Add(envelope);
+            }
+
+            return Verdict.Keep;
+        };
+        int leader = world.AwaitLeader();
+        world.Admit();
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote for the newcomer");
+        RemoveServerRequest removal = new(world.Node(3).Id.Value, null);
+        world.Ask<DoneReply>(leader, removal);
+        world.Await(() => world.Node(3).OutsideError?.Reason == ReasonCode.Removed, "the news of its removal");
+        world.Rejoin(3);
+        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "its vote");
+        world.Ask<DoneReply>(leader, removal);
+
+        Envelope[] late = [.. sent.Where(envelope => envelope.ToAddress == world.AddressOf(leader))];
+        Assert.Contains(late, static envelope => envelope.Message.Body is Announcement { IsEmpty: true });
+        Assert.Contains(late, static envelope => envelope.Message.Body is Announcement { IsOperatorJoin: true });
+        foreach (Envelope envelope in late)
+        {
+            world.Loop.Submit(world.At(leader), ServerInput.Received(envelope));
+            world.RunFor(Duration.Milliseconds(200));
+            Assert.Null(world.SuffrageOf(3));
+        }
+    }
+
+    // A very late announcement of release 0.13.0 readmits it. The late reply would otherwise stop a voter, and with it the
+    // cluster of two.
     [Theory]
     [Seeds]
     public void A_server_that_is_readmitted_while_it_leaves_is_removed_again(ulong seed)
@@ -146,9 +183,9 @@ public sealed class JoiningTests
         Envelope[] whileEmpty = new Envelope[world.ServerCount];
         world.Network.Rule = (from, _, sent) =>
         {
-            if (sent.Message.Body is Announcement { IsEmpty: true })
+            if (sent.Message.Body is Announcement { IsEmpty: true } announcement)
             {
-                whileEmpty[from] = sent;
+                whileEmpty[from] = sent with { Message = ServerMessage.Of(announcement with { SupportsOperatorJoin = false }) };
             }
 
             return Verdict.Keep;

@@ -53,9 +53,13 @@ internal sealed class StatusReports(
             Commit = status.Commit,
             Absent =
             [
-                .. status.Configuration.Absent.Select(server => new RaftConfigurationServer(
-                    server.Id, server.JoinedAs.Length > 0 ? server.JoinedAs : NodeNameAt(server.Address), server.Address,
-                    IsLeader: false, Suffrage.NonVoter, "unknown")),
+                // Operators name a server by its id, so the earlier data directories of a fixed id are left out.
+                .. status.Configuration.Absent
+                    .Where(server => !status.Configuration.Contains(server.Id)
+                        && status.Configuration.FindAbsent(server.Id) == server)
+                    .Select(server => new RaftConfigurationServer(
+                        server.Id, server.JoinedAs.Length > 0 ? server.JoinedAs : NodeNameAt(server.Address), server.Address,
+                        IsLeader: false, Suffrage.NonVoter, "unknown")),
             ],
         };
     }

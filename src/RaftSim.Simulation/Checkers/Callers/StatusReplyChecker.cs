@@ -54,7 +54,8 @@ internal sealed class StatusReplyChecker(SettingsHistory settings) : IReplyCheck
             .SequenceEqual(
                 now.Configuration.Servers.ToArray().Select(one => (one.Id, one.Address, one.Suffrage, one.Id == now.Leader)));
         bool HasSameAbsent() => reported.Absent.Select(static one => (one.Id, one.Address))
-            .SequenceEqual(now.Configuration.Absent.Select(static one => (one.Id, one.Address)));
+            .SequenceEqual(now.Configuration.Absent.Where(one => !now.Configuration.Contains(one.Id))
+                .Reverse().DistinctBy(static one => one.Id).Reverse().Select(static one => (one.Id, one.Address)));
         return reported.Index == now.ConfigurationIndex && reported.Commit == now.Commit && HasSameServers() && HasSameAbsent()
             ? null : $"that is not its configuration of index {now.ConfigurationIndex}, its leader or its commit index";
     }

@@ -5,8 +5,8 @@ namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
 /// Checks that the cluster remembers every server with a log that nobody has removed, so that it can return by itself. A server
-/// gets its first entry only after its admission is committed. An absent server is forgotten only on request, or for another data
-/// directory with its id. <see cref="RemovalReplyChecker"/> checks that a member becomes absent unless its removal was requested.
+/// gets its first entry only after its admission is committed. An absent server is forgotten only on request.
+/// <see cref="RemovalReplyChecker"/> checks that a member becomes absent unless its removal was requested.
 /// </summary>
 internal sealed class MembersRemembered(SimWorld world, CommitHistory history) : IChecker
 {
@@ -65,10 +65,15 @@ internal sealed class MembersRemembered(SimWorld world, CommitHistory history) :
             _admitted[server.Disk] = true;
         }
 
-        foreach (ServerId id in _committed.Absent.Select(static absent => absent.Id))
+        foreach ((ServerId id, DiskId disk) in _committed.Absent)
         {
-            bool isKept = next.Contains(id) || next.Absent.Any(absent => absent.Id == id);
-            if (!isKept && !_requestedRemovals.Contains(id.ToString()) && next.Absent.Count < SimWorld.ServersMax)
+            bool isKept = (next.TryFind(id, out ConfiguredServer member) && member.Disk == disk)
+                || next.Absent.Any(absent => absent.Disk == disk);
+
+            // The removal of a member, which may be requested by its address, applies to all data directories of its id.
+            bool isRequested = _requestedRemovals.Contains(id.ToString())
+                || (_committed.Contains(id) && !next.Contains(id) && !next.Absent.Any(absent => absent.Id == id));
+            if (!isKept && !isRequested && next.Absent.Count < SimWorld.ServersMax)
             {
                 throw new ViolationException(Name, $"the configuration at index {_checked} has forgotten the absent server {id}");
             }

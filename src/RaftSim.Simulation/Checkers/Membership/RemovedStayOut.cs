@@ -74,7 +74,7 @@ internal sealed class RemovedStayOut(SimWorld world) : IChecker
     {
         foreach (ConfiguredServer server in after.Servers)
         {
-            if (before.Contains(server.Id) || before.Absent.Any(absent => absent.Id == server.Id))
+            if (before.Contains(server.Id) || before.Absent.Any(absent => absent.Disk == server.Disk))
             {
                 continue;
             }

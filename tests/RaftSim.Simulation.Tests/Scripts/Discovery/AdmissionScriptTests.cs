@@ -133,11 +133,12 @@ public sealed class AdmissionScriptTests : FormedClusterTests
     // The leader must not add and remove it again and again. It asks whether the server answers, and admits it then.
     [Theory]
     [Seeds]
-    public void A_server_that_hears_nothing_asks_to_join(ulong seed)
+    public void A_server_that_hears_only_requests_for_confirmation_asks_to_join(ulong seed)
     {
         Form(seed);
         Cluster.Expect(ReasonCode.Unavailable);
-        World.Network.Rule = static (_, to, _) => to == Joiner ? Verdict.Drop : Verdict.Keep;
+        World.Network.Rule = static (_, to, sent) =>
+            to == Joiner && sent.Message.Body is not Announcement { IndexToConfirm.Value: > 0 } ? Verdict.Drop : Verdict.Keep;
         Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
         Cluster.Await(IsAdded, Soon, "the server is not added");
         Cluster.Ask<DoneReply>(Leader, new RemoveServerRequest(World.Status(Joiner).Self.Value, null));

@@ -122,8 +122,14 @@ public sealed class TooOldScriptTests : FormedClusterTests
     private void Announce(int server, int level = ClusterCommand.OldestLevel, bool supportsInquiries = false)
     {
         Array.ForEach([ReasonCode.OlderRelease, ReasonCode.Rejected], Cluster.Expect);
-        Cluster.AlterAnnouncements((from, _, said) =>
-            from == server ? said with { CommandLevel = level, SupportsInquiries = supportsInquiries } : said);
+        Cluster.AlterAnnouncements((from, _, said) => from != server ? said : said with
+        {
+            CommandLevel = level,
+            SupportsInquiries = supportsInquiries,
+
+            // An old leader requests no confirmation.
+            WantsAnswer = said.WantsAnswer && said.IndexToConfirm == LogIndex.Zero,
+        });
     }
 
     // To release 0.12.0.
