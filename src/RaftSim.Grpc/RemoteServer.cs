@@ -142,12 +142,12 @@ public sealed class RemoteServer : IOperator, IAsyncDisposable
             KeepAlivePingTimeout = _pingInterval,
             ConnectTimeout = _pingInterval,
             SslOptions = tls,
+            Proxy = proxies,
             AllowAutoRedirect = false,
 
             // Each watch uses one of the concurrent HTTP/2 streams that the server allows per connection.
             EnableMultipleHttp2Connections = true,
         };
-        GrpcProxy.Configure(handler, uri, proxies);
         RedirectHandler redirects = new(handler, [uri]) { IsRestricted = true };
 
         // Wrapped in an HttpClient: given the handler directly, the channel would reject calls for up to two minutes after the

@@ -125,15 +125,6 @@ internal static class MetricsExport
 
         // Only the SDK's own client loads the TLS files, and it has no setting for a proxy.
         HttpClient.DefaultProxy = proxies;
-        if (options is { Protocol: OtlpExportProtocol.Grpc, Endpoint.Scheme: "http" })
-        {
-            options.HttpClientFactory = () =>
-            {
-                SocketsHttpHandler handler = new();
-                GrpcProxy.Configure(handler, options.Endpoint, proxies);
-                return new(handler) { Timeout = TimeSpan.FromMilliseconds(options.TimeoutMilliseconds) };
-            };
-        }
     }
 
     private static bool IsUrl(string text) =>

@@ -48,6 +48,27 @@ public sealed class RemoteProxyTests
     }
 
     [Fact]
+    public async Task A_redirect_to_https_takes_the_other_proxy_with_its_own_credentials()
+    {
+        await using RedirectingServer plain = await RedirectingServer.StartAsync(protocols: HttpProtocols.Http2);
+        await using RedirectingServer secure = await RedirectingServer.StartAsync(isSecure: true, HttpProtocols.Http2);
+        await using ForwardProxy httpProxy = new("ann:1"), httpsProxy = new("bob:2");
+        plain.Origin = ForwardProxy.Behind(secure.Url);
+        await using RemoteServer remote = RemoteOf(ForwardProxy.Behind(plain.Url), name => name switch
+        {
+            "HTTP_PROXY" => $"ann:1@{httpProxy.Address}",
+            "HTTPS_PROXY" => $"bob:2@{httpsProxy.Address}",
+            _ => null,
+        });
+
+        await remote.RequestAsync(new QueryRequest(new byte[1])).DefaultTimeout();
+
+        Assert.Single(secure.Requests);
+        Assert.Equal([$"CONNECT {new Uri(ForwardProxy.Behind(plain.Url)).Authority}"], httpProxy.Requests);
+        Assert.Equal([$"CONNECT {new Uri(plain.Origin).Authority}"], httpsProxy.Requests);
+    }
+
+    [Fact]
     public async Task A_refused_tunnel_names_the_proxy()
     {
         await using ForwardProxy proxy = new("ann:secret");
@@ -55,9 +76,7 @@ public sealed class RemoteProxyTests
 
         ServerReply reply = await remote.RequestAsync(new QueryRequest(new byte[1])).DefaultTimeout();
 
-        Assert.Contains(
-            $"the proxy {proxy.Address} refuses a tunnel with status 407", Assert.IsType<ErrorReply>(reply).Text,
-            StringComparison.Ordinal);
+        Assert.Matches($"cannot be reached: .*{proxy.Address}.*407", Assert.IsType<ErrorReply>(reply).Text);
     }
 
     // The proxy has an IP address, for which no name is sent.
@@ -85,12 +104,15 @@ public sealed class RemoteProxyTests
         Assert.Throws<ArgumentException>(() => RemoteOf($"http://{ForwardProxy.Host}", "HTTP_PROXY", "ftp://proxy")).Message,
         StringComparison.Ordinal);
 
-    private static RemoteServer RemoteOf(string url, string variable, string proxy)
+    private static RemoteServer RemoteOf(string url, string variable, string proxy) =>
+        RemoteOf(url, name => name == variable ? proxy : null);
+
+    private static RemoteServer RemoteOf(string url, Func<string, string?> getEnv)
     {
         SslClientAuthenticationOptions tls = new()
         {
             RemoteCertificateValidationCallback = static (_, certificate, _, _) => certificate?.Subject is "CN=server",
         };
-        return new(url, tls, name => name == variable ? proxy : null);
+        return new(url, tls, getEnv);
     }
 }

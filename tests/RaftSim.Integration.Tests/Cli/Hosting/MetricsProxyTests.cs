@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftSim.Integration.Tests.Client;
 using RaftSim.Integration.Tests.Hosting;
 
@@ -39,6 +40,22 @@ public sealed class MetricsProxyTests : IDisposable
         await collector.WaitForAsync(static _ => true);
 
         Assert.Equal(request.Replace("{0}", new Uri(url).Authority, StringComparison.Ordinal), proxy.Requests[0]);
+    }
+
+    [Theory]
+    [InlineData("grpc", HttpProtocols.Http2)]
+    [InlineData("http/protobuf", HttpProtocols.Http1)]
+    public async Task A_redirect_sends_the_headers_nowhere(string protocol, HttpProtocols served)
+    {
+        await using RedirectingServer first = await RedirectingServer.StartAsync(protocols: served);
+        await using RedirectingServer second = await RedirectingServer.StartAsync(protocols: served);
+        await using ForwardProxy proxy = new();
+        first.Origin = second.Url;
+        await using ChildServer server = Start(ForwardProxy.Behind(first.Url), protocol, "HTTP_PROXY", proxy.Address);
+
+        await Wait.UntilAsync(() => second.Requests.Length > 0 || server.Error.Text.Contains(" 307 ", StringComparison.Ordinal));
+
+        Assert.Empty(second.Requests);
     }
 
     [Fact]
