@@ -13,6 +13,7 @@ internal static class AvailabilityMap
         };
         UpgradeMap.Add(result.Peers, query.Peers);
         UpgradeMap.Add(result.TrialPeers, query.TrialPeers);
+        UpgradeMap.Add(result.IdentityPeers, query.IdentityPeers);
         UpgradeMap.Add(result.Reserved, query.Reserved);
         return result;
     }
@@ -21,6 +22,7 @@ internal static class AvailabilityMap
     {
         ProbesDisk = query.ProbesDisk, Peers = UpgradeMap.Ids(query.Peers), Reserved = UpgradeMap.Ids(query.Reserved),
         ChosenForTerm = new(query.ChosenForTerm), TrialPeers = UpgradeMap.Ids(query.TrialPeers),
+        IdentityPeers = UpgradeMap.Ids(query.IdentityPeers),
     };
 
     public static Proto.AvailabilityReport To(AvailabilityReport report)
@@ -53,11 +55,13 @@ internal static class AvailabilityMap
         };
     }
 
-    public static Proto.TrialResult To(TrialResult trial) =>
-        new() { Peer = trial.Peer.ToString(), Age = trial.Age.Nanos, Failure = trial.Failure };
+    public static Proto.TrialResult To(TrialResult trial) => new()
+    {
+        Peer = trial.Peer.ToString(), Age = trial.Age.Nanos, Failure = trial.Failure, ChecksIdentity = trial.ChecksIdentity,
+    };
 
     public static TrialResult From(Proto.TrialResult trial) => trial.Age >= 0
-        ? new(WireStrings.Id(trial.Peer), new(trial.Age), trial.Failure)
+        ? new(WireStrings.Id(trial.Peer), new(trial.Age), trial.Failure) { ChecksIdentity = trial.ChecksIdentity }
         : throw new WireFormatException("the age of a trial connection is negative");
 
     private static Proto.PeerRoundTrip To(PeerRoundTrip trip) => new() { Peer = trip.Peer.ToString(), Sample = To(trip.Sample) };

@@ -44,6 +44,20 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
         }
     }
 
+    /// <summary>Opens a trial connection. Unlike the others, it follows no redial, which would lead to another server.</summary>
+    /// <param name="disk">The disk id that the server must have; <see langword="null"/> if it is not asked for one.</param>
+    /// <param name="context">Where the caller and the connection run.</param>
+    /// <param name="closing">Cancels the attempt.</param>
+    public Task<TransportChannel> ConnectTrialAsync(DiskId? disk, IoContext context, CancellationToken closing)
+    {
+        // Every release accepts any number of connections for a lane. A stream would be passed on to its engine.
+        Request request = new(TcpHandshake.NameOf(Lane.Datagram), context)
+        {
+            IsTrial = true, Expected = disk is { } id ? new(id, name) : null,
+        };
+        return AttemptAsync(request, closing);
+    }
+
     private async Task<TransportChannel> AttemptAsync(Request request, CancellationToken closing)
     {
         using CancellationTokenSource timeout = new(owner.Options.ConnectTimeout, request.Context.Time);
@@ -85,7 +99,7 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
                 routes.Prefer(candidate);
                 return channel;
             }
-            catch (RedialException)
+            catch (RedialException) when (!request.IsTrial)
             {
                 routes.Prefer(candidate);
                 throw;
@@ -166,7 +180,10 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
                 await tcp.ConnectTlsAsync(certificates, cancellation).ConfigureAwait(false);
             }
 
-            await TcpHandshake.InitiateAsync(channel, request.Purpose, cancellation).ConfigureAwait(false);
+            Task handshake = request.Expected is { } expected
+                ? TcpHandshake.CheckIdentityAsync(channel, expected, cancellation)
+                : TcpHandshake.InitiateAsync(channel, request.Purpose, cancellation);
+            await handshake.ConfigureAwait(false);
             return channel;
         }
         catch (Exception e)
@@ -201,5 +218,11 @@ internal sealed class TcpDialer(TcpTransport owner, ServerAddress name, TcpRoute
 
     private static Duration Rounded(TimeSpan time) => Duration.Microseconds((long)time.TotalMicroseconds).Rounded();
 
-    private readonly record struct Request(string Purpose, IoContext Context);
+    private readonly record struct Request(string Purpose, IoContext Context)
+    {
+        public bool IsTrial { get; init; }
+
+        /// <summary>The identity that a trial asks for in place of its purpose, if any.</summary>
+        public TrialIdentity? Expected { get; init; }
+    }
 }

@@ -24,6 +24,10 @@ internal static class TcpHandshake
     private const string NeedsTls = "TLS";
     private const int LineBytesMax = 64;
 
+    // The purpose of a connection whose response has the server's identity, with an address of any length that DNS allows.
+    private const string Trial = "trial";
+    private const int TrialLineBytesMax = 1_024;
+
     private static readonly string[] LaneNames = ["control", "bulk", "datagram"];
 
     /// <summary>The purpose of a connection that carries a stream instead of a lane.</summary>
@@ -37,18 +41,99 @@ internal static class TcpHandshake
     /// </summary>
     public static async Task InitiateAsync(TransportChannel channel, string purpose, CancellationToken cancellation)
     {
+        if (await RequestAsync(channel, purpose, LineBytesMax, cancellation).ConfigureAwait(false) is not ["ok"])
+        {
+            throw new TcpHandshakeException($"it does not accept connections for {purpose}");
+        }
+    }
+
+    /// <summary>Like <see cref="InitiateAsync"/>, but also throws unless the peer responds with the expected identity.</summary>
+    public static async Task CheckIdentityAsync(TransportChannel channel, TrialIdentity expected, CancellationToken cancellation)
+    {
+        string[] response = await RequestAsync(channel, Trial, TrialLineBytesMax, cancellation).ConfigureAwait(false);
+        string? mismatch = response is ["ok", string disk, string address]
+            ? expected.FindMismatch(disk, address)
+            : "it leads to a server that does not tell its identity, such as one of RaftSim 0.13.0 or one that is starting";
+        if (mismatch is not null)
+        {
+            throw new TcpHandshakeException(mismatch);
+        }
+    }
+
+    /// <summary>
+    /// Reads the handshake on an inbound connection and responds. Throws <see cref="TcpHandshakeException"/> to reject the
+    /// connection.
+    /// </summary>
+    /// <param name="channel">The connection.</param>
+    /// <param name="acceptsStreams">Whether this server accepts streams.</param>
+    /// <param name="needsTls">Whether this server accepts only connections with TLS.</param>
+    /// <param name="identity">What a trial is told; <see langword="null"/> if this server does not know it yet.</param>
+    /// <param name="cancellation">Cancels the handshake.</param>
+    /// <returns>The lane of the connection; <see langword="null"/> for a stream.</returns>
+    public static async Task<Lane?> AcceptAsync(
+        TransportChannel channel, bool acceptsStreams, bool needsTls, TrialIdentity? identity, CancellationToken cancellation)
+    {
+        string[]? tokens = await ReadLineAsync(channel, LineBytesMax, cancellation).ConfigureAwait(false);
+        if (tokens is null)
+        {
+            throw new TcpHandshakeException("the other side closed it before the handshake") { MayBeHarmless = true };
+        }
+
+        if (tokens is not [Magic, string version, string laneName])
+        {
+            throw new TcpHandshakeException("the other side is not a RaftSim server");
+        }
+
+        if (needsTls && !channel.IsSecure)
+        {
+            await SendLineAsync(channel, NeedsTls, "refused", cancellation).ConfigureAwait(false);
+            throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
+            {
+                Cause = TcpRejection.Certificate,
+            };
+        }
+
+        if (version is FramingVersion && laneName is Trial && identity is not null)
+        {
+            // The connection stays open until the other side closes it, because closing a WebSocket may discard the response.
+            await SendLineAsync(channel, FramingVersion, $"ok {identity.ToTokens()}", cancellation).ConfigureAwait(false);
+            return Lane.Datagram;
+        }
+
+        int lane = Array.IndexOf(LaneNames, laneName);
+        bool isStream = acceptsStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
+        if (version is not FramingVersion || (lane < 0 && !isStream))
+        {
+            await SendLineAsync(channel, FramingVersion, "refused", cancellation).ConfigureAwait(false);
+            throw new TcpHandshakeException(version is FramingVersion
+                ? $"the other side asks for {laneName}, which this server does not accept"
+                : $"the other side {DescribeOtherVersion(version)}{DescribeProxy(channel, version)}")
+            {
+                Cause = TcpRejection.Version,
+                MayBeHarmless = version is FramingVersion && laneName is Stream or Trial,
+            };
+        }
+
+        await SendLineAsync(channel, FramingVersion, "ok", cancellation).ConfigureAwait(false);
+        return isStream ? null : (Lane)lane;
+    }
+
+    // Returns the tokens of the response that follow its version.
+    private static async Task<string[]> RequestAsync(
+        TransportChannel channel, string purpose, int responseBytesMax, CancellationToken cancellation)
+    {
         string[]? tokens;
         try
         {
             await SendLineAsync(channel, FramingVersion, purpose, cancellation).ConfigureAwait(false);
-            tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
+            tokens = await ReadLineAsync(channel, responseBytesMax, cancellation).ConfigureAwait(false);
         }
         catch (SocketException) when (channel.IsSecure)
         {
             tokens = null;
         }
 
-        if (tokens is not [Magic, string version, string status])
+        if (tokens is not [Magic, string version, _, ..])
         {
             if (tokens is null)
             {
@@ -74,60 +159,7 @@ internal static class TcpHandshake
             throw new TcpHandshakeException($"it {DescribeOtherVersion(version)}");
         }
 
-        if (status is not "ok")
-        {
-            throw new TcpHandshakeException($"it does not accept connections for {purpose}");
-        }
-    }
-
-    /// <summary>
-    /// Reads the handshake on an inbound connection and responds. Throws <see cref="TcpHandshakeException"/> to reject the
-    /// connection.
-    /// </summary>
-    /// <param name="channel">The connection.</param>
-    /// <param name="acceptsStreams">Whether this server accepts streams.</param>
-    /// <param name="needsTls">Whether this server accepts only connections with TLS.</param>
-    /// <param name="cancellation">Cancels the handshake.</param>
-    /// <returns>The lane of the connection; <see langword="null"/> for a stream.</returns>
-    public static async Task<Lane?> AcceptAsync(
-        TransportChannel channel, bool acceptsStreams, bool needsTls, CancellationToken cancellation)
-    {
-        string[]? tokens = await ReadLineAsync(channel, cancellation).ConfigureAwait(false);
-        if (tokens is null)
-        {
-            throw new TcpHandshakeException("the other side closed it before the handshake") { MayBeHarmless = true };
-        }
-
-        if (tokens is not [Magic, string version, string laneName])
-        {
-            throw new TcpHandshakeException("the other side is not a RaftSim server");
-        }
-
-        if (needsTls && !channel.IsSecure)
-        {
-            await SendLineAsync(channel, NeedsTls, "refused", cancellation).ConfigureAwait(false);
-            throw new TcpHandshakeException("the other side does not use TLS, which this server requires")
-            {
-                Cause = TcpRejection.Certificate,
-            };
-        }
-
-        int lane = Array.IndexOf(LaneNames, laneName);
-        bool isStream = acceptsStreams && string.Equals(laneName, Stream, StringComparison.Ordinal);
-        if (version is not FramingVersion || (lane < 0 && !isStream))
-        {
-            await SendLineAsync(channel, FramingVersion, "refused", cancellation).ConfigureAwait(false);
-            throw new TcpHandshakeException(version is FramingVersion
-                ? $"the other side asks for {laneName}, which this server does not accept"
-                : $"the other side {DescribeOtherVersion(version)}{DescribeProxy(channel, version)}")
-            {
-                Cause = TcpRejection.Version,
-                MayBeHarmless = version is FramingVersion && string.Equals(laneName, Stream, StringComparison.Ordinal),
-            };
-        }
-
-        await SendLineAsync(channel, FramingVersion, "ok", cancellation).ConfigureAwait(false);
-        return isStream ? null : (Lane)lane;
+        return tokens[2..];
     }
 
     private static string DescribeOtherVersion(string version) =>
@@ -144,9 +176,9 @@ internal static class TcpHandshake
 
     // Neither side sends more than one line before its peer has responded. Returns null if the peer closed the connection
     // without sending anything.
-    private static async Task<string[]?> ReadLineAsync(TransportChannel channel, CancellationToken cancellation)
+    private static async Task<string[]?> ReadLineAsync(TransportChannel channel, int bytesMax, CancellationToken cancellation)
     {
-        byte[] line = new byte[LineBytesMax];
+        byte[] line = new byte[bytesMax];
         int length = 0;
         while (length == 0 || line[length - 1] != '\n')
         {
@@ -158,7 +190,7 @@ internal static class TcpHandshake
             }
 
             bool hasSecondLine = line.AsSpan(0, length - 1).Contains((byte)'\n');
-            bool isTooLong = length == LineBytesMax && line[^1] != '\n';
+            bool isTooLong = length == bytesMax && line[^1] != '\n';
             if (count == 0 || hasSecondLine || isTooLong)
             {
                 return [];
@@ -182,8 +214,8 @@ internal sealed class TcpHandshakeException : Exception
     public TcpHandshakeException() { }
 
     /// <summary>
-    /// Whether a correct server can cause this: it gave up while either side was stalled, or it opened a stream while this one
-    /// was starting.
+    /// Whether a correct server can cause this: it gave up while either side was stalled, or it opened a stream or a trial while
+    /// this one was starting.
     /// </summary>
     public bool MayBeHarmless { get; init; }
 

@@ -193,7 +193,9 @@ internal sealed class TcpIncomingConnection
         }
 
         bool needsTls = certificates is { Options.RpcUpgradeMode: false };
-        return await TcpHandshake.AcceptAsync(_channel, _owner.AcceptsStreams, needsTls, linked.Token).ConfigureAwait(false);
+        TrialIdentity? identity = _owner.FindIdentity?.Invoke();
+        return await TcpHandshake.AcceptAsync(_channel, _owner.AcceptsStreams, needsTls, identity, linked.Token)
+            .ConfigureAwait(false);
     }
 
     private async Task ReadOnThreadAsync(TcpChannel tcp)

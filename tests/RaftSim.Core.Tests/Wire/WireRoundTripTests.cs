@@ -87,11 +87,12 @@ public sealed class WireRoundTripTests
         AvailabilityQuery query = new(new MonoTime(1))
         {
             ProbesDisk = true, Peers = [new("a")], Reserved = [new("b")], ChosenForTerm = new(7), TrialPeers = [new("e")],
+            IdentityPeers = [new("g")],
         };
         AvailabilityReport report = new(new(2), new(3))
         {
             Stopping = [new("c")], Sync = new(new(4), new(5)), RoundTrips = [new(new("d"), new(new(6), new(7)))],
-            Trials = [new(new("e"), new(8), ""), new(new("f"), new(9), "refused")],
+            Trials = [new(new("e"), new(8), ""), new(new("f"), new(9), "refused") { ChecksIdentity = true }],
         };
 
         var request = (StatsRequest)RoundTrip(ServerMessage.Of(new StatsRequest(0) { Availability = query }));

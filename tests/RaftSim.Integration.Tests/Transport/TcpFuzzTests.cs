@@ -75,7 +75,7 @@ public sealed class TcpFuzzTests
             {
                 TcpChannel channel = new(own);
                 Task handshake = isIncoming
-                    ? TcpHandshake.AcceptAsync(channel, acceptsStreams: true, needsTls: false, CancellationToken.None)
+                    ? TcpHandshake.AcceptAsync(channel, acceptsStreams: true, needsTls: false, null, CancellationToken.None)
                     : TcpHandshake.InitiateAsync(channel, "control", CancellationToken.None);
                 handshake.GetAwaiter().GetResult();
                 return null;

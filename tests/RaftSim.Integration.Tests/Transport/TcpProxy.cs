@@ -12,7 +12,7 @@ internal sealed class TcpProxy : IDisposable
 
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly ConcurrentBag<Socket> _sockets = [];
-    private readonly IPEndPoint _server;
+    private volatile IPEndPoint _server;
     private int _connections;
     private volatile int _silencedThrough;
 
@@ -43,6 +43,9 @@ internal sealed class TcpProxy : IDisposable
 
     /// <summary>Keeps the existing connections open, and discards their bytes, as if the server's machine had vanished.</summary>
     public void Silence() => _silencedThrough = Connections;
+
+    /// <summary>Forwards new connections to another server, as after a change in DNS.</summary>
+    public void LeadTo(ServerAddress server) => _server = IPEndPoint.Parse(server.Value);
 
     public void Dispose()
     {

@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Tests.Worlds;
@@ -114,6 +115,58 @@ public sealed partial class StopRuleTests
             Check(cluster.World, order[0], order[1]).Reason);
     }
 
+    [Fact]
+    public void A_read_replica_needs_trials_as_soon_as_it_has_restarted_without_that_role()
+    {
+        TrialWorld cluster = new(voters: 3, newcomers: 1, readReplica: 3);
+        (SimWorld world, int[] order) = (cluster.World, cluster.LeaderFirst);
+        cluster.Failing.Add((3, order[2]));
+        Assert.True(Check(world, order[0], order[1]).IsSafe);
+        world.RunFor(Duration.Seconds(5));
+        Assert.Empty(cluster.NotesAt(order[0]));
+
+        AutopilotState? before = world.Node(order[0]).AutopilotState;
+        world.Await(() => !ReferenceEquals(before, world.Node(order[0]).AutopilotState), "a health check");
+        world.Kill(3);
+        world.At(3).Options = world.At(3).Options with { Meta = TrialWorld.TagsOf(isReadReplica: false) };
+        world.Restart(3);
+
+        Assert.Matches(
+            "^autopilot is about to promote s3.global; then 2 of 4 .*; s3.global cannot open a new connection",
+            Check(world, order[0], order[1]).Reason);
+    }
+
+    [Fact]
+    public void Every_trial_and_its_repetitions_check_the_identity_unless_the_peer_makes_no_trials()
+    {
+        TrialWorld cluster = new(voters: 3, withoutTrials: [0]);
+        cluster.Misrouted.AddRange([(1, 0), (2, 0), (1, 2)]);
+        Assert.True(Check(cluster.World, 1, 2).IsSafe);
+
+        AssertEach([0, 1, 2], asked => Assert.Contains(
+            "s1.global cannot open a new connection to s2.global", Check(cluster.World, asked, 0).Reason,
+            StringComparison.Ordinal));
+        cluster.World.RunFor(Duration.Seconds(60));
+        Assert.Single(cluster.NotesAt(1));
+    }
+
+    // That happens if the peer has not yet responded to the server that asks for the trial.
+    [Fact]
+    public void A_trial_that_has_passed_without_the_identity_is_repeated_with_it()
+    {
+        TrialWorld cluster = new(voters: 3);
+        (SimWorld world, int[] order) = (cluster.World, cluster.LeaderFirst);
+        cluster.Misrouted.Add((order[0], order[2]));
+        world.CutLink(order[1], order[2]);
+        world.Clients.After(Duration.Milliseconds(400), world.Heal);
+
+        StopVerdict verdict = Check(world, order[1], order[1]);
+
+        Assert.Contains((order[0], order[2]), cluster.PassedMisrouted);
+        Assert.Contains(
+            $"s{order[0]}.global cannot open a new connection to s{order[2]}.global", verdict.Reason, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
@@ -159,16 +212,18 @@ public sealed partial class StopRuleTests
 
     private sealed class TrialWorld
     {
-        public TrialWorld(int voters, int newcomers = 0, int[]? withoutTrials = null)
+        public TrialWorld(int voters, int newcomers = 0, int[]? withoutTrials = null, int? readReplica = null)
         {
             World = new(1, voters + newcomers, new SimOptions
             {
                 Newcomers = newcomers,
                 NewcomersJoin = true,
                 EncodesMessages = true,
-                Configure = (number, options) => withoutTrials?.Contains(number) == true
-                    ? options
-                    : options with { StartTrial = (peer, _) => Start(number, peer) },
+                Configure = (number, options) => options with
+                {
+                    Meta = TagsOf(number == readReplica),
+                    StartTrial = withoutTrials?.Contains(number) == true ? null : (peer, _, disk) => Start(number, peer, disk),
+                },
             });
             World.AwaitLeader();
             World.RunFor(Duration.Seconds(13));
@@ -184,17 +239,27 @@ public sealed partial class StopRuleTests
 
         public List<(int From, int To)> Failing { get; } = [];
 
+        /// <summary>The trials that reach another member, which only the identity shows.</summary>
+        public List<(int From, int To)> Misrouted { get; } = [];
+
+        public List<(int From, int To)> PassedMisrouted { get; } = [];
+
         public Duration Latency { get; init; } = Duration.Milliseconds(5);
 
         public int Started { get; private set; }
 
+        public static SortedDictionary<string, string> TagsOf(bool isReadReplica) =>
+            new(StringComparer.Ordinal) { [ServerTraits.NonVoterTag] = isReadReplica ? "1" : "0" };
+
         public IReadOnlyList<string> NotesAt(int asked) =>
             World.Ask<AutopilotExplanationReply>(asked, new GetAutopilotExplanationRequest()).Explanation.Notes;
 
-        private void Start(int server, ServerId peer)
+        private void Start(int server, ServerId peer, DiskId? disk)
         {
             Started++;
-            bool fails = Failing.Exists(pair => pair.From == server && World.At(pair.To).Status.Self == peer);
+            bool IsThis((int From, int To) pair) => pair.From == server && World.At(pair.To).Status.Self == peer;
+            bool fails = Failing.Exists(IsThis) || (disk is not null && Misrouted.Exists(IsThis));
+            PassedMisrouted.AddRange(fails ? [] : Misrouted.Where(IsThis));
             World.Clients.After(
                 Latency, () => World.Clients.Hosts[server].Post(ServerInput.TrialCompleted(peer, fails ? "rejected" : "")));
         }

@@ -124,7 +124,7 @@ internal sealed class AvailabilityProbe(
             log.ProbeDisk(now);
         }
 
-        reports.Trials.Start(query.TrialPeers, now);
+        reports.Trials.Start(query, now);
         foreach (ServerId peer in OtherVoters().Where(query.Peers.Contains))
         {
             Send(peer, new AvailabilityQuery(now));

@@ -13,6 +13,9 @@ internal sealed record AvailabilityQuery(MonoTime SentAt)
     /// <summary>The servers to which the receiver should make a trial connection.</summary>
     public IReadOnlyList<ServerId> TrialPeers { get; init; } = [];
 
+    /// <summary>Those of them whose identity the trial should check. Release 0.13.0 would refuse such a trial.</summary>
+    public IReadOnlyList<ServerId> IdentityPeers { get; init; } = [];
+
     /// <summary>The sender's <see cref="StopReservations"/>.</summary>
     public IReadOnlyList<ServerId> Reserved { get; init; } = [];
 

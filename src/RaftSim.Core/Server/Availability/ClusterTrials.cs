@@ -1,3 +1,4 @@
+using RaftSim.Autopilot;
 using RaftSim.Raft;
 
 namespace RaftSim.Server;
@@ -6,6 +7,10 @@ namespace RaftSim.Server;
 /// The trial connections between all servers, as one check has found them so far. Each direction of a pair needs its own, because
 /// the two sides check different things. A server that makes no trials needs none.
 /// </summary>
+/// <remarks>
+/// A pair never passes for lack of a trial, whether or not the check has asked for one. A trial to a server that makes trials
+/// itself passes only if it has checked that server's identity. Any other server may run 0.13.0, which cannot tell its identity.
+/// </remarks>
 internal sealed class ClusterTrials
 {
     private readonly ClusterAvailability _servers;
@@ -13,23 +18,30 @@ internal sealed class ClusterTrials
     // The servers that vote or may be promoted, and are known to run. One that is down has a better reason than a failed trial.
     private readonly SortedSet<ServerId> _participants;
 
-    public ClusterTrials(StopCheck check, ClusterAvailability servers)
+    public ClusterTrials(StopCheck check, AgentReply agent, ClusterAvailability servers)
     {
         _servers = servers;
         _participants =
         [
             .. from server in check.Raft.Servers
-            where server.Suffrage == Suffrage.Voter || check.Health?.ReadReplicas.Contains(server.Id) == false
+            where server.Suffrage == Suffrage.Voter || !IsReadReplica(server.Id)
             where servers[server.Id].Responds || check.Raft.Servers.Any(one => servers[one.Id].RoundTripTo(server.Id) is not null)
             select server.Id,
         ];
+
+        // The stop rule predicts promotions from the same tags.
+        bool IsReadReplica(ServerId id) =>
+            check.Health?.Find(id) is { } known && ServerTraits.IsReadReplica(StopRule.WithLatestTags(known.Server, agent));
     }
 
     /// <summary>Whether any trial has yet to complete.</summary>
     public bool IsAnyPending => _participants.Any(server => PendingFrom(server).Any());
 
-    /// <summary>Returns the servers to which a server has yet to complete a trial.</summary>
-    public IEnumerable<ServerId> PendingFrom(ServerId server) => _participants.Where(peer => IsPending(server, peer));
+    /// <summary>Adds the trials that a server has yet to complete to a query for it.</summary>
+    public AvailabilityQuery AddPending(ServerId server, AvailabilityQuery query) => query with
+    {
+        TrialPeers = [.. PendingFrom(server)], IdentityPeers = [.. PendingFrom(server).Where(TellsIdentity)],
+    };
 
     /// <summary>Whether no trial between two servers has failed or is pending.</summary>
     public bool HavePassed(ServerId one, ServerId other) =>
@@ -56,7 +68,17 @@ internal sealed class ClusterTrials
     private TrialResult? FailureOf(ServerId server, ServerId peer) =>
         _servers[server].TrialTo(peer) is { HasFailed: true } trial ? trial : null;
 
+    private IEnumerable<ServerId> PendingFrom(ServerId server) =>
+        _participants.Contains(server) ? _participants.Where(peer => IsPending(server, peer)) : [];
+
+    // A trial lacks the identity if it began before the peer's first response to this check.
     private bool IsPending(ServerId server, ServerId peer) =>
-        server != peer && _servers[server].MakesTrials && _participants.Contains(server) && _participants.Contains(peer)
-        && _servers[server].TrialTo(peer) is null;
+        server != peer && _servers[server].MakesTrials && _servers[server].TrialTo(peer) switch
+        {
+            null => true,
+            { HasFailed: false, ChecksIdentity: false } => TellsIdentity(peer),
+            _ => false,
+        };
+
+    private bool TellsIdentity(ServerId server) => _servers[server].MakesTrials;
 }

@@ -35,7 +35,7 @@ internal sealed class StopChecks(StatusReports reports, AvailabilityProbe probe)
         (ServerId, Suffrage)[] members = [.. check.Raft.Servers.Select(static server => (server.Id, server.Suffrage))];
         ClusterAvailability servers = probe.Observe(members, check.Raft.Commit, check.Health, pending.ReceivedAt, now);
         AgentReply agent = reports.DescribeAgent(now);
-        ClusterTrials trials = new(check, servers);
+        ClusterTrials trials = new(check, agent, servers);
 
         // A trial has the transport's own timeout, which does not depend on the election timeout.
         bool hasExpired = probe.HasExpired(servers, pending.ReceivedAt, now) && !trials.IsAnyPending;
@@ -49,7 +49,7 @@ internal sealed class StopChecks(StatusReports reports, AvailabilityProbe probe)
         // The last queries tell the others of a release.
         foreach (RaftConfigurationServer server in check.Raft.Servers)
         {
-            probe.Send(server.Id, servers.NextQueryFor(server.Id, now) with { TrialPeers = [.. trials.PendingFrom(server.Id)] });
+            probe.Send(server.Id, trials.AddPending(server.Id, servers.NextQueryFor(server.Id, now)));
         }
 
         return verdict.IsSafe || isFinal ? agent with { StopVerdict = verdict } : null;

@@ -26,6 +26,12 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
     /// <summary>Returns the verdict.</summary>
     public StopVerdict Decide() => MentionDivergence(CheckCertificates(CheckAvailability()));
 
+    /// <summary>Updates a server that may have restarted with another version or role since the latest health check.</summary>
+    public static AutopilotServer WithLatestTags(AutopilotServer server, AgentReply agent) =>
+        agent.Members.FirstOrDefault(member => member.Id == server.Id) is { Version.Length: > 0 } latest
+            ? server with { Version = latest.Version, Meta = latest.Meta }
+            : server;
+
     // The verdict is about the quorum. But a restart also rebuilds the state, from the snapshot and the log.
     private StopVerdict MentionDivergence(StopVerdict verdict) =>
         check.Health?.Servers.Any(static server => server.Stats.Divergence.IsDetected) == true
@@ -253,12 +259,6 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
         return node is not MemberView.Unknown ? node : id.ToString();
     }
 
-    // A server may have restarted with another version or role since the latest health check.
-    private AutopilotServer WithLatestTags(AutopilotServer server) =>
-        agent.Members.FirstOrDefault(member => member.Id == server.Id) is { Version.Length: > 0 } latest
-            ? server with { Version = latest.Version, Meta = latest.Meta }
-            : server;
-
     // A new leader does not wait for the stabilization time, so every healthy server counts as stable.
     private AutopilotInputs InputsOf(AutopilotState state, AutopilotServerState leader) => new()
     {
@@ -270,7 +270,7 @@ internal sealed class StopRule(StopCheck check, AgentReply agent, ClusterAvailab
             .. Raft.Servers.Select(static server => new RaftServer(
                 server.Id, server.Address, server.Suffrage == Suffrage.Voter ? RaftSuffrage.Voter : RaftSuffrage.NonVoter)),
         ],
-        KnownServers = [.. state.Servers.Select(server => WithLatestTags(server.Server))],
+        KnownServers = [.. state.Servers.Select(server => WithLatestTags(server.Server, agent))],
 
         // These reproduce the leader's verdicts, some of whose inputs it does not send.
         FetchedStats =

@@ -11,33 +11,25 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
 {
     private static readonly Duration _retryInterval = Duration.Seconds(1);
 
-    private readonly SortedDictionary<ServerId, MonoTime> _running = [];
-    private readonly SortedDictionary<ServerId, (MonoTime StartedAt, string Failure)> _completed = [];
+    private readonly SortedDictionary<ServerId, Trial> _running = [];
+    private readonly SortedDictionary<ServerId, Trial> _completed = [];
 
     /// <summary>When the failed trials are repeated.</summary>
     public MonoTime NextDeadline { get; private set; } = MonoTime.Never;
 
-    /// <summary>Starts a trial to each of these servers, unless one is running.</summary>
-    public void Start(IEnumerable<ServerId> peers, MonoTime now)
+    /// <summary>Starts the trials that a query asks for, except to the servers to which one is running.</summary>
+    public void Start(AvailabilityQuery query, MonoTime now)
     {
-        if (self.Options.StartTrial is not { } start)
+        foreach (ServerId peer in query.TrialPeers)
         {
-            return;
-        }
-
-        foreach (ServerId peer in peers)
-        {
-            if (self.Raft.Configuration.TryFind(peer, out ConfiguredServer server) && _running.TryAdd(peer, now))
-            {
-                start(peer, members.AddressOf(server));
-            }
+            Start(peer, query.IdentityPeers.Contains(peer), now);
         }
     }
 
     /// <summary>Records the end of the running trial to a server.</summary>
     public void Complete(ServerId peer, string failure, MonoTime now)
     {
-        _completed[peer] = (_running[peer], failure);
+        _completed[peer] = _running[peer] with { Failure = failure };
         _running.Remove(peer);
         ForgetRemovedServers();
         if (failure.Length > 0)
@@ -52,7 +44,10 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
         {
             NextDeadline = MonoTime.Never;
             ForgetRemovedServers();
-            Start(FailuresAt(now).Select(static trial => trial.Peer), now);
+            foreach (TrialResult failed in FailuresAt(now))
+            {
+                Start(failed.Peer, failed.ChecksIdentity, now);
+            }
         }
     }
 
@@ -70,6 +65,15 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
         orderby trial.Age
         select $"{trial.DescribeFailure(members.DisplayName(server.Id), members.DisplayName(trial.Peer))} "
             + $"(tried {trial.Age.Rounded()} ago); {TrialResult.Remedy}").Take(1);
+
+    private void Start(ServerId peer, bool checksIdentity, MonoTime now)
+    {
+        if (self.Options.StartTrial is { } start && self.Raft.Configuration.TryFind(peer, out ConfiguredServer server)
+            && _running.TryAdd(peer, new(now, checksIdentity)))
+        {
+            start(peer, members.AddressOf(server), checksIdentity ? server.Disk : null);
+        }
+    }
 
     // No trial would repeat such a failure, so it would be reported when its server has returned.
     private void ForgetRemovedServers()
@@ -97,7 +101,12 @@ internal sealed class TrialConnections(ThisServer self, MemberDirectory members)
     private IEnumerable<TrialResult> ResultsAt(MonoTime now) =>
         from trial in _completed
         where IsConfigured(trial.Key)
-        select new TrialResult(trial.Key, now - trial.Value.StartedAt, trial.Value.Failure);
+        select new TrialResult(trial.Key, now - trial.Value.StartedAt, trial.Value.Failure)
+        {
+            ChecksIdentity = trial.Value.ChecksIdentity,
+        };
 
     private bool IsConfigured(ServerId id) => self.Raft.Configuration.TryFind(id, out _);
+
+    private readonly record struct Trial(MonoTime StartedAt, bool ChecksIdentity, string Failure = "");
 }

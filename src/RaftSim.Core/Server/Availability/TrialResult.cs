@@ -10,6 +10,9 @@ internal sealed record TrialResult(ServerId Peer, Duration Age, string Failure)
     public const string Remedy = "if a CA or a secret has changed, let every server accept both the old and the new one; "
         + "otherwise check the certificates, the address and the firewall";
 
+    /// <summary>Whether it could succeed only if that very server responded.</summary>
+    public bool ChecksIdentity { get; init; }
+
     public bool HasFailed => Failure.Length > 0;
 
     /// <summary>Describes the failure, given the names of the connecting and the accepting server.</summary>
