@@ -56,7 +56,7 @@ internal static class FailoverCommand
         }
         catch (Win32Exception)
         {
-            await Console.Error.WriteLineAsync($"{etcd} cannot be started. On Debian: apt install etcd-server");
+            await Console.Error.WriteLineAsync($"{etcd} cannot be started. On Debian: apt install etcd-server", cancellation);
             return 1;
         }
         catch (Exception) when (cancellation.IsCancellationRequested)

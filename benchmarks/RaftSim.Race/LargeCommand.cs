@@ -37,7 +37,8 @@ internal static class LargeCommand
     {
         if (!OperatingSystem.IsLinux())
         {
-            await Console.Error.WriteLineAsync("This command needs Linux, where it reads memory and written bytes from /proc.");
+            await Console.Error.WriteLineAsync(
+                "This command needs Linux, where it reads memory and written bytes from /proc.", cancellation);
             return 1;
         }
 
@@ -60,7 +61,7 @@ internal static class LargeCommand
                 IEnumerable<string> events = directory.EnumerateFiles("*.log")
                     .SelectMany(static log => File.ReadLines(log.FullName).TakeLast(EventsShown))
                     .Order(StringComparer.Ordinal);
-                await Console.Error.WriteLineAsync(string.Join('\n', events.Append(e.Message)));
+                await Console.Error.WriteLineAsync(string.Join('\n', events.Append(e.Message)), CancellationToken.None);
                 return 1;
             }
             finally

@@ -113,7 +113,7 @@ internal static class Program
     {
         if (dataRoot is { Exists: true })
         {
-            await Console.Error.WriteLineAsync($"{dataRoot} exists: --folder must be a new directory.");
+            await Console.Error.WriteLineAsync($"{dataRoot} exists: --folder must be a new directory.", cancellation);
             return 1;
         }
 
@@ -156,7 +156,7 @@ internal static class Program
         }
         catch (System.ComponentModel.Win32Exception)
         {
-            await Console.Error.WriteLineAsync($"{program} cannot be started. On Debian: apt install etcd-server");
+            await Console.Error.WriteLineAsync($"{program} cannot be started. On Debian: apt install etcd-server", cancellation);
             return 1;
         }
         catch (Exception) when (cancellation.IsCancellationRequested)

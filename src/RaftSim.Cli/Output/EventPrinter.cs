@@ -89,7 +89,7 @@ internal sealed class EventPrinter(Terminal terminal)
             }
 
             _recent.Enqueue(key);
-            _reportedBy.Add(key, [server]);
+            _reportedBy.Add(key, [with(StringComparer.Ordinal), server]);
             return true;
         }
 

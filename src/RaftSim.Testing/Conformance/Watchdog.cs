@@ -80,8 +80,11 @@ internal sealed class Watchdog
         }
     }
 
-    private static async Task<bool> OutlastsTickAsync(Task task) =>
-        await Task.WhenAny(task, Task.Delay(_tick, TimeProvider.System)).ConfigureAwait(false) != task;
+    private static async Task<bool> OutlastsTickAsync(Task task)
+    {
+        await task.WaitAsync(_tick, TimeProvider.System).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !task.IsCompleted;
+    }
 
     private void ThrowIfFailed()
     {

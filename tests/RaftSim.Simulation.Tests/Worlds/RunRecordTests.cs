@@ -306,7 +306,7 @@ public sealed class RunRecordTests
     {
         using StringWriter text = new();
         record.WriteJson(text);
-        return JsonDocument.Parse(text.ToString()).RootElement;
+        return JsonElement.Parse(text.ToString());
     }
 
     private static int[] Column(JsonElement table, string name) =>

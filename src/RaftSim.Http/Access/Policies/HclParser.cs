@@ -160,7 +160,7 @@ internal sealed partial class HclParser
             else
             {
                 // An unpaired surrogate or an out-of-range code point becomes U+FFFD.
-                FlushBytes().Append((Rune.TryCreate((uint)code, out Rune rune) ? rune : Rune.ReplacementChar).ToString());
+                FlushBytes().Append(Rune.TryCreate((uint)code, out Rune rune) ? rune : Rune.ReplacementChar);
             }
         }
 

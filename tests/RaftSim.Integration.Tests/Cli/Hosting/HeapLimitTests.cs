@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Http.Json;
 using RaftSim.Client;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Integration.Tests.Http;

@@ -81,7 +81,7 @@ public sealed class SimulateHtmlTests : IDisposable
     {
         string page = File.ReadAllText(Path.Combine(_directory.Path, file));
         int start = page.IndexOf(DataBegins, StringComparison.Ordinal) + DataBegins.Length;
-        return JsonDocument.Parse(page[start..page.IndexOf("</script>", start, StringComparison.Ordinal)]).RootElement;
+        return JsonElement.Parse(page[start..page.IndexOf("</script>", start, StringComparison.Ordinal)]);
     }
 
     private async Task<string> SucceedAsync(string command) =>
