@@ -52,9 +52,9 @@ public sealed partial class CommandCheckTests
         byte[] request = """{"At":"2030-01-02T03:04:05+00:00"}"""u8.ToArray();
         Machine<Signup> machine = new(strict: true);
 
-        Exception command = Assert.Throws<LocalTimeException>(() => machine.ValidateCommand(request));
-        Assert.Throws<LocalTimeException>(() => machine.Query(request, new ArrayBufferWriter<byte>()));
-        Assert.Throws<LocalTimeException>(() => machine.BeginQuery(request));
+        Exception command = Assert.Throws<AmbiguousValueException>(() => machine.ValidateCommand(request));
+        Assert.Throws<AmbiguousValueException>(() => machine.Query(request, new ArrayBufferWriter<byte>()));
+        Assert.Throws<AmbiguousValueException>(() => machine.BeginQuery(request));
 
         Assert.StartsWith("Signup.At is a local time", command.Message, StringComparison.Ordinal);
         new Machine<Signup>(strict: false).ValidateCommand(request);

@@ -24,7 +24,7 @@ internal sealed class RequestCheck
     {
         _serializer = serializer;
 
-        // An encoder turns off the generated fast path, which would lose a null array of bytes.
+        // An encoder turns off the generated fast path, which loses a null byte[] if it was compiled for .NET 10.
         _writing = new(context.Options)
         {
             TypeInfoResolver = context.WithAddedModifier(RequireDeclaredTypes).WithAddedModifier(RequireDeclaredNulls),
@@ -41,7 +41,7 @@ internal sealed class RequestCheck
             + "ToUniversalTime, also after DateTime.Parse. In JSON, end it with \"Z\", not with an offset such as \"+00:00\"";
         if (_times.Find(request, shape, static (one, _, _) => IsLocal(one) ? Problem : null) is { } problem)
         {
-            throw new LocalTimeException(shape.Name + problem);
+            throw new AmbiguousValueException(shape.Name + problem);
         }
     }
 

@@ -175,14 +175,12 @@ internal sealed class SchemaDrift
     }
 
     private byte[]? InsertedValueOf(MemberShape added, TypeShape shape) =>
-        _mayEdit && shape.Info.OnDeserialized is null && added.Json!.AssociatedParameter is { HasDefaultValue: false }
-            ? shape.DefaultsOf(added).InitialValue
-            : null;
+        _mayEdit && shape.Info.OnDeserialized is null && added.IsZeroIfMissing ? shape.DefaultsOf(added).InitialValue : null;
 
     private void ExamineAdded(MemberShape[] added, JsonElement json, TypeShape shape)
     {
         byte[] initialValues = [];
-        foreach (MemberShape member in added.Where(static one => one.Json!.AssociatedParameter is { HasDefaultValue: false }))
+        foreach (MemberShape member in added.Where(static one => one.IsZeroIfMissing))
         {
             MemberDefaults defaults = shape.DefaultsOf(member);
             bool hasValidZero = member.Type.IsValueType || member.Json!.IsGetNullable;

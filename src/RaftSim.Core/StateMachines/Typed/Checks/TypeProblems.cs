@@ -55,6 +55,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
             return "is read as JsonElement: declare the actual type, or JsonElement";
         }
 
+        // JSON does not name the case, so another version may read it as another one. No check looks into the cases.
+        if (shape.Info.Kind == JsonTypeInfoKind.Union)
+        {
+            return "is a union, whose case is not saved: use a base record with a [JsonDerivedType] for each case, or add a "
+                + "JsonConverter";
+        }
+
         bool isImmutableStack = TypeFacts.Is(type, typeof(ImmutableStack<>)) || TypeFacts.Is(type, typeof(IImmutableStack<>));
         if (isImmutableStack && shape.Element is not null)
         {
@@ -108,11 +115,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.Unwritten when member.Member is FieldInfo =>
             "is not saved: make it a property, add [JsonInclude], or set IncludeFields in [JsonSourceGenerationOptions]",
         MemberRole.Unwritten => "is not saved: make its getter public",
+        _ when member.IgnoreCondition is JsonIgnoreCondition.WhenWriting or JsonIgnoreCondition.WhenReading =>
+            "is not both saved and loaded: move [JsonIgnore] from its type to the members that are constants or caches",
         _ when member.IsOmittedAsReadOnly =>
             "is not saved: give it a public setter, or remove IgnoreReadOnlyProperties and IgnoreReadOnlyFields",
         MemberRole.GetOnly when !owner.IsOpaque => NotLoaded,
         MemberRole.Populated when member.GetInitialValue(owner.Prototype) is null
-            && (owner.ShapeOf(member)?.Info.CreateObject is null
+            && (owner.ShapeOf(member) is not { HasArguments: false }
                 || (owner.Prototype is not null && IsParameter(owner, member))) => NotLoaded,
         MemberRole.Populated when IsSetByOtherConstructor(owner, member)
             && !ReadOnlyMembers.CanAssignAnyValue(member, owner, member.GetInitialValue(owner.Prototype)) =>
@@ -152,8 +161,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             return false;
         }
 
-        object? initial =
-            json.AssociatedParameter is { } parameter ? parameter.DefaultValue : member.GetInitialValue(owner.Prototype);
+        object? initial = member.GetValueIfMissing(owner.Prototype);
         if (initial is null || json.IsGetNullable)
         {
             return initial is not null;

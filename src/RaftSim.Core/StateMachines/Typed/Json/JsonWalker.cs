@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
 
-/// <summary>Finds the objects in a JSON document that are read as the user's classes and structs.</summary>
+/// <summary>Finds the parts of a JSON document, each with the type as which it is read.</summary>
 internal static class JsonWalker
 {
     /// <summary>Parses JSON without copying it, and accepts all that the serializer may accept.</summary>
@@ -49,6 +49,39 @@ internal static class JsonWalker
                 }
 
                 break;
+        }
+    }
+
+    /// <summary>Returns the members or items of a value, except those that a member's own converter reads and writes.</summary>
+    public static IEnumerable<JsonPart> PartsOf(JsonElement json, TypeShape declared)
+    {
+        TypeShape shape = json.ValueKind == JsonValueKind.Object ? declared.DerivedTypeOf(json) : declared;
+        return (shape.Info.Kind, json.ValueKind, shape.Element) switch
+        {
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Array, { } element) =>
+                json.EnumerateArray().Select(item => new JsonPart(item, element, null)),
+            (JsonTypeInfoKind.Enumerable, JsonValueKind.Object, _) when json.TryGetProperty("$values"u8, out JsonElement items) =>
+                PartsOf(items, shape),
+            (JsonTypeInfoKind.Dictionary, JsonValueKind.Object, { } element) => json.EnumerateObject()
+                .Where(entry => !IsMetadata(entry, declared)).Select(entry => new JsonPart(entry.Value, element, null)),
+            (JsonTypeInfoKind.Object, JsonValueKind.Object, _) => MembersOf(json, shape),
+            _ => [],
+        };
+    }
+
+    /// <summary>Whether an entry of a dictionary is the serializer's own. Without references, "$id" is a key.</summary>
+    public static bool IsMetadata(JsonProperty entry, TypeShape dictionary) =>
+        dictionary.Info is ({ Options.ReferenceHandler: not null } or { PolymorphismOptions: not null })
+        && (dictionary.IsMetadata(entry) || entry.NameEquals("$ref"u8));
+
+    private static IEnumerable<JsonPart> MembersOf(JsonElement json, TypeShape shape)
+    {
+        foreach (JsonProperty property in json.EnumerateObject())
+        {
+            if (shape.MemberOf(property) is { HasConverter: false } member && shape.ShapeOf(member) is { } inner)
+            {
+                yield return new(property.Value, inner, member);
+            }
         }
     }
 

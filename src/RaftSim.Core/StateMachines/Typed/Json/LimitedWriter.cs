@@ -9,7 +9,7 @@ internal sealed class LimitedWriter(int bytesMax) : IBufferWriter<byte>
 
     public bool IsExceeded { get; private set; }
 
-    public ReadOnlySpan<byte> Written => _bytes.WrittenSpan;
+    public ReadOnlyMemory<byte> Written => _bytes.WrittenMemory;
 
     public void Advance(int count)
     {

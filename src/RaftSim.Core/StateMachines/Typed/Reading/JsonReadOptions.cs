@@ -19,6 +19,7 @@ internal sealed class JsonReadOptions
             resolver = resolver.WithAddedModifier(new ReadOnlyMembers(shapes).AddSetters).WithAddedModifier(KeepStackOrder);
         }
 
+        resolver = resolver.WithAddedModifier(new InitOnlyMembers(shapes).AddCallbacks);
         Lenient = new(context.Options) { TypeInfoResolver = resolver };
         Strict = new(context.Options)
         {

@@ -59,7 +59,7 @@ internal static class RepairTrial
 
     // An initializer may build a constant that JSON describes only in part.
     private static bool MayRepair(TypeShape owner, MemberShape member) =>
-        !member.HasPlainAccessors || member.HasConverter || member.Json!.AssociatedParameter is not null
+        !member.HasPlainAccessors || member.HasConverter || member.IsArgument
         || (member.Role != MemberRole.Settable && !IsScalarOrEmpty(member.GetInitialValue(owner.Prototype)));
 
     private static bool IsScalarOrEmpty(object? value) =>

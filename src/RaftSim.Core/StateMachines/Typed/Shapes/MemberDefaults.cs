@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 
 namespace RaftSim.Server;
 
@@ -18,8 +17,8 @@ internal sealed record MemberDefaults
     public bool IsReadAsOther { get; private init; }
 
     /// <summary>
-    /// Whether it may be an init-only member with an initializer. The source generator overwrites that value with null or 0 if
-    /// JSON lacks the member (dotnet/runtime#84484).
+    /// Whether it may be an init-only member with an initializer. <see cref="InitOnlyMembers"/> overwrites that value with null
+    /// or 0 if JSON lacks the member.
     /// </summary>
     public bool LosesInitializer { get; private init; }
 
@@ -41,14 +40,12 @@ internal sealed record MemberDefaults
             return new();
         }
 
-        JsonParameterInfo? parameter = member.Json!.AssociatedParameter;
         object? zero = TypeFacts.DefaultOf(member.Type);
         object? initial = owner.Prototype is null ? zero : member.GetInitialValue(owner.Prototype);
-        object? ifMissing = parameter is null ? initial : parameter.DefaultValue ?? zero;
-        bool isInitOnly = parameter?.IsMemberInitializer == true;
+        object? ifMissing = member.IsArgument ? member.GetValueIfMissing(owner.Prototype) ?? zero : initial;
         bool hasInitializer = !Equals(initial, zero);
-        bool isInitOnlyWithValue = isInitOnly && hasInitializer;
-        bool isConstant = parameter is null ? IsConstant(initial, shape) : !isInitOnlyWithValue;
+        bool isInitOnlyWithValue = member.IsInitOnly && hasInitializer;
+        bool isConstant = member.IsArgument ? !isInitOnlyWithValue : IsConstant(initial, shape);
         byte[]? json = JsonValues.TryWrite(ifMissing, shape);
         byte[]? unset = isConstant && json is not null && IsSameAsMissing(json, ifMissing, member, shape) ? json : null;
         return new()
@@ -59,7 +56,7 @@ internal sealed record MemberDefaults
             IfMissing = json,
             Unset = unset,
             IsReadAsOther = unset is not null && IsChangedByReading(unset, ifMissing, member, shape),
-            LosesInitializer = isInitOnly && (hasInitializer || owner.Prototype is null),
+            LosesInitializer = member.IsInitOnly && (hasInitializer || owner.Prototype is null),
             InitialValue = isInitOnlyWithValue ? InitialValueOf(member, owner, shape) : null,
         };
     }

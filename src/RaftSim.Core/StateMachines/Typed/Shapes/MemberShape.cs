@@ -36,13 +36,21 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
     public bool IsAssignable { get; } = Member is FieldInfo { IsInitOnly: false }
         || (Member as PropertyInfo)?.SetMethod?.ReturnParameter.GetRequiredCustomModifiers().Length == 0;
 
+    /// <summary>Whether it is one of <see cref="TypeShape.InitOnlyProperties"/>.</summary>
+    public bool IsInitOnly { get; init; }
+
+    /// <summary>Whether it is set while its object is constructed, even if JSON lacks it.</summary>
+    public bool IsArgument => IsInitOnly || Json?.AssociatedParameter is not null;
+
+    /// <summary>Whether it is read as null or 0 if JSON lacks it, whatever its initializer says.</summary>
+    public bool IsZeroIfMissing => IsInitOnly || Json?.AssociatedParameter is { HasDefaultValue: false };
+
     public bool HasConverter => Json?.CustomConverter is not null;
 
     public bool IsLoaded => Role is MemberRole.Settable or MemberRole.NonPublicSetter or MemberRole.Populated;
 
-    /// <summary>When the serializer leaves it out.</summary>
-    public JsonIgnoreCondition IgnoreCondition { get; } = Member.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition
-        ?? Json?.Options.DefaultIgnoreCondition ?? JsonIgnoreCondition.Never;
+    /// <summary>When the serializer leaves it out, if it is written at all.</summary>
+    public JsonIgnoreCondition IgnoreCondition { get; init; }
 
     /// <summary>Whether the context leaves it out although it could be loaded.</summary>
     public bool IsOmittedAsReadOnly => IsLoaded && Json!.Set is null
@@ -79,7 +87,11 @@ internal sealed record MemberShape(MemberInfo Member, JsonPropertyInfo? Json, Me
         }
     }
 
-    // The generated setter of an init-only property throws, so this uses reflection.
+    /// <summary>Returns the value that it is read with if JSON lacks it. <see langword="null"/> may stand for 0.</summary>
+    public object? GetValueIfMissing(object? prototype) =>
+        IsArgument ? Json!.AssociatedParameter?.DefaultValue : GetInitialValue(prototype);
+
+    // The contract has no setter for a private one.
     public void SetValue(object owner, object? value)
     {
         if (Member is FieldInfo stored)

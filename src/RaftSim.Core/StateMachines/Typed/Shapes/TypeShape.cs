@@ -37,8 +37,15 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
     /// <summary>The non-public fields that belong to no member and are not ignored. Native AOT hides them.</summary>
     public MemberShape[] HiddenFields => field ??= FindHiddenFields();
 
-    public bool IsSet => _isSet ??= TypeFacts.WithSupertypes(info.Type)
-        .Any(static type => TypeFacts.Is(type, typeof(ISet<>)) || TypeFacts.Is(type, typeof(IImmutableSet<>)));
+    /// <summary>The properties that <see cref="InitOnlyMembers"/> applies to, and the required ones.</summary>
+    public JsonPropertyInfo[] InitOnlyProperties =>
+        field ??= [.. info.Properties.Where(property => InitOnlyMembers.Includes(property, info))];
+
+    /// <summary>Whether reading needs the values of some members to construct it.</summary>
+    public bool HasArguments => info.CreateObject is null || InitOnlyProperties.Length > 0;
+
+    public bool IsSet => _isSet ??= TypeFacts.WithSupertypes(info.Type).Any(static type => TypeFacts.Is(type, typeof(ISet<>))
+        || TypeFacts.Is(type, typeof(IReadOnlySet<>)) || TypeFacts.Is(type, typeof(IImmutableSet<>)));
 
     /// <summary>Whether it is an interface without methods that change a collection.</summary>
     public bool IsReadOnlyInterface => _isReadOnlyInterface ??= info.Type.IsInterface
@@ -209,11 +216,18 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
             bool isWritten = property.Get is not null && (!property.IsExtensionData || property.Set is null);
             if (isWritten && property.AttributeProvider is MemberInfo declaration && !IsIgnored(declaration))
             {
-                MemberShape member = new(declaration, property, MemberRole.Computed);
+                MemberShape member = new(declaration, property, MemberRole.Computed)
+                {
+                    IsInitOnly = InitOnlyProperties.Contains(property), IgnoreCondition = IgnoreConditionOf(declaration),
+                };
                 yield return member with { Role = RoleOf(member, property) };
             }
         }
     }
+
+    private JsonIgnoreCondition IgnoreConditionOf(MemberInfo member) =>
+        (member.GetCustomAttribute<JsonIgnoreAttribute>() ?? info.Type.GetCustomAttribute<JsonIgnoreAttribute>(inherit: false))
+            ?.Condition ?? info.Options.DefaultIgnoreCondition;
 
     private IEnumerable<MemberShape> UnwrittenMembers()
     {
@@ -269,7 +283,7 @@ internal sealed class TypeShape(JsonTypeInfo info, TypeShapes shapes)
         if (member.GetInitialValue(Prototype) is not { } initial)
         {
             // Only a constructor's arguments could give it a value.
-            return member.HasStorage && info.CreateObject is null;
+            return member.HasStorage && HasArguments;
         }
 
         bool isSharedConstant = ReferenceEquals(initial, member.GetInitialValue(Construct()));

@@ -17,6 +17,7 @@ internal static class UnreadableTypes
         {
             JsonTypeInfoKind.None => info.Converter.GetType().Name is "UnsupportedTypeConverter`1" ? Unsupported : null,
             JsonTypeInfoKind.Object => ReasonForObject(info),
+            JsonTypeInfoKind.Union => null,
             _ => ReasonForCollection(shape),
         };
     }

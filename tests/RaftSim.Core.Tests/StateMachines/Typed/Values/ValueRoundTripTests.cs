@@ -104,7 +104,8 @@ public sealed class ValueRoundTripTests
         bool isChangedRequest = route is Routes.Command or Routes.Query && error is ArgumentException;
         return (path, fact) switch
         {
-            (_, DateTime { Kind: DateTimeKind.Local }) => route is Routes.Command or Routes.Query && error is LocalTimeException,
+            (_, DateTime { Kind: DateTimeKind.Local }) =>
+                route is Routes.Command or Routes.Query && error is AmbiguousValueException,
             (_, string or char) => isChangedRequest && $"{fact}".EnumerateRunes().Contains(Rune.ReplacementChar),
             (_, Uri { IsAbsoluteUri: true, OriginalString: ['/', ..] }) or ("UnannotatedBytes.Value", null) => isChangedRequest,
             (_, double number) => !double.IsFinite(number),
