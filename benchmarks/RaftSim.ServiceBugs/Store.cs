@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using System.Text.Json.Serialization;
 using RaftSim.Server;
 
 namespace RaftSim.ServiceBugs;
@@ -29,6 +30,8 @@ internal class Store(Bug bug, int version)
 {
     private static long _staticLeaseId;
 
+    // Without the attribute, the constructor would refuse this bug.
+    [JsonIgnore]
     private long _unsavedLeaseId;
 
     public override int CodeVersion => version;

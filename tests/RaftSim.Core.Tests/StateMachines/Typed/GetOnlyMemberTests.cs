@@ -26,7 +26,7 @@ public sealed partial class GetOnlyMemberTests
     public void A_member_that_loses_data_is_refused()
     {
         Assert.Equal(["Lossy.Sizes", "Lossy.Open"], NamesIn<Lossy>());
-        Assert.Equal(["PromotedLine.Promotion:"], NamesIn<Populating>());
+        Assert.Equal(["Populating.List:", "PromotedLine.Promotion:"], NamesIn<Populating>());
     }
 
     [Fact]

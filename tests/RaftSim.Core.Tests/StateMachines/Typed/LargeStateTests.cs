@@ -151,30 +151,6 @@ public sealed partial class LargeStateTests
         Assert.Throws<LossySnapshotException>(machine.TakeSnapshot);
     }
 
-    [Fact]
-    public void Half_a_surrogate_pair_gets_a_snapshot_and_one_warning()
-    {
-        List<string> warnings = [];
-        StateHolder<Dictionary<string, string>> machine = new([], LargeJson.Default) { OnTypeProblem = warnings.Add };
-        machine.Value["alice"] = "a\ud83d";
-        machine.Value["b\ud83d"] = "b";
-
-        machine.TakeSnapshot();
-
-        Assert.Equal("a\ufffd", machine.LoadSnapshot(machine.TakeSnapshot())["alice"]);
-        Assert.StartsWith("State.alice is saved with U+FFFD", Assert.Single(warnings), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void Keys_that_become_equal_get_no_snapshot()
-    {
-        StateHolder<Dictionary<string, string>> machine = new(new() { ["a\ud83d"] = "1", ["a\ud83e"] = "1" }, LargeJson.Default);
-
-        string error = Assert.Throws<LossySnapshotException>(machine.TakeSnapshot).Message;
-
-        Assert.Contains("State[\"a\ufffd\"] is not loaded, or shares its JSON key", error, StringComparison.Ordinal);
-    }
-
     // What the check allocates, relative to deserializing the state.
     private static double AllocatedCopies<T>(T state)
     {

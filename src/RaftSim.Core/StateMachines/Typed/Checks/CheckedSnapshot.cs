@@ -20,7 +20,9 @@ internal sealed class CheckedSnapshot<TState>(
 
     private readonly ISnapshotSource _bytes = ByteSnapshot.Of(snapshot);
     private readonly TypeShape? _shape = serializer.ShapeOf(typeof(TState));
-    private readonly StateTraits? _traits = serializer.ShapeOf(typeof(TState)) is { } shape ? new(live, shape) : null;
+    private readonly StateTraits? _traits =
+        serializer.ShapeOf(typeof(TState)) is { } shape ? new(live, shape, snapshot.Span) : null;
+
     private bool _hasPassed;
 
     /// <summary>Whether the state machine overrides Restored, which may rebuild what a custom serializer skips.</summary>
@@ -38,6 +40,10 @@ internal sealed class CheckedSnapshot<TState>(
     }
 
     public void Dispose() => _bytes.Dispose();
+
+    private static bool HasUncheckedText(TypeShape shape) => shape.IsFreeJson || shape.HasCustomConverter
+        || shape.HasExtensionData || shape.Key?.HasCustomConverter is true
+        || shape.LoadedMembers.Any(static member => member.HasConverter);
 
     private void Check()
     {
@@ -60,12 +66,13 @@ internal sealed class CheckedSnapshot<TState>(
         WarnOfReplacedText();
     }
 
+    // No check sees the text in free JSON, or that which a converter writes.
     private void WarnOfReplacedText()
     {
         const string Problem = " is saved with U+FFFD. If that replaces half of a surrogate pair, the text changes when it is "
             + "loaded: cut text only between characters";
-        int offset = snapshot.Span.IndexOf(@"\uFFFD"u8);
-        if (offset >= 0 && _shape is not null)
+        int offset = StateTraits.OffsetOfReplacement(snapshot.Span);
+        if (offset >= 0 && _shape?.Reachable(static member => member.IsLoaded).Exists(HasUncheckedText) is true)
         {
             warn(Problem, JsonPaths.At(snapshot.Span, offset) + Problem);
         }

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -10,10 +9,7 @@ namespace RaftSim.Server;
 /// <summary>Refuses a command or a query that would arrive as another value. No error shows a value: it may be secret.</summary>
 internal sealed class RequestCheck
 {
-    private readonly ValueWalk _texts = new(
-        static shape => !shape.HasCustomConverter
-            && (shape.Info.Type == typeof(string) || shape.Info.Type == typeof(char) || shape.Info.Type == typeof(Uri)),
-        entersLazy: false);
+    private readonly ValueWalk _texts = new(HalfSurrogates.MayOccurIn, entersLazy: false);
 
     private readonly ValueWalk _times = new(IsTime, entersLazy: true);
 
@@ -92,17 +88,9 @@ internal sealed class RequestCheck
 
     private static bool MayBeSubclass(JsonTypeInfo info) => info is { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false };
 
-    private static string? ProblemOf(object value) => value switch
-    {
-        Uri { IsAbsoluteUri: true, OriginalString: ['/', ..] } => " would arrive as a relative Uri: begin it with file://",
-        Uri => null,
-        _ when HasLoneSurrogate(value.ToString()!) => " has half of a surrogate pair: cut text only between characters",
-        _ => null,
-    };
-
-    private static bool HasLoneSurrogate(string text) =>
-        text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF')
-        && !string.Equals(Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)), text, StringComparison.Ordinal);
+    private static string? ProblemOf(object value) => value is Uri { IsAbsoluteUri: true, OriginalString: ['/', ..] }
+        ? " would arrive as a relative Uri: begin it with file://"
+        : HalfSurrogates.ProblemOf(value);
 
     // The bytes stand for the request, whose sequences must not be enumerated again.
     private string? FindDifference<T>(byte[] bytes, TypeShape shape)

@@ -24,6 +24,9 @@ internal sealed class TypeProblems(TypeShapes shapes)
     private readonly List<TypeShape> _visited = [];
     private readonly List<string> _problems = [];
 
+    // How many problems are in a type of another assembly, and follow a line that says so.
+    private int _foreignProblems;
+
     public IReadOnlyList<string> Find(Type type)
     {
         try
@@ -31,7 +34,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             // Clients choose the type as which they read a result that is declared as object.
             if (type != typeof(object))
             {
-                Visit(shapes.Find(type), TypeFacts.NameOf(type));
+                Visit(shapes.Find(type), TypeFacts.NameOf(type), shapes.Assembly);
             }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -172,7 +175,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
 
     private static bool IsZero(object value) => value.Equals(TypeFacts.DefaultOf(value.GetType()));
 
-    private void Visit(TypeShape? shape, string usedBy)
+    private void Visit(TypeShape? shape, string usedBy, Assembly user)
     {
         if (shape is null)
         {
@@ -185,19 +188,28 @@ internal sealed class TypeProblems(TypeShapes shapes)
             _problems.Add($"{usedBy}: the type {name} {problem}. Only a constant or a cache may get [JsonIgnore] instead");
         }
 
-        if (TypeFacts.IsFramework(shape.Info.Type))
+        if (TypeFacts.IsFramework(shape.Info.Type) || shape.Info.Type.IsArray)
         {
             // The remedy is at the user's member, so each one is named.
-            Visit(shape.Element, usedBy);
+            Visit(shape.Element, usedBy, user);
             foreach (MemberShape member in shape.Members.Where(member => member.IsLoaded && TypeFacts.IsTuple(shape.Info.Type)))
             {
-                Visit(shapes.Find(member.Type), usedBy);
+                Visit(shapes.Find(member.Type), usedBy, user);
             }
         }
         else if (!_visited.Contains(shape))
         {
             _visited.Add(shape);
+            (int first, int foreign) = (_problems.Count, _foreignProblems);
             VisitUserType(shape, name);
+            Assembly declaring = shape.Info.Type.Assembly;
+            if (declaring != user && _problems.Count - first > _foreignProblems - foreign)
+            {
+                _problems.Insert(first, $"{usedBy}: the type {name} is from the assembly {declaring.GetName().Name}. If that is "
+                    + "a library, add a JsonConverter for the type to Converters in [JsonSourceGenerationOptions], or use "
+                    + "another type. If it is your own, correct what follows");
+                _foreignProblems = foreign + _problems.Count - first;
+            }
         }
     }
 
@@ -205,7 +217,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
     {
         foreach (TypeShape? inner in shape.DerivedTypes.Append(shape.Element))
         {
-            Visit(inner, name);
+            Visit(inner, name, shape.Info.Type.Assembly);
         }
 
         foreach (MemberShape member in shape.Members)
@@ -217,7 +229,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
 
             if (member.IsLoaded && !member.HasConverter)
             {
-                Visit(shapes.Find(member.Type), $"{name}.{member.Name}");
+                Visit(shapes.Find(member.Type), $"{name}.{member.Name}", shape.Info.Type.Assembly);
             }
         }
 

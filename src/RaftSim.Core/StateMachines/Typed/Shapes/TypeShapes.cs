@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization;
 
@@ -7,6 +8,9 @@ namespace RaftSim.Server;
 internal sealed class TypeShapes(JsonSerializerContext context)
 {
     private readonly ConditionalWeakTable<Type, TypeShape?> _shapes = [];
+
+    /// <summary>The assembly that declares the context.</summary>
+    public Assembly Assembly => context.GetType().Assembly;
 
     /// <summary>Returns the shape of a type, or of its underlying type; <see langword="null"/> if the context lacks it.</summary>
     public TypeShape? Find(Type? type) =>

@@ -84,6 +84,7 @@ internal sealed partial record Courier(JsonSerializerContext Json, bool IsStrict
 
         public RaftClient Client => new(this);
 
+        [JsonIgnore]
         public TRequest? Received { get; private set; }
 
         public Task<ServerReply> RequestAsync(ServerRequest request, CancellationToken cancellationToken = default) =>

@@ -24,7 +24,7 @@ internal sealed record KnownChange(string Value, Routes Where, Func<Difference, 
             IsPossibleWith = static courier => courier.CrossesZones,
             IsRefusedInRequests = true,
         },
-        new("half of a surrogate pair", Routes.All, static change => change.Sent is string or char
+        new("half of a surrogate pair", Messages, static change => change.Sent is string or char
             && Encoding.UTF8.GetString(Encoding.UTF8.GetBytes($"{change.Sent}")) == $"{change.Arrived}")
         {
             IsRefusedInRequests = true,

@@ -106,7 +106,8 @@ public sealed class ValueRoundTripTests
         {
             (_, DateTime { Kind: DateTimeKind.Local }) =>
                 route is Routes.Command or Routes.Query && error is AmbiguousValueException,
-            (_, string or char) => isChangedRequest && $"{fact}".EnumerateRunes().Contains(Rune.ReplacementChar),
+            (_, string or char) => (isChangedRequest || error is LossySnapshotException)
+                && $"{fact}".EnumerateRunes().Contains(Rune.ReplacementChar),
             (_, Uri { IsAbsoluteUri: true, OriginalString: ['/', ..] }) or ("UnannotatedBytes.Value", null) => isChangedRequest,
             (_, double number) => !double.IsFinite(number),
             (_, float number) => !float.IsFinite(number),
