@@ -24,6 +24,9 @@ internal sealed class TypeProblems(TypeShapes shapes)
     private readonly List<TypeShape> _visited = [];
     private readonly List<string> _problems = [];
 
+    // How many problems are in a type of another assembly, and follow a line that says so.
+    private int _foreignProblems;
+
     public IReadOnlyList<string> Find(Type type)
     {
         try
@@ -31,7 +34,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             // Clients choose the type as which they read a result that is declared as object.
             if (type != typeof(object))
             {
-                Visit(shapes.Find(type), TypeFacts.NameOf(type));
+                Visit(shapes.Find(type), TypeFacts.NameOf(type), shapes.Assembly);
             }
         }
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -53,6 +56,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
         if (shape.IsReadAsJsonElement)
         {
             return "is read as JsonElement: declare the actual type, or JsonElement";
+        }
+
+        // JSON does not name the case, so another version may read it as another one. No check looks into the cases.
+        if (shape.Info.Kind == JsonTypeInfoKind.Union)
+        {
+            return "is a union, whose case is not saved: use a base record with a [JsonDerivedType] for each case, or add a "
+                + "JsonConverter";
         }
 
         bool isImmutableStack = TypeFacts.Is(type, typeof(ImmutableStack<>)) || TypeFacts.Is(type, typeof(IImmutableStack<>));
@@ -108,11 +118,13 @@ internal sealed class TypeProblems(TypeShapes shapes)
         MemberRole.Unwritten when member.Member is FieldInfo =>
             "is not saved: make it a property, add [JsonInclude], or set IncludeFields in [JsonSourceGenerationOptions]",
         MemberRole.Unwritten => "is not saved: make its getter public",
+        _ when member.IgnoreCondition is JsonIgnoreCondition.WhenWriting or JsonIgnoreCondition.WhenReading =>
+            "is not both saved and loaded: move [JsonIgnore] from its type to the members that are constants or caches",
         _ when member.IsOmittedAsReadOnly =>
             "is not saved: give it a public setter, or remove IgnoreReadOnlyProperties and IgnoreReadOnlyFields",
         MemberRole.GetOnly when !owner.IsOpaque => NotLoaded,
         MemberRole.Populated when member.GetInitialValue(owner.Prototype) is null
-            && (owner.ShapeOf(member)?.Info.CreateObject is null
+            && (owner.ShapeOf(member) is not { HasArguments: false }
                 || (owner.Prototype is not null && IsParameter(owner, member))) => NotLoaded,
         MemberRole.Populated when IsSetByOtherConstructor(owner, member)
             && !ReadOnlyMembers.CanAssignAnyValue(member, owner, member.GetInitialValue(owner.Prototype)) =>
@@ -152,8 +164,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
             return false;
         }
 
-        object? initial =
-            json.AssociatedParameter is { } parameter ? parameter.DefaultValue : member.GetInitialValue(owner.Prototype);
+        object? initial = member.GetValueIfMissing(owner.Prototype);
         if (initial is null || json.IsGetNullable)
         {
             return initial is not null;
@@ -164,7 +175,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
 
     private static bool IsZero(object value) => value.Equals(TypeFacts.DefaultOf(value.GetType()));
 
-    private void Visit(TypeShape? shape, string usedBy)
+    private void Visit(TypeShape? shape, string usedBy, Assembly user)
     {
         if (shape is null)
         {
@@ -177,19 +188,28 @@ internal sealed class TypeProblems(TypeShapes shapes)
             _problems.Add($"{usedBy}: the type {name} {problem}. Only a constant or a cache may get [JsonIgnore] instead");
         }
 
-        if (TypeFacts.IsFramework(shape.Info.Type))
+        if (TypeFacts.IsFramework(shape.Info.Type) || shape.Info.Type.IsArray)
         {
             // The remedy is at the user's member, so each one is named.
-            Visit(shape.Element, usedBy);
+            Visit(shape.Element, usedBy, user);
             foreach (MemberShape member in shape.Members.Where(member => member.IsLoaded && TypeFacts.IsTuple(shape.Info.Type)))
             {
-                Visit(shapes.Find(member.Type), usedBy);
+                Visit(shapes.Find(member.Type), usedBy, user);
             }
         }
         else if (!_visited.Contains(shape))
         {
             _visited.Add(shape);
+            (int first, int foreign) = (_problems.Count, _foreignProblems);
             VisitUserType(shape, name);
+            Assembly declaring = shape.Info.Type.Assembly;
+            if (declaring != user && _problems.Count - first > _foreignProblems - foreign)
+            {
+                _problems.Insert(first, $"{usedBy}: the type {name} is from the assembly {declaring.GetName().Name}. If that is "
+                    + "a library, add a JsonConverter for the type to Converters in [JsonSourceGenerationOptions], or use "
+                    + "another type. If it is your own, correct what follows");
+                _foreignProblems = foreign + _problems.Count - first;
+            }
         }
     }
 
@@ -197,7 +217,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
     {
         foreach (TypeShape? inner in shape.DerivedTypes.Append(shape.Element))
         {
-            Visit(inner, name);
+            Visit(inner, name, shape.Info.Type.Assembly);
         }
 
         foreach (MemberShape member in shape.Members)
@@ -209,7 +229,7 @@ internal sealed class TypeProblems(TypeShapes shapes)
 
             if (member.IsLoaded && !member.HasConverter)
             {
-                Visit(shapes.Find(member.Type), $"{name}.{member.Name}");
+                Visit(shapes.Find(member.Type), $"{name}.{member.Name}", shape.Info.Type.Assembly);
             }
         }
 
