@@ -68,7 +68,10 @@ public sealed class FaultCoverage
     /// <summary>The dead servers that autopilot has removed.</summary>
     public int Prunings { get; private init; }
 
-    /// <summary>The kinds of command that were generated or have a <c>JsonDerivedType</c>, but never applied.</summary>
+    /// <summary>
+    /// The kinds of command that were generated or have a <c>JsonDerivedType</c>, but were never applied, not even inside another
+    /// command.
+    /// </summary>
     public IReadOnlyList<string> NeverApplied => [.. _kinds.Where(kind => !_appliedKinds.Contains(kind))];
 
     /// <summary>What the test does not cover, although it may seem to. Each is also written to the console, once.</summary>
@@ -208,6 +211,7 @@ public sealed class FaultCoverage
             if (attempt is { Request: ProposeRequest sent, Reply: CommandReply })
             {
                 _appliedKinds.Add(codec.KindOf(sent.Payload));
+                _appliedKinds.UnionWith(codec.KindsIn(sent.Payload));
             }
         }
 

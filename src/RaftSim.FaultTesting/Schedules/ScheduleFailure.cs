@@ -18,6 +18,9 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
     /// <summary>Whether healing had begun.</summary>
     public bool IsHealed { get; init; }
 
+    /// <summary>A line for the message if a limit has ended the shrinking; otherwise empty.</summary>
+    public string ShrinkingNote { get; init; } = "";
+
     /// <summary>The schedule without the steps that never ran.</summary>
     public FaultSchedule Reached => new(Schedule.Servers, Schedule.Seed, Schedule.Steps.Take(Steps ?? int.MaxValue));
 
@@ -37,6 +40,7 @@ internal sealed record ScheduleFailure(FaultTarget Target, FaultSchedule Schedul
         string replay = IsExact
             ? "This replays it exactly, within one release of RaftSim"
             : "Timing differs on real nodes, so this may not fail every time";
-        return new(Schedule, $"On {Target}, {when}: {cause.Message}\n{replay}:\nawait test.RunAsync({Schedule});", cause);
+        return new(
+            Schedule, $"On {Target}, {when}: {cause.Message}\n{ShrinkingNote}{replay}:\nawait test.RunAsync({Schedule});", cause);
     }
 }

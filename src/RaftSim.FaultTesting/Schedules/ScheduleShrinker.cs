@@ -40,13 +40,13 @@ internal static class ScheduleShrinker
     /// </summary>
     /// <param name="failure">The first failure.</param>
     /// <param name="run">Runs a schedule, and returns its failure or <see langword="null"/>.</param>
-    /// <param name="runsMax">The most runs.</param>
-    public static ScheduleFailure Shrink(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run, int runsMax)
+    /// <param name="mayRun">Whether another run is allowed.</param>
+    public static ScheduleFailure Shrink(ScheduleFailure failure, Func<FaultSchedule, ScheduleFailure?> run, Func<bool> mayRun)
     {
-        failure = ShrinkToHistory(failure, run);
+        failure = ShrinkToHistory(failure, schedule => mayRun() ? run(schedule) : null);
         int next = 0;
         bool hasShrunk = false;
-        while (runsMax > 0)
+        while (mayRun())
         {
             if (CandidatesOf(failure.Reached).ElementAtOrDefault(next) is not { } candidate)
             {
@@ -60,7 +60,6 @@ internal static class ScheduleShrinker
                 continue;
             }
 
-            runsMax--;
             if (run(candidate) is { } smaller)
             {
                 failure = smaller;

@@ -33,6 +33,9 @@ internal partial class PayloadCodec : IPayloadFormatter
         return kind.Success ? kind.Groups["kind"].Value : "commands without a type";
     }
 
+    /// <summary>Returns the <see cref="DeclaredKinds"/> that occur in a command, which may be an envelope for others.</summary>
+    public virtual IEnumerable<string> KindsIn(ReadOnlyMemory<byte> command) => [];
+
     /// <summary>Returns whether an operation has returned a given result.</summary>
     public virtual bool HasResult(ClientRequest operation, ReadOnlyMemory<byte> result) =>
         operation.Result.Span.SequenceEqual(result.Span);

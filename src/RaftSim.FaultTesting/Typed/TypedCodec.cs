@@ -10,10 +10,12 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
 {
     private const int LengthMax = 200;
 
+    private readonly Type[] _declaredTypes =
+        [.. typeof(TCommand).GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static derived => derived.DerivedType)];
+
     public RaftSerializer Serializer => serializer;
 
-    public override IEnumerable<string> DeclaredKinds =>
-        typeof(TCommand).GetCustomAttributes<JsonDerivedTypeAttribute>().Select(static derived => derived.DerivedType.Name);
+    public override IEnumerable<string> DeclaredKinds => _declaredTypes.Select(static type => type.Name);
 
     public override string FormatRequest(ReadOnlyMemory<byte> request, bool isQuery) =>
         Format(() => ReadRequest(request, isQuery)) ?? base.FormatRequest(request, isQuery);
@@ -31,6 +33,11 @@ internal sealed class TypedCodec<TCommand, TAnswer, TQuery, TResult>(RaftSeriali
 
     public override string KindOf(ReadOnlyMemory<byte> command) =>
         Try(() => ReadRequest(command, isQuery: false)?.GetType().Name) ?? base.KindOf(command);
+
+    public override IEnumerable<string> KindsIn(ReadOnlyMemory<byte> command) => _declaredTypes is []
+        ? []
+        : _declaredTypes.Intersect(NestedValues.TypesIn(Try(() => ReadRequest(command, isQuery: false))))
+            .Select(static type => type.Name);
 
     /// <summary>Returns whether an operation has one of the types.</summary>
     public bool CanRead(ClientRequest operation) => Try(() => ReadRequest(operation.Payload, operation.IsQuery)) is not null;
