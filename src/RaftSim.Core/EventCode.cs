@@ -259,7 +259,7 @@ public enum ReasonCode : byte
     /// <summary>Another server rejected it; the message gives the reason.</summary>
     Rejected,
 
-    /// <summary>The target server is not running, or is unreachable.</summary>
+    /// <summary>The target server is not running, is unreachable, or has diverged.</summary>
     Unavailable,
 
     /// <summary>The client's token does not allow the request.</summary>

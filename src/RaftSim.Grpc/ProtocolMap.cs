@@ -110,6 +110,7 @@ internal static class ProtocolMap
             {
                 Kind = IsDenied(error) ? Error.Types.Kind.PermissionDenied : (Error.Types.Kind)KindOf(error),
                 Text = error.Text,
+                ServerUnavailable = error.Reason == ReasonCode.Unavailable,
                 CommandRefused = error.Reason == ReasonCode.CommandRefused,
                 CommandSkipped = error.Reason == ReasonCode.CommandSkipped,
                 AwaitsUpgrade = error.AwaitsUpgrade,
@@ -127,6 +128,7 @@ internal static class ProtocolMap
         Reply.KindOneofCase.KeepSession or Reply.KindOneofCase.CloseSession => new DoneReply(),
         Reply.KindOneofCase.Error when message.Error.Kind == Error.Types.Kind.PermissionDenied =>
             new ErrorReply(ServerErrorKind.Refused, message.Error.Text) { Reason = ReasonCode.NotPermitted },
+        Reply.KindOneofCase.Error when message.Error.ServerUnavailable => HostReplies.Unavailable(message.Error.Text),
         Reply.KindOneofCase.Error => new ErrorReply((ServerErrorKind)message.Error.Kind, message.Error.Text)
         {
             Reason = message.Error switch
@@ -187,8 +189,8 @@ internal static class ProtocolMap
 
     private static bool IsDenied(ErrorReply error) => error.Reason == ReasonCode.NotPermitted;
 
-    // A server replies NotLeader to a client only if it found no leader. To the client, a stopped server is equivalent: the
-    // request was not executed, and a retry may succeed.
+    // A server replies NotLeader to a client only if it found no leader. To the client, a stopped or diverged server is
+    // equivalent: the request was not executed, and a retry may succeed.
     private static ServerErrorKind KindOf(ErrorReply error) =>
         error.Kind == ServerErrorKind.NotLeader || error.Reason == ReasonCode.Unavailable ? ServerErrorKind.NoLeader : error.Kind;
 }

@@ -24,6 +24,11 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     /// <summary>Whether a majority is known to have another state.</summary>
     public bool IsInMinority => IsDetected && !IsTie;
 
+    /// <summary>
+    /// Whether the server gives no linearizable result. That must stop neither all servers in a tie, nor an upgrade.
+    /// </summary>
+    public bool WithholdsResults => IsInMinority && !IsVersionSkew;
+
     /// <summary>Describes the divergence as the reason why the server is unhealthy.</summary>
     public string Text => this switch
     {

@@ -12,7 +12,7 @@ public enum RaftRequestError
     /// <summary>No leader was found in time, as during an election or without a quorum. The request had no effect.</summary>
     NoLeader,
 
-    /// <summary>The server is not running or is unreachable. The request had no effect.</summary>
+    /// <summary>The server is not running, is unreachable, or has diverged. The request had no effect.</summary>
     Unavailable,
 
     /// <summary>Too many requests are pending, or too many client sessions are open. The request had no effect.</summary>

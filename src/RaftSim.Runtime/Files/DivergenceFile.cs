@@ -5,8 +5,8 @@ using RaftSim.Wire;
 namespace RaftSim.Runtime;
 
 /// <summary>
-/// Keeps a reported divergence across a restart. The file exists only while the server is reported. If it is lost, the next
-/// comparison reports the server again, so no failure here stops a server.
+/// Keeps a reported divergence across a restart or a power loss. The file exists only while the server is reported. If it is
+/// lost, the next comparison reports the server again, so no failure here stops a server.
 /// </summary>
 internal sealed class DivergenceFile
 {
@@ -61,10 +61,7 @@ internal sealed class DivergenceFile
         {
             if (ChecksumMap.To(divergence) is { } message)
             {
-                string temporary = _path + ".tmp";
-                byte[] bytes = [Format, .. message.ToByteArray()];
-                await File.WriteAllBytesAsync(temporary, bytes, CancellationToken.None).ConfigureAwait(false);
-                File.Move(temporary, _path, overwrite: true);
+                Replace([Format, .. message.ToByteArray()]);
             }
             else
             {
@@ -75,5 +72,19 @@ internal sealed class DivergenceFile
         {
             // The log reports a failing disk.
         }
+    }
+
+    private void Replace(ReadOnlySpan<byte> content)
+    {
+        string temporary = _path + ".tmp";
+        using (FileStream file = PrivateFiles.Create(temporary))
+        {
+            file.Write(content);
+            file.Flush();
+            FileSync.Sync(file.SafeFileHandle, temporary);
+        }
+
+        FileMove.Move(temporary, _path);
+        FileSync.SyncDirectory(Path.GetDirectoryName(_path)!);
     }
 }

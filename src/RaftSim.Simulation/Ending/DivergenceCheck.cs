@@ -6,8 +6,9 @@ namespace RaftSim.Simulation.Ending;
 
 /// <summary>
 /// Injects state divergence into one or two servers, in a busy or an idle cluster. Within a minute, exactly the servers whose
-/// state does not match a majority of the voters must be reported, by the leader and by each of them. The reports must end when
-/// the states converge again.
+/// state does not match a majority of the voters must be reported, by the leader and by each of them. A server that a majority
+/// contradicts must then refuse commands, and every other one must serve them. All of that must end when the states converge
+/// again.
 /// </summary>
 internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceCheck(world), IChecker
 {
@@ -43,7 +44,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         }
 
         bool isBusy = random.Chance(1, 2);
-        Write(leader);
+        Retry(leader, NewCommand, static reply => reply is CommandReply or ErrorReply { Reason: ReasonCode.Unavailable });
         RequireReports(isBusy, "some states diverged");
 
         // Diverged results stay in the checksum until the state is replaced.
@@ -66,6 +67,13 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
             }
 
             World.RunFor(Duration.Milliseconds(500));
+        }
+
+        foreach (int server in Members)
+        {
+            Retry(server, NewCommand, reply => World.Node(server).Divergence is { IsInMinority: true, IsVersionSkew: false }
+                ? reply is ErrorReply { Reason: ReasonCode.Unavailable }
+                : reply is CommandReply);
         }
     }
 

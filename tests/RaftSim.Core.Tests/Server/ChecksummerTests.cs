@@ -63,7 +63,7 @@ public sealed partial class ChecksummerTests
 
     // A verdict from before a restart lasts until then, and the snapshot that a server loads at its start does not end it.
     [Fact]
-    public void Only_a_verdict_or_a_restore_settles_an_index()
+    public void Only_a_verdict_or_a_state_from_elsewhere_settles_an_index()
     {
         Checksummer checksums = new(new Publisher(1));
         ChecksumPoll poll = new(null, default, Duration.Zero);
@@ -77,6 +77,9 @@ public sealed partial class ChecksummerTests
         checksums.AfterApply(restore, default);
         checksums.Replace(RunningChecksum.NotStarted(new(9)));
         Assert.Equal(new(7), checksums.Poll(poll).SettledThrough);
+
+        checksums.Replace(RunningChecksum.NotStarted(new(11)), RestoreReason.Leader);
+        Assert.Equal(new(11), checksums.Poll(poll).SettledThrough);
     }
 
     // A server of another version is compared by its results, which may be equal although the states differ.

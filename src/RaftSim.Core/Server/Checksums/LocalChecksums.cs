@@ -16,13 +16,16 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
         ChecksumReport before = Latest;
         Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
         self.HasDivergedSinceStart = Latest.Divergence.IsInMinority;
-        if (!Latest.Divergence.IsDetected && Latest.SettledThrough < self.Options.DivergenceBeforeStart.Index)
+
+        // The log may have lost its end. A restore must still outdate the stored verdict.
+        LogIndex storedAt = LogIndex.Min(self.Options.DivergenceBeforeStart.Index, self.RecoveredThrough);
+        if (!Latest.Divergence.IsDetected && Latest.SettledThrough < storedAt)
         {
             Latest = Latest with { Divergence = self.Options.DivergenceBeforeStart };
         }
 
         Divergence divergence = Latest.Divergence;
-        self.HasDiverged = divergence.IsInMinority;
+        self.Divergence = divergence;
         bool isSameExceptForIndex = before.Divergence with { Index = divergence.Index } == divergence;
         bool wasReported = before.Divergence.IsDetected && isSameExceptForIndex;
         if (divergence.IsDetected && !wasReported)

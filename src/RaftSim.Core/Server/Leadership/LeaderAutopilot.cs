@@ -13,8 +13,7 @@ internal sealed class LeaderAutopilot(
 {
     private readonly AutopilotView _view = new(self.Options, members.Table, members.Detector, members.Names);
     private readonly AutopilotHistory _history = new();
-    private readonly DivergenceDetector _divergenceDetector = new(
-        server => server.Id == self.Id ? self.CodeVersion : members.Find(server)?.Announcement?.CodeVersion);
+    private readonly DivergenceDetector _divergenceDetector = new();
 
     private bool _isDiskStalled;
 
@@ -105,7 +104,7 @@ internal sealed class LeaderAutopilot(
         if (followersSampleEachPeriod || Driver.IsStatsRoundDue(now))
         {
             reports.Checksums.Poll(VerdictOn(self.Id), now);
-            _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples);
+            _divergenceDetector.Record(self.Id, reports.Checksums.Latest.Samples, self.CodeVersion);
         }
     }
 
@@ -126,7 +125,13 @@ internal sealed class LeaderAutopilot(
         if (isMember && Driver.IsRunning)
         {
             members.Roster.Acknowledge(envelope.From, reply.RosterVersion);
-            _divergenceDetector.Record(envelope.From, reply.Checksums);
+
+            // Without the sender's version, a difference between versions would look like a fault.
+            if (sender.Announcement is { } announced)
+            {
+                _divergenceDetector.Record(envelope.From, reply.Checksums, announced.CodeVersion);
+            }
+
             Driver.StatsReceived(envelope.From, reply.Round, reply.Stats, now);
         }
     }

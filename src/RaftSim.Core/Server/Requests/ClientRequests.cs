@@ -24,7 +24,15 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
     /// <summary>Replies to a pending request and removes it.</summary>
     public void Complete(PendingRequest pending, ServerReply reply)
     {
+        ErrorReply? withheld = DivergenceGate.Withhold(self, pending, reply);
         Pending.Remove(pending);
+        if (withheld is not null && pending is { ForwardedBy: not null, Request.IsWrite: true })
+        {
+            // The server that has forwarded the command takes the result from its own state machine.
+            return;
+        }
+
+        reply = withheld ?? reply;
         if (pending.Leave is { } attempt)
         {
             reply = leave.Complete(leave.IsOutdated(attempt, reply) ? OutcomeUnknown : reply);
@@ -61,7 +69,8 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
     /// <summary>Sends the reply to a forwarded write again, if it has one that is still cached.</summary>
     public void RepeatReply(in Envelope envelope, ForwardedRequest duplicate)
     {
-        if (_sentReplies.Find(duplicate) is { } reply)
+        bool isWithheld = self.Divergence.WithholdsResults && duplicate.Request is ProposeRequest;
+        if (!isWithheld && _sentReplies.Find(duplicate) is { } reply)
         {
             outbox.Respond(envelope, Lane.Bulk, ServerMessage.Of(reply));
         }

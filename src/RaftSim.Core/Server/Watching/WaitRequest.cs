@@ -21,7 +21,9 @@ internal sealed record WaitForIndexRequest(LogIndex Index) : WaitRequest;
 /// <param name="After">The client's cursor: the last index that it has seen, including the restore index offset.</param>
 internal sealed record WatchRequest(LogIndex After) : WaitRequest
 {
-    /// <summary>Whether it fails on a server that has had no leader for <see cref="ServerOptions.RpcHoldTimeout"/>.</summary>
+    /// <summary>
+    /// Whether it fails on a server that has diverged, or has had no leader for <see cref="ServerOptions.RpcHoldTimeout"/>.
+    /// </summary>
     public bool NeedsLeader { get; init; }
 }
 

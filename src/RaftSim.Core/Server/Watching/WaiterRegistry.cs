@@ -59,7 +59,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
             MoveToReady(oldest);
         }
 
-        if (isIsolated)
+        if (isIsolated || (_needingLeader > 0 && self.Divergence.WithholdsResults))
         {
             _watches.Where(static watch => watch.NeedsLeader).ToList().ForEach(MoveToReady);
         }
@@ -67,7 +67,7 @@ internal sealed class WaiterRegistry(ThisServer self, Reporter events, Applier a
         _ready.Sort(CompareArrival);
         foreach (Waiter waiter in _ready)
         {
-            events.Reply(waiter.Id, ReplyFor(waiter.Request, buffer, isIsolated));
+            events.Reply(waiter.Id, DivergenceGate.Check(self, waiter.Request) ?? ReplyFor(waiter.Request, buffer, isIsolated));
         }
 
         _ready.Clear();

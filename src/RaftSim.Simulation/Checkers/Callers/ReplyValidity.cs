@@ -233,6 +233,11 @@ internal sealed class ReplyValidity : IChecker
                 : "a request outside the limits must be refused";
         }
 
+        if (MustWithhold(call) && reply is CommandReply or QueryReply or WatchReply)
+        {
+            return "it knows that a majority has another state";
+        }
+
         if (reply is not ErrorReply error)
         {
             bool isResult = reply.GetType() == call.Kind.Result
@@ -255,6 +260,8 @@ internal sealed class ReplyValidity : IChecker
         RaftStatus now = call.Status;
         return error.Kind switch
         {
+            ServerErrorKind.Refused when error.Reason == ReasonCode.Unavailable => MustWithhold(call),
+            ServerErrorKind.OutcomeUnknown when call.Kind.IsWrite && MustWithhold(call) => true,
             ServerErrorKind.NoLeader => call.IsExpired,
             ServerErrorKind.NotReady => call.IsExpired && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => call.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
@@ -279,6 +286,10 @@ internal sealed class ReplyValidity : IChecker
             || _world.Options.UpgradedStateMachine is not null,
         _ => false,
     };
+
+    private static bool MustWithhold(TrackedCall call) =>
+        call.Server.Node?.Divergence is { IsDetected: true, IsTie: false, IsVersionSkew: false }
+        && call.Request is ProposeRequest or QueryRequest { Stale: false } or WatchRequest { NeedsLeader: true };
 
     // Entries count until they are committed, applied and on the leader's own disk.
     private static bool HasBacklog(SimServer server, in RaftStatus now)
