@@ -64,21 +64,21 @@ public sealed class WireRoundTripTests
     }
 
     [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public void The_last_term_and_the_requests_of_operators_round_trip(bool hasInitRequest, bool isOperatorJoin)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_last_term_and_the_requests_of_operators_round_trip(bool hasInitRequest)
     {
         Envelope sent = new EnvelopeSamples(1).Envelope(ServerMessageKind.Announcement);
         Announcement announcement = (Announcement)sent.Message.Body! with
         {
-            LastTerm = new(5), HasInitRequest = hasInitRequest, IsOperatorJoin = isOperatorJoin, SupportsOperatorJoin = true,
+            LastTerm = new(5), HasInitRequest = hasInitRequest, OperatorJoinIndex = new(8), SupportsOperatorJoin = true,
             IndexToConfirm = new(6), ConfirmedIndex = new(7),
         };
         sent = sent with { Message = ServerMessage.Of(announcement) };
         Assert.True(WireCodec.TryDecode(Encode(sent), out Envelope back, out string error), error);
         Announcement received = (Announcement)back.Message.Body!;
-        Assert.Equal(
-            (new Term(5), hasInitRequest, isOperatorJoin), (received.LastTerm, received.HasInitRequest, received.IsOperatorJoin));
+        Assert.Equal((new Term(5), hasInitRequest), (received.LastTerm, received.HasInitRequest));
+        Assert.Equal(new LogIndex(8), received.OperatorJoinIndex);
         Assert.True(received.SupportsOperatorJoin);
         Assert.Equal((new LogIndex(6), new LogIndex(7)), (received.IndexToConfirm, received.ConfirmedIndex));
     }

@@ -76,23 +76,25 @@ public sealed class MembershipCheckerTests
         RemovedStayOut checker = new(new SimWorld(seed: 1));
         Forge leader = new(0);
         checker.Observe(leader.Say(term: 1, role: RaftRole.Leader, configuration: Members([0]), append: [Entry(1, 1)]));
-        checker.Received(0, Announced(said => said with { IsEmpty = isEmpty, IsOperatorJoin = isOperatorJoin }));
+        checker.Received(0, Announced(said => said with { IsEmpty = isEmpty }));
+        checker.Requested(0, isOperatorJoin ? new JoinRequest([]) : new GetAgentRequest());
 
         Exception? violation = Record.Exception(() => checker.Observe(leader.Commit(Members([0], 1))));
         Assert.Equal(!isEmpty && !isOperatorJoin, violation is ViolationException);
     }
 
     [Fact]
-    public void The_join_of_an_operator_ends_with_the_admission()
+    public void The_join_of_an_operator_does_not_undo_a_later_removal()
     {
         RemovedStayOut checker = new(new SimWorld(seed: 1));
-        Envelope join = Announced(static said => said with { IsOperatorJoin = true });
-        checker.Requested(1, new JoinRequest([]));
-        checker.Sent(1, join);
-        ServerObservation admitted = new Forge(1).Commit(Members([0], 1));
-        checker.Observe(WithStatus(admitted, admitted.Now with { Leader = new("id0") }));
+        Forge leader = new(0);
+        checker.Observe(leader.Say(term: 1, role: RaftRole.Leader, configuration: Members([0]), append: [Entry(1, 1)]));
+        checker.Requested(0, new JoinRequest([]));
+        checker.Observe(leader.Commit(Members([0], 1)));
+        checker.Observe(leader.Commit(Members([0])));
 
-        Assert.EndsWith("but none has", Caught(checker, () => checker.Sent(1, join)), StringComparison.Ordinal);
+        string violation = Caught(checker, () => checker.Observe(leader.Commit(Members([0], 1))));
+        Assert.EndsWith("no operator has asked", violation, StringComparison.Ordinal);
     }
 
     [Fact]

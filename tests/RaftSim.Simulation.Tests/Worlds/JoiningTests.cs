@@ -132,38 +132,92 @@ public sealed class JoiningTests
 
     [Theory]
     [Seeds]
-    public void No_late_announcement_readmits_a_removed_server(ulong seed)
+    public void No_late_announcement_or_invitation_readmits_a_removed_server(ulong seed)
     {
         SimWorld world = World(seed, new());
-        List<Envelope> sent = [];
-        world.Network.Rule = (from, _, envelope) =>
+        List<(int To, Envelope Envelope)> sent = [];
+        world.Network.Rule = (from, to, envelope) =>
         {
-            if (from == 3 && envelope.Message.Body is Announcement)
+            if ((from == 3 || to == 3) && envelope.Message.Body is Announcement)
             {
-                sent.Add(envelope);
+                sent.Add((to, envelope));
             }
 
             return Verdict.Keep;
         };
         int leader = world.AwaitLeader();
         world.Admit();
-        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "a vote for the newcomer");
-        RemoveServerRequest removal = new(world.Node(3).Id.Value, null);
-        world.Ask<DoneReply>(leader, removal);
-        world.Await(() => world.Node(3).OutsideError?.Reason == ReasonCode.Removed, "the news of its removal");
+        Remove();
         world.Rejoin(3);
-        world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "its vote");
-        world.Ask<DoneReply>(leader, removal);
+        Remove();
+        Assert.Equal(1, world.Ask<JoinReply>(world.Next(leader) % 3, new JoinRequest([world.AddressOf(3)])).Joined);
+        Remove();
 
-        Envelope[] late = [.. sent.Where(envelope => envelope.ToAddress == world.AddressOf(leader))];
-        Assert.Contains(late, static envelope => envelope.Message.Body is Announcement { IsEmpty: true });
-        Assert.Contains(late, static envelope => envelope.Message.Body is Announcement { IsOperatorJoin: true });
-        foreach (Envelope envelope in late)
+        (int To, Envelope Envelope)[] late = [.. sent];
+        Assert.Contains(late, static one => one.Envelope.Message.Body is Announcement { ConfirmedIndex.Value: > 0 });
+        Assert.Contains(late, static one => one.Envelope.Message.Body is Announcement { Intent: JoinIntent.Invites });
+        foreach ((int to, Envelope envelope) in late)
         {
-            world.Loop.Submit(world.At(leader), ServerInput.Received(envelope));
+            world.Loop.Submit(world.At(to), ServerInput.Received(envelope));
             world.RunFor(Duration.Milliseconds(200));
             Assert.Null(world.SuffrageOf(3));
         }
+
+        void Remove()
+        {
+            world.Await(() => world.SuffrageOf(3) == Suffrage.Voter, "its vote");
+            world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Node(3).Id.Value, null));
+            world.Await(() => world.Node(3).OutsideError?.Reason == ReasonCode.Removed, "the news of its removal");
+        }
+    }
+
+    [Theory]
+    [Seeds]
+    public void One_request_brings_back_several_removed_servers(ulong seed)
+    {
+        SimWorld world = new(seed, servers: 5);
+        int leader = world.AwaitLeader();
+        world.RunFor(Duration.Seconds(5));
+        int[] removed = [.. Enumerable.Range(0, 5).Where(server => server != leader).Take(3)];
+        Array.ForEach(removed, one => world.Ask<DoneReply>(leader, new RemoveServerRequest(world.Node(one).Id.Value, null)));
+        world.RunFor(Duration.Seconds(5));
+
+        int follower = Enumerable.Range(0, 5).Except([leader, .. removed]).Single();
+        JoinReply reply = world.Ask<JoinReply>(follower, new JoinRequest([.. removed.Select(world.AddressOf)]));
+
+        Assert.Equal(new JoinReply(3, "", ""), reply);
+    }
+
+    // The newcomer has the id of server 2, which was removed. It leads or follows.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public void A_join_that_a_successor_prevents_fails_and_does_not_undo_a_later_removal(int leader)
+    {
+        SimWorld world = World(15, new());
+        world.AwaitLeader();
+        world.RunFor(Duration.Seconds(5));
+        ServerId id = world.Node(2).Id;
+        world.Kill(2);
+        world.Await(() => world.Members() == 2, "its pruning");
+        world.Ask<DoneReply>(0, new RemoveServerRequest(id.Value, null));
+        world.At(3).Options = world.At(3).Options with { Id = id };
+        world.Admit();
+        world.Ask<JoinReply>(0, new JoinRequest([world.AddressOf(3)]));
+        world.Await(() => Votes(world, 3), "a vote for the successor");
+        world.Ask<TransferLeadershipReply>(0, new TransferLeadershipRequest(world.Node(leader).Id.Value, null));
+        world.Await(() => world.Leader == leader, "the transfer");
+        world.Restart(2);
+        world.RunFor(Duration.Seconds(15));
+
+        Assert.Contains(Reasons(leader), static reason => reason.Message.EndsWith("stays out", StringComparison.Ordinal));
+        Assert.Contains(Reasons(2), static one => one.Kind is MembershipReasonKind.Removed or MembershipReasonKind.Refused);
+        Assert.Equal(0, world.Ask<JoinReply>(1, new JoinRequest([world.AddressOf(2)])).Joined);
+        world.Ask<DoneReply>(3, new LeaveRequest());
+        world.RunFor(Duration.Seconds(30));
+        Assert.Equal(2, world.Members());
+
+        IReadOnlyList<MembershipReason> Reasons(int server) => world.Ask<AgentReply>(server, new GetAgentRequest()).Reasons;
     }
 
     // A very late announcement of release 0.13.0 readmits it. The late reply would otherwise stop a voter, and with it the

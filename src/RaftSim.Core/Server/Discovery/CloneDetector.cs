@@ -14,7 +14,8 @@ internal sealed class CloneDetector(
     public void Handle(in Envelope envelope, MonoTime now)
     {
         if (envelope.FromDisk != self.Disk && !envelope.FromAddress.IsSameAs(self.Options.Address)
-            && envelope.Message.Body is Announcement other && (other.IsEmpty || self.HasEmptyLog))
+            && envelope.Message.Body is Announcement other
+            && (other.IsEmpty || self.HasEmptyLog || IsEitherLeader(envelope, other)))
         {
             joining.HandleSameId(envelope, other);
             return;
@@ -57,6 +58,9 @@ internal sealed class CloneDetector(
         reasons.Store(
             new(MembershipReasonKind.Stranger, clone, text, DataRemedies.ForCopies(original, clone)), ReasonCode.CopiedFolder);
     }
+
+    private bool IsEitherLeader(in Envelope envelope, Announcement other) =>
+        envelope.Cluster == self.Cluster && (self.Raft.Role == RaftRole.Leader || other.LeaderAt.IsSameAs(envelope.FromAddress));
 
     private void LogClone(ServerId id, ServerAddress original, ServerAddress clone) =>
         events.ReportRefusal(EventAction.AddServer, ReasonCode.CopiedFolder,

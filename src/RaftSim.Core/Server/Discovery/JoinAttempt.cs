@@ -20,6 +20,9 @@ internal sealed class JoinAttempt
     /// <summary>When to retry the pending addresses.</summary>
     public MonoTime RetryAt { get; set; }
 
+    /// <summary>This server's commit index when it last sent to the pending addresses.</summary>
+    public LogIndex SentAtCommit { get; set; }
+
     /// <summary>Whether the outcome for every address is final.</summary>
     public bool IsFinal => _outcomes.Values.All(static outcome => outcome.IsFinal);
 
@@ -28,13 +31,16 @@ internal sealed class JoinAttempt
         [.. _outcomes.Where(static pair => !pair.Value.IsFinal).Select(static pair => pair.Key)];
 
     /// <summary>Records that a server has responded at an address.</summary>
-    public void RecordResponse(PeerIdentity identity)
+    /// <param name="identity">The server and the address.</param>
+    /// <param name="mayLapse">Whether the joining server may have been removed, so that it needs an open request.</param>
+    public void RecordResponse(PeerIdentity identity, bool mayLapse = false)
     {
         if (_outcomes.TryGetValue(identity.Address, out Outcome? outcome) && !outcome.IsFinal)
         {
             outcome.Server = identity.Id;
             outcome.Disk = identity.Disk;
             outcome.FailureReason = "";
+            outcome.MayLapse = mayLapse;
         }
     }
 
@@ -105,9 +111,10 @@ internal sealed class JoinAttempt
                 continue;
             }
 
-            if (!outcome.IsFinal && _rejection.Length > 0)
+            if (!outcome.IsFinal && (_rejection.Length > 0 || outcome.MayLapse))
             {
-                problems.Add(_rejection);
+                problems.Add(_rejection.Length > 0 ? _rejection : $"{address} has responded, but the join has not completed: "
+                    + "run raftsim status on the joining server for the cause, and then repeat the join");
                 continue;
             }
 
@@ -131,5 +138,7 @@ internal sealed class JoinAttempt
         public string FailureReason { get; set; } = "";
 
         public bool IsFinal { get; set; }
+
+        public bool MayLapse { get; set; }
     }
 }

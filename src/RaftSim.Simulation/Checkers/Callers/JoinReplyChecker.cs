@@ -61,7 +61,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
             return $"its error and its warning do not fit {joined} of {requested.Length} addresses";
         }
 
-        if (joined > accepted || (joined < accepted && !mayFail))
+        if (joined > accepted || (joined < accepted && !mayFail && !(call.IsExpired && join.HasTwoLogs)))
         {
             return $"it counts {joined} servers, and {accepted} have accepted";
         }
@@ -90,6 +90,9 @@ internal sealed class JoinReplyChecker : IReplyChecker
         /// <summary>Whether any received message may prevent the join. A server that has not started receives none.</summary>
         public bool MayBeRejected { get; private set; } = !call.Server.IsObserved || call.Committed == LogIndex.Zero;
 
+        /// <summary>Whether a server with a log may be the one that joins. At the timeout, it counts only if admitted.</summary>
+        public bool HasTwoLogs { get; private set; }
+
         public void Record(in Envelope envelope, Announcement announcement)
         {
             ServerNode node = call.Server.Node!;
@@ -102,6 +105,7 @@ internal sealed class JoinReplyChecker : IReplyChecker
             MayBeRejected |= isSelf || isUnhelpfulResponse;
             if (accepts)
             {
+                HasTwoLogs |= !announcement.IsEmpty && call.Status.LastIndex > LogIndex.Zero;
                 Accepted.Add(new PeerIdentity(announcement.AskedAt, envelope.From, envelope.FromDisk));
             }
         }

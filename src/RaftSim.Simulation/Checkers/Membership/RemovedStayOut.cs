@@ -4,16 +4,20 @@ using RaftSim.Server;
 namespace RaftSim.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a server with a log returns after its removal only if an operator asks for that. Messages may be delayed, so both
-/// ends are judged: a leader adds a server that is neither a member nor absent only on an announcement of an empty log or of an
-/// operator's join. A server announces such a join only from the request until it knows of its admission.
+/// Checks that a server with a log returns after its removal only if an operator asks for that. A leader adds a server that is
+/// neither a member nor absent only on an announcement of an empty log, or if a join request has been open since the removal.
 /// </summary>
 internal sealed class RemovedStayOut(SimWorld world) : IChecker
 {
-    private readonly PerServer<bool> _isAskedToJoin = new(static _ => false);
+    private readonly List<int> _askedToJoin = [];
 
-    // The senders that each leader may add, by the announcements since it last changed.
-    private readonly PerServer<List<DiskId>> _admissible = new(static _ => []);
+    // The senders that have announced an empty log to each server since it last changed.
+    private readonly PerServer<List<DiskId>> _empty = new(static _ => []);
+
+    // The steps at which each server was removed on purpose, and at which a join request was last open.
+    private readonly Lookup<DiskId, long> _removedAt = new();
+    private long _joinOpenAt = -1;
+    private long _step;
 
     /// <inheritdoc/>
     public string Name => "removed-stay-out";
@@ -22,32 +26,20 @@ internal sealed class RemovedStayOut(SimWorld world) : IChecker
     public bool? HasJudged { get; private set; } = false;
 
     /// <inheritdoc/>
-    public void Requested(int server, ServerRequest request) => _isAskedToJoin[server] |= request is JoinRequest;
-
-    /// <inheritdoc/>
-    public void Stopped(int server) => _isAskedToJoin[server] = false;
-
-    /// <inheritdoc/>
-    public void Received(int server, in Envelope envelope)
+    public void Requested(int server, ServerRequest request)
     {
-        if (envelope.Message.Body is not Announcement announcement)
+        if (request is JoinRequest)
         {
-            return;
-        }
-
-        _isAskedToJoin[server] |= announcement.Intent == JoinIntent.Invites;
-        if ((announcement.IsEmpty || announcement.IsOperatorJoin) && !_admissible[server].Contains(envelope.FromDisk))
-        {
-            _admissible[server].Add(envelope.FromDisk);
+            _askedToJoin.Add(server);
         }
     }
 
     /// <inheritdoc/>
-    public void Sent(int server, in Envelope envelope)
+    public void Received(int server, in Envelope envelope)
     {
-        if (envelope.Message.Body is Announcement { IsOperatorJoin: true } && !_isAskedToJoin[server])
+        if (envelope.Message.Body is Announcement { IsEmpty: true } && !_empty[server].Contains(envelope.FromDisk))
         {
-            throw new ViolationException(Name, $"server {server} says that an operator has asked it to join, but none has");
+            _empty[server].Add(envelope.FromDisk);
         }
     }
 
@@ -55,18 +47,35 @@ internal sealed class RemovedStayOut(SimWorld world) : IChecker
     public void Observe(in ServerObservation observation)
     {
         int server = observation.Server;
+        _step++;
+        if (_askedToJoin.Count > 0)
+        {
+            _joinOpenAt = _step;
+            _askedToJoin.RemoveAll(asked => !world.At(asked).PendingRequests.Exists(static sent => sent.Request is JoinRequest));
+        }
+
         ref readonly RaftStatus now = ref observation.Now;
         if (now.Role == RaftRole.Leader && !observation.BecameLeader
             && now.ConfigurationIndex != observation.Before.ConfigurationIndex)
         {
+            RecordRemovals(observation.Before.Configuration, now.Configuration);
             RequireAdmissible(server, observation.Before.Configuration, now.Configuration);
         }
 
-        _admissible[server].Clear();
-        if (_isAskedToJoin[server] && !now.Leader.IsNone && now.ConfigurationIndex <= now.Commit
-            && now.Configuration.Contains(now.Self))
+        _empty[server].Clear();
+    }
+
+    private static bool IsKnown(Configuration configuration, ConfiguredServer server) =>
+        configuration.Contains(server.Id) || configuration.Absent.Any(absent => absent.Disk == server.Disk);
+
+    private void RecordRemovals(Configuration before, Configuration after)
+    {
+        foreach (ConfiguredServer server in before.Servers)
         {
-            _isAskedToJoin[server] = world.At(server).PendingRequests.Exists(static sent => sent.Request is JoinRequest);
+            if (!IsKnown(after, server))
+            {
+                _removedAt.Add(server.Disk, _step);
+            }
         }
     }
 
@@ -74,13 +83,14 @@ internal sealed class RemovedStayOut(SimWorld world) : IChecker
     {
         foreach (ConfiguredServer server in after.Servers)
         {
-            if (before.Contains(server.Id) || before.Absent.Any(absent => absent.Disk == server.Disk))
+            if (IsKnown(before, server))
             {
                 continue;
             }
 
             HasJudged = true;
-            if (!_admissible[leader].Contains(server.Disk))
+            _removedAt.TryTake(server.Disk, out long removedAt);
+            if (!_empty[leader].Contains(server.Disk) && _joinOpenAt < removedAt)
             {
                 throw new ViolationException(
                     Name, $"server {leader} adds {server.Id}, which has a log and was removed, although no operator has asked");

@@ -65,7 +65,8 @@ public sealed class GracefulLeaveTests
         {
             if (envelope.Message.Body is Announcement announcement)
             {
-                ServerMessage join = ServerMessage.Of(announcement with { Intent = JoinIntent.Asks, IsOperatorJoin = true });
+                ServerMessage join =
+                    ServerMessage.Of(announcement with { Intent = JoinIntent.Asks, OperatorJoinIndex = new(1_000_000) });
                 _deliverJoin[(envelope.FromAddress, address)] = () => received(envelope with { Message = join });
             }
 
