@@ -33,6 +33,12 @@ public static class Limits
     /// <summary>Maximum size of the results that one client session caches, excluding the newest: 1 MiB.</summary>
     public const int SessionAnswerBytesMax = 1 << 20;
 
+    /// <summary>Maximum size of an idempotency key in UTF-8: 1 KiB.</summary>
+    public const int IdempotencyKeyBytesMax = 1 << 10;
+
+    /// <summary>Maximum size of a result that is kept for the repeat of a command with an idempotency key: 1 KiB.</summary>
+    public const int IdempotencyResultBytesMax = 1 << 10;
+
     /// <summary>Maximum size of all ACL records of a cluster together, names and values: 8 MiB.</summary>
     internal const int RecordBytesMax = 8 << 20;
 

@@ -153,7 +153,7 @@ internal sealed class PipelineCall
         int replyBytes = bytes > OverheadBytes ? bytes : 0;
         if (bytes > ReplyBytesMax || !_memory.Replies.TryReserve(replyBytes))
         {
-            bool isWrite = message.KindCase == Request.KindOneofCase.Apply;
+            bool isWrite = message.KindCase is Request.KindOneofCase.Apply or Request.KindOneofCase.ApplyWithKey;
             ServerErrorKind tooLarge = isWrite ? ServerErrorKind.OutcomeUnknown : ServerErrorKind.Refused;
             ErrorReply error = bytes <= ReplyBytesMax
                 ? CallMemory.OverBudget(bytes, isWrite)

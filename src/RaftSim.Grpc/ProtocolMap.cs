@@ -22,6 +22,14 @@ internal static class ProtocolMap
 
     public static Request ToMessage(ulong id, ServerRequest request) => request switch
     {
+        ProposeRequest { Key: { } key } apply => new()
+        {
+            Id = id,
+            ApplyWithKey = new()
+            {
+                Command = UnsafeByteOperations.UnsafeWrap(apply.Payload), Key = key.Value, Lifetime = key.Lifetime.Nanos,
+            },
+        },
         ProposeRequest apply => new()
         {
             Id = id,
@@ -62,6 +70,7 @@ internal static class ProtocolMap
     public static ServerRequest? FromMessage(Request message) => message.KindCase switch
     {
         Request.KindOneofCase.Apply => FromMessage(message.Apply),
+        Request.KindOneofCase.ApplyWithKey => FromMessage(message.ApplyWithKey),
         Request.KindOneofCase.Query => FromMessage(message.Query),
         Request.KindOneofCase.OpenSession => FromMessage(message.OpenSession),
         Request.KindOneofCase.KeepSession => FromMessage(message.KeepSession),
@@ -73,6 +82,11 @@ internal static class ProtocolMap
     {
         Session = message.Number is { } number ? new(new(number.Session), number.Number, number.OldestOpen) : null,
         SessionCluster = ClusterOf(message.Number?.Cluster ?? ""),
+    };
+
+    public static ServerRequest FromMessage(ApplyWithKeyRequest message) => new ProposeRequest(message.Command.Memory)
+    {
+        Key = message.Lifetime == 0 ? new(message.Key) : new(message.Key) { Lifetime = new(message.Lifetime) },
     };
 
     public static ServerRequest FromMessage(Protocol.QueryRequest message) =>
@@ -151,6 +165,8 @@ internal static class ProtocolMap
             ServerErrorKind.OutcomeUnknown => StatusCode.Unknown,
             ServerErrorKind.Busy => StatusCode.ResourceExhausted,
             ServerErrorKind.SessionGone => StatusCode.Aborted,
+            ServerErrorKind.KeyReused => StatusCode.AlreadyExists,
+            ServerErrorKind.AlreadyApplied => StatusCode.OutOfRange,
             _ => StatusCode.FailedPrecondition,
         },
         error.Text));

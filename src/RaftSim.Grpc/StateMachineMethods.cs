@@ -22,6 +22,8 @@ internal sealed class StateMachineMethods : IServiceMethodProvider<StateMachineS
     public void OnServiceMethodDiscovery(ServiceMethodProviderContext<StateMachineService> context)
     {
         Add("Apply", Write, ApplyRequest.Parser, static (service, request, call) => service.ApplyAsync(request, call));
+        Add("ApplyWithKey", Write, ApplyWithKeyRequest.Parser,
+            static (service, request, call) => service.ApplyWithKeyAsync(request, call));
         Add("Query", Read, QueryRequest.Parser, static (service, request, call) => service.QueryAsync(request, call));
         Add("OpenSession", Write, OpenSessionRequest.Parser, static (service, request, call) => service.OpenAsync(request, call));
         Add("KeepSession", Write, KeepSessionRequest.Parser, static (service, request, call) => service.KeepAsync(request, call));

@@ -19,6 +19,9 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
     public Task<ApplyReply> ApplyAsync(ApplyRequest request, ServerCallContext context) =>
         HandleAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
 
+    public Task<ApplyReply> ApplyWithKeyAsync(ApplyWithKeyRequest request, ServerCallContext context) =>
+        HandleAsync(ProtocolMap.FromMessage(request), static (CommandReply reply) => ProtocolMap.ToMessage(reply), context);
+
     public Task<Protocol.QueryReply> QueryAsync(Protocol.QueryRequest request, ServerCallContext context) =>
         HandleAsync(ProtocolMap.FromMessage(request), static (Server.QueryReply reply) => ProtocolMap.ToMessage(reply), context);
 
@@ -138,7 +141,7 @@ internal sealed class StateMachineService(IOperator server, CallGuard guard, IHo
         CallBody body = context.GetHttpContext().Features.GetRequiredFeature<CallBody>();
         body.AdjustToActualSize(request switch
         {
-            ProposeRequest command => command.Payload.Length,
+            ProposeRequest command => command.Payload.Length + (command.Key?.Value.Length ?? 0),
             Server.QueryRequest query => query.Query.Length,
             _ => 0,
         });

@@ -28,6 +28,9 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <summary>What the command does with a client session; <see langword="null"/> outside of sessions.</summary>
     internal SessionUse? Session { get; init; }
 
+    /// <summary>The command's idempotency key; <see langword="null"/> for none.</summary>
+    internal KeyUse? Key { get; init; }
+
     /// <summary>The step of a restore; <see langword="null"/> for all other commands.</summary>
     internal RestoreStep? Restore { get; init; }
 

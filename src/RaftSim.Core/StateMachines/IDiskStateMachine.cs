@@ -7,8 +7,9 @@ namespace RaftSim.Server;
 /// drop it; Raft's log has those commands.
 /// </summary>
 /// <remarks>
-/// A checkpoint is the server's own part of the state: the index, client sessions, cluster time and checksum. The server disposes
-/// the state machine when it stops, even if <see cref="Open"/> has thrown. A service provider may dispose it again.
+/// A checkpoint is the server's own part of the state: the index, client sessions, idempotency keys, cluster time and checksum.
+/// The server disposes the state machine when it stops, even if <see cref="Open"/> has thrown. A service provider may dispose it
+/// again.
 /// </remarks>
 public interface IDiskStateMachine : IStateMachine, IDisposable
 {

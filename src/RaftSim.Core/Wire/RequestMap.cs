@@ -27,7 +27,12 @@ internal static class RequestMap
                 RequiredVersion = wire.Propose.RequiredVersion,
                 RemovedParts = wire.Propose.RemovedParts.Memory,
             },
-            propose => propose.Session is null),
+            propose => propose is { Session: null, Key: null }),
+        Request<ProposeRequest>(
+            RequestCase.ProposeWithKey,
+            (propose, wire) => wire.ProposeWithKey = KeyMap.To(propose, propose.Key!),
+            wire => KeyMap.From(wire.ProposeWithKey, CheckSize(wire.ProposeWithKey.Payload)),
+            propose => propose.Key is not null),
         Request<ProposeRequest>(
             RequestCase.ProposeInSession,
             (propose, wire) => wire.ProposeInSession = new()
@@ -249,13 +254,15 @@ internal static class RequestMap
 
     // An unknown kind from a later version is still an error, but this version cannot know whether the request took effect.
     private static ErrorReply From(Proto.ErrorReply error) => new(
-        error.Kind <= (uint)ServerErrorKind.SessionGone ? (ServerErrorKind)error.Kind : ServerErrorKind.OutcomeUnknown,
+        IsKnownKind(error.Kind) ? (ServerErrorKind)error.Kind : ServerErrorKind.OutcomeUnknown,
         error.Text,
         error.Forwarded)
     {
         Reason = IsForwardedReason(error.Reason) ? (ReasonCode)error.Reason : ReasonCode.None,
         AwaitsUpgrade = error.AwaitsUpgrade,
     };
+
+    private static bool IsKnownKind(uint kind) => kind <= byte.MaxValue && Enum.IsDefined((ServerErrorKind)kind);
 
     private static bool IsForwardedReason(uint reason) =>
         reason is <= (uint)ReasonCode.Unavailable or (uint)ReasonCode.CommandRefused or (uint)ReasonCode.CommandSkipped;

@@ -112,7 +112,7 @@ public sealed class ApiCall
             : new RequestFields(json, type));
     }
 
-    /// <summary>Replicates and applies a command, like <see cref="RaftClient.ApplyWithIndexAsync"/>.</summary>
+    /// <summary>Replicates and applies a command, like <c>ApplyWithIndexAsync</c> of <see cref="RaftClient"/>.</summary>
     /// <param name="command">The command. It must not change afterwards.</param>
     public Task<CommandReply> ApplyAsync(ReadOnlyMemory<byte> command) => SendAsync<CommandReply>(new ProposeRequest(command));
 

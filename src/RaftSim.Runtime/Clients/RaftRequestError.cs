@@ -15,12 +15,12 @@ public enum RaftRequestError
     /// <summary>The server is not running or is unreachable. The request had no effect.</summary>
     Unavailable,
 
-    /// <summary>Too many requests are pending, or too many client sessions are open. The request had no effect.</summary>
+    /// <summary>There are too many pending requests, open sessions or live idempotency keys. The request had no effect.</summary>
     Busy,
 
     /// <summary>
-    /// The leader timed out or was lost. The command may have been applied, or may still be. A <see cref="ClientSession"/> makes
-    /// retries idempotent.
+    /// The leader timed out or was lost. The command may have been applied, or may still be. A retry is safe with the same
+    /// <see cref="Server.IdempotencyKey"/>, or in a <see cref="ClientSession"/>.
     /// </summary>
     OutcomeUnknown,
 
@@ -34,4 +34,16 @@ public enum RaftRequestError
     /// watch from its index.
     /// </summary>
     EventsLost,
+
+    /// <summary>
+    /// The idempotency key belongs to another command, which has been executed. This command was not applied. With a new key, it
+    /// would be applied in addition to the first.
+    /// </summary>
+    KeyReused = 40,
+
+    /// <summary>
+    /// The command was applied before, with the same idempotency key, but its result was larger than
+    /// <see cref="Limits.IdempotencyResultBytesMax"/>, and was not kept.
+    /// </summary>
+    AlreadyApplied = 41,
 }

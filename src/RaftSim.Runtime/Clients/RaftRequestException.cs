@@ -44,14 +44,16 @@ public sealed class RaftRequestException : Exception
         AwaitsUpgrade || Error is RaftRequestError.NoLeader or RaftRequestError.Unavailable or RaftRequestError.Busy;
 
     /// <summary>
-    /// The HTTP status with which a web service should respond. It is 500 if the command may have been applied.
+    /// The HTTP status with which a web service should respond. It is 500 if the outcome of the command is unknown.
     /// </summary>
     public int HttpStatus => Error switch
     {
         _ when IsTransient => 503,
         RaftRequestError.Refused => 400,
+        RaftRequestError.AlreadyApplied => 409,
         RaftRequestError.EventsLost => 410,
         RaftRequestError.TooLarge => 413,
+        RaftRequestError.KeyReused => 422,
         _ => 500,
     };
 
@@ -64,6 +66,8 @@ public sealed class RaftRequestException : Exception
             ServerErrorKind.OutcomeUnknown => RaftRequestError.OutcomeUnknown,
             ServerErrorKind.Busy => RaftRequestError.Busy,
             ServerErrorKind.SessionGone => RaftRequestError.SessionExpired,
+            ServerErrorKind.KeyReused => RaftRequestError.KeyReused,
+            ServerErrorKind.AlreadyApplied => RaftRequestError.AlreadyApplied,
             _ when reply.Reason == ReasonCode.Unavailable => RaftRequestError.Unavailable,
             _ => RaftRequestError.Refused,
         },

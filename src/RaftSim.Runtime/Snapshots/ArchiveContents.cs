@@ -9,7 +9,14 @@ namespace RaftSim.Runtime;
 /// <param name="Sessions">The number of open client sessions.</param>
 /// <param name="SessionBytes">Bytes of the client sessions.</param>
 /// <param name="MachineBytes">Bytes of the user's state machine.</param>
-internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions, long SessionBytes, long MachineBytes);
+internal readonly record struct ArchiveContents(long ClusterBytes, int Sessions, long SessionBytes, long MachineBytes)
+{
+    /// <summary>The number of idempotency keys.</summary>
+    public int Keys { get; init; }
+
+    /// <summary>Bytes of the idempotency keys.</summary>
+    public long KeyBytes { get; init; }
+}
 
 /// <summary>
 /// Validates a <c>state.bin</c> by restoring it as a server would, into a state machine that accepts any bytes.
@@ -79,8 +86,12 @@ internal sealed class StateValidator : IDisposable
         }
 
         long clusterBytes = sizeof(int) + BinaryPrimitives.ReadInt32LittleEndian(_prefix.AsSpan(SnapshotArchive.HeaderBytes));
-        long sessionBytes = Length - SnapshotArchive.HeaderBytes - clusterBytes - _counter.Bytes;
-        return new ArchiveContents(clusterBytes, _machine.SessionCount, sessionBytes, _counter.Bytes);
+        long sessionBytes = Length - SnapshotArchive.HeaderBytes - clusterBytes - _machine.KeyBytes - _counter.Bytes;
+        return new ArchiveContents(clusterBytes, _machine.SessionCount, sessionBytes, _counter.Bytes)
+        {
+            Keys = _machine.KeyCount,
+            KeyBytes = _machine.KeyBytes,
+        };
     }
 
     public void Dispose()

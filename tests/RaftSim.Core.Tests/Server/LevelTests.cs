@@ -32,7 +32,7 @@ public sealed class LevelTests
         Assert.True(_rig.Requests.TryAdd(_pending));
 
         Assert.True(_rig.Compatibility.RefuseOrHoldIfUnsupported(_pending));
-        Assert.Equal(new ErrorReply(ServerErrorKind.Refused, Refusal), Assert.Single(_rig.Replies));
+        Assert.Equal(new ErrorReply(ServerErrorKind.Refused, Refusal) { AwaitsUpgrade = true }, Assert.Single(_rig.Replies));
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class SessionMachineTests
     public void A_huge_session_of_an_archive_is_passed_over()
     {
         byte[] piece = new byte[1 << 20], state = [];
-        using SessionSink sink = new(null, ByteSnapshot.Into(static bytes => bytes.ToArray(), bytes => state = bytes));
+        using SessionSink sink = new(null, new(), ByteSnapshot.Into(static bytes => bytes.ToArray(), bytes => state = bytes));
         long before = GC.GetAllocatedBytesForCurrentThread();
 
         sink.Write(BitConverter.GetBytes(100 * piece.Length));

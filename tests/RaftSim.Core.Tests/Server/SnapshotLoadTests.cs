@@ -23,7 +23,7 @@ public sealed class SnapshotLoadTests
     [Fact]
     public void A_byte_snapshot_is_read_once()
     {
-        using SessionSink sink = new(null, ByteSnapshot.Into(Read, static _ => { }));
+        using SessionSink sink = new(null, new(), ByteSnapshot.Into(Read, static _ => { }));
         sink.Write(Snapshot());
         sink.Commit();
 

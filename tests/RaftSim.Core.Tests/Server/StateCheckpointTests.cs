@@ -41,7 +41,7 @@ public sealed class StateCheckpointTests
     [Fact]
     public void Corruption_is_found()
     {
-        byte[] good = _third.Encode([]);
+        byte[] good = _third.Encode([], new());
         StateCheckpoint read = StateCheckpoint.TryDecode(good, out _, out _)!;
         Assert.Equal(_third, read with { Manifest = _manifest });
         for (int i = 0; i < good.Length; i++)

@@ -44,6 +44,7 @@ internal static class SnapshotInspection
                 new("Session", contents.SessionBytes, contents.Sessions),
                 new("StateMachine", contents.MachineBytes, 1),
             }
+            .Concat(contents.Keys > 0 ? [new Part("IdempotencyKey", contents.KeyBytes, contents.Keys)] : [])
             .OrderByDescending(static part => part.Sum).ThenBy(static part => part.Name, StringComparer.Ordinal),
         ];
         if (parsed.GetValue(_json))

@@ -1,10 +1,10 @@
 namespace RaftSim.Server;
 
 /// <summary>
-/// Keeps the client sessions and the checksum together with the state of an <see cref="IDiskStateMachine"/>, on the thread that
-/// applies commands.
+/// Keeps the client sessions, the idempotency keys and the checksum together with the state of an
+/// <see cref="IDiskStateMachine"/>, on the thread that applies commands.
 /// </summary>
-internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessions, Checksummer checksums)
+internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessions, KeyTable keys, Checksummer checksums)
 {
     private Skip[] _skips = [];
     private LogIndex _persistedIndex;
@@ -25,7 +25,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
 
         // A process that was killed may have renamed a file without syncing the directory.
         _syncDirectory();
-        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem) is not { } checkpoint)
+        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem, keys) is not { } checkpoint)
         {
             return new(SnapshotOpKind.Open, Error: problem);
         }
@@ -46,7 +46,7 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         byte[] bytes = [];
         if (checkpoint is not null)
         {
-            bytes = Encode(checkpoint, checksums.Running, sessions.Capture());
+            bytes = Encode(checkpoint, checksums.Running, sessions.Capture(), keys);
             _persistedIndex = checkpoint.LastClientIndex;
             machine.Persist(_persistedIndex, bytes);
         }
@@ -60,9 +60,10 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
     /// <param name="sink">The sink that has received the state.</param>
     /// <param name="checkpoint">The checkpoint of that state.</param>
     /// <param name="restored">Its sessions; <see langword="null"/> if the current ones stay.</param>
-    public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored)
+    /// <param name="restoredKeys">Its idempotency keys.</param>
+    public void Commit(IDiskSnapshotSink sink, StateCheckpoint checkpoint, IEnumerable<Session>? restored, KeyTable restoredKeys)
     {
-        sink.Commit(Encode(checkpoint, checkpoint.Checksum, restored ?? sessions.Capture()));
+        sink.Commit(Encode(checkpoint, checkpoint.Checksum, restored ?? sessions.Capture(), restoredKeys));
         _syncDirectory?.Invoke();
     }
 
@@ -74,10 +75,10 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
         return opened;
     }
 
-    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> openSessions)
+    private byte[] Encode(StateCheckpoint checkpoint, RunningChecksum checksum, IEnumerable<Session> openSessions, KeyTable live)
     {
         Skip[] skips = [.. checkpoint.Manifest.Skips.Union(_skips)];
         SnapshotManifest manifest = checkpoint.Manifest with { Checksum = checksum, Skips = skips };
-        return (checkpoint with { Manifest = manifest }).Encode(openSessions);
+        return (checkpoint with { Manifest = manifest }).Encode(openSessions, live);
     }
 }

@@ -4,14 +4,18 @@ using RaftSim.Wire;
 
 namespace RaftSim.Server;
 
-// Encodes client sessions as the first part of a snapshot's content. Each session is length-prefixed, and a length of 0 ends the
-// list.
+// Encodes client sessions and idempotency keys as the first part of a snapshot's content. Each session and each block of keys is
+// length-prefixed, and a length of 0 ends the list.
 internal static class SessionContent
 {
     public const int LengthBytes = sizeof(int);
 
-    /// <summary>Encodes a session with its length; null yields the zero-length terminator.</summary>
-    public static ReadOnlyMemory<byte> Of(Session? session)
+    /// <summary>Returns the list with its terminator. Each part is encoded only when it is read.</summary>
+    public static IEnumerable<ReadOnlyMemory<byte>> PartsOf(IEnumerable<Session> sessions, CapturedKeys keys) =>
+        sessions.Select(Of).Concat(KeyBlocks.Encode(keys)).Append(Of(null));
+
+    // Encodes a session with its length; null yields the zero-length terminator.
+    private static ReadOnlyMemory<byte> Of(Session? session)
     {
         ReadOnlySpan<byte> body = session is null ? default : SessionMap.Encode(session);
         byte[] bytes = new byte[LengthBytes + body.Length];
@@ -21,18 +25,17 @@ internal static class SessionContent
     }
 }
 
-/// <summary>Reads captured sessions, then a captured state. Each session is encoded only when it is read.</summary>
-internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) : ISnapshotSource
+/// <summary>Reads captured sessions and keys, then a captured state.</summary>
+internal sealed class SessionSource(IEnumerable<ReadOnlyMemory<byte>> parts, ISnapshotSource inner) : ISnapshotSource
 {
+    private readonly IEnumerator<ReadOnlyMemory<byte>> _parts = parts.GetEnumerator();
     private ReadOnlyMemory<byte> _encoded;
-    private int _next;
 
     public int Read(Span<byte> buffer)
     {
-        if (_encoded.IsEmpty && _next <= sessions.Length)
+        if (_encoded.IsEmpty && _parts.MoveNext())
         {
-            _encoded = SessionContent.Of(_next < sessions.Length ? sessions[_next] : null);
-            _next++;
+            _encoded = _parts.Current;
         }
 
         if (_encoded.IsEmpty)
@@ -46,22 +49,29 @@ internal sealed class SessionSource(Session[] sessions, ISnapshotSource inner) :
         return length;
     }
 
-    public void Dispose() => inner.Dispose();
+    public void Dispose()
+    {
+        _parts.Dispose();
+        inner.Dispose();
+    }
 }
 
 /// <summary>
-/// Restores sessions, then passes the remaining bytes to the state machine. Both are replaced together, on commit.
+/// Restores sessions and keys, then passes the remaining bytes to the state machine. All are replaced together, on commit.
 /// </summary>
-/// <param name="table">The table to restore; <see langword="null"/> if the sessions are only read.</param>
+/// <param name="table">The sessions to restore; <see langword="null"/> in an operator's restore, which only reads them.</param>
+/// <param name="keys">The idempotency keys to replace.</param>
 /// <param name="inner">Receives the state machine's part.</param>
 /// <param name="committed">Called when the state has been replaced.</param>
-internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Action? committed = null) : ISnapshotSink
+internal sealed class SessionSink(SessionTable? table, KeyTable keys, ISnapshotSink inner, Action? committed = null)
+    : ISnapshotSink
 {
     // Sessions that are only read come from an operator's archive. A session above this size is skipped, so that it needs no
     // memory.
     private const int CheckedBytesMax = 4 << 20;
 
     private readonly List<Session> _sessions = [];
+    private readonly KeyTable _savedKeys = new();
     private SnapshotPrefix _part = NewPart(table);
     private int _count;
     private bool _hasAllSessions;
@@ -72,7 +82,12 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
         {
             bytes = bytes[_part.Consume(bytes)..];
             Invariant.Require(_part.Error is null, "a session in a snapshot must have a length");
-            if (_part.IsComplete)
+            if (KeyBlocks.IsBlock(_part.Bytes.Span))
+            {
+                KeyBlocks.Decode(_part.Bytes.Span, _savedKeys);
+                _part = NewPart(table);
+            }
+            else if (_part.IsComplete)
             {
                 ReadPart();
             }
@@ -97,9 +112,12 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
     {
         RequireAllSessions();
         ISelfVerifyingSink.PrepareCommit(inner);
+
+        // The time of an operator's archive is not that of this cluster.
+        KeyTable restoredKeys = table is null ? _savedKeys.MovedTo(keys.Now) : _savedKeys;
         if (disk is not null && checkpoint is not null)
         {
-            disk.Commit((IDiskSnapshotSink)inner, checkpoint, table is null ? null : _sessions);
+            disk.Commit((IDiskSnapshotSink)inner, checkpoint, table is null ? null : _sessions, restoredKeys);
         }
         else
         {
@@ -107,6 +125,7 @@ internal sealed class SessionSink(SessionTable? table, ISnapshotSink inner, Acti
         }
 
         table?.Restore(_sessions);
+        keys.Replace(restoredKeys);
         committed?.Invoke();
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using RaftSim.Storage;
 using RaftSim.Wire;
@@ -6,7 +5,7 @@ using RaftSim.Wire;
 namespace RaftSim.Server;
 
 /// <summary>
-/// What a server needs, besides the client sessions, to continue from an on-disk state. The format is in
+/// What a server needs, besides the client sessions and idempotency keys, to continue from an on-disk state. The format is in
 /// docs/internals/STORAGE.md.
 /// </summary>
 /// <param name="Disk">The data directory that the state belongs to.</param>
@@ -30,14 +29,17 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
 
     private static ulong Magic => BinaryPrimitives.ReadUInt64LittleEndian("RTSIMCKP"u8);
 
-    /// <summary>Decodes a checkpoint, or returns <see langword="null"/> and the validation error.</summary>
-    public static StateCheckpoint? TryDecode(ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string decodeError)
+    /// <summary>
+    /// Decodes a checkpoint, and adds its keys to an empty table. Otherwise returns <see langword="null"/> and the error.
+    /// </summary>
+    public static StateCheckpoint? TryDecode(
+        ReadOnlyMemory<byte> bytes, out List<Session> sessions, out string decodeError, KeyTable? keys = null)
     {
         sessions = [];
         decodeError = "";
         try
         {
-            return Decode(bytes, sessions);
+            return Decode(bytes, sessions, keys ?? new());
         }
         catch (InvariantException e)
         {
@@ -46,7 +48,7 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
         }
     }
 
-    private static StateCheckpoint Decode(ReadOnlyMemory<byte> bytes, List<Session> sessions)
+    private static StateCheckpoint Decode(ReadOnlyMemory<byte> bytes, List<Session> sessions, KeyTable keys)
     {
         ReadOnlySpan<byte> all = bytes.Span;
         if (FileHeader.Check(all, HeaderBytes, Magic, Version, "checkpoint") is { } error)
@@ -61,9 +63,16 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
 
         ReadOnlyMemory<byte> rest = bytes[HeaderBytes..];
         SnapshotManifest manifest = SnapshotMap.Decode(TakePart(ref rest));
-        while (TakePart(ref rest) is { IsEmpty: false } session)
+        while (TakePart(ref rest) is { IsEmpty: false } part)
         {
-            sessions.Add(SessionMap.Decode(session));
+            if (KeyBlocks.IsBlock(part.Span))
+            {
+                KeyBlocks.Decode(part.Span, keys);
+            }
+            else
+            {
+                sessions.Add(SessionMap.Decode(part));
+            }
         }
 
         return new(
@@ -74,17 +83,18 @@ internal sealed record StateCheckpoint(DiskId Disk, ClusterId Cluster, LogPositi
     }
 
     /// <summary>Returns the bytes that the state machine stores.</summary>
-    public byte[] Encode(IEnumerable<Session> sessions)
+    public byte[] Encode(IEnumerable<Session> sessions, KeyTable keys)
     {
-        ArrayBufferWriter<byte> writer = new();
-        writer.Write(new byte[HeaderBytes]);
-        writer.Write(SnapshotPrefix.Of(SnapshotMap.Encode(Manifest)));
-        foreach (Session? session in sessions.Append(null))
+        ReadOnlyMemory<byte>[] parts =
+            [SnapshotPrefix.Of(SnapshotMap.Encode(Manifest)), .. SessionContent.PartsOf(sessions, keys.Capture())];
+        byte[] bytes = new byte[HeaderBytes + parts.Sum(static part => part.Length)];
+        Memory<byte> rest = bytes.AsMemory(HeaderBytes);
+        foreach (ReadOnlyMemory<byte> part in parts)
         {
-            writer.Write(SessionContent.Of(session).Span);
+            part.CopyTo(rest);
+            rest = rest[part.Length..];
         }
 
-        byte[] bytes = writer.WrittenSpan.ToArray();
         ReadOnlySpan<ulong> fields = [Disk.High, Disk.Low, Cluster.High, Cluster.Low, Last.Index.Value, Last.Term.Value];
         for (int i = 0; i < fields.Length; i++)
         {

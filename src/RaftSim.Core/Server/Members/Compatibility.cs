@@ -76,7 +76,10 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
     /// Refuses a request if a server runs an older version, and leaves it waiting while neither an announcement nor the
     /// replicated state shows that a server supports it. Returns false if neither is the case.
     /// </summary>
-    public bool RefuseOrHoldIfUnsupported(PendingRequest pending)
+    public bool RefuseOrHoldIfUnsupported(PendingRequest pending) => RefuseOrHoldIfUnsupported(pending, pending.Request.Level);
+
+    /// <summary>The same, for a level that the request's content needs.</summary>
+    public bool RefuseOrHoldIfUnsupported(PendingRequest pending, int level)
     {
         pending.BlockedReason = null;
         foreach (ConfiguredServer server in self.Raft.Configuration.Servers)
@@ -87,12 +90,12 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
             }
 
             Announcement? announcement = members.Find(server)?.Announcement;
-            if (announcement is null && pending.Request.Level > AssumedLevelOf(server))
+            if (announcement is null && level > AssumedLevelOf(server))
             {
                 pending.BlockedReason =
                     $"the version of {members.DisplayName(server.Id)} is not known: start it or remove it first";
             }
-            else if (announcement?.CommandLevel < pending.Request.Level)
+            else if (announcement?.CommandLevel < level)
             {
                 clients.Complete(pending, Unsupported(server.Id, announcement));
                 return true;
@@ -162,5 +165,8 @@ internal sealed class Compatibility(ThisServer self, MemberDirectory members, Cl
 
     private ErrorReply Unsupported(ServerId server, Announcement announcement) => new(
         ServerErrorKind.Refused,
-        $"{members.DisplayName(server)} runs version {announcement.Version}, which cannot do this: upgrade it first");
+        $"{members.DisplayName(server)} runs version {announcement.Version}, which cannot do this: upgrade it first")
+    {
+        AwaitsUpgrade = true,
+    };
 }

@@ -17,7 +17,7 @@ internal sealed class Checkpoints(ThisServer self, IdGenerator identities, Shutd
     // Bounds the size of the state machine's transaction and the replay after a restart.
     private const long BytesMax = 8 << 20;
 
-    // Sessions can make a checkpoint large. Each multiple of this size delays the next one by another period.
+    // Sessions and keys can make a checkpoint large. Each multiple of this size delays the next one by another period.
     private const int SizeStep = 256 << 10;
 
     private static readonly Duration _period = Duration.Seconds(1);

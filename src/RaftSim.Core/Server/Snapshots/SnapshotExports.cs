@@ -116,7 +116,7 @@ internal sealed class SnapshotExports(
 
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
 
-        // A restore sets its own floor. Without one, every release can read the archive.
+        // A restore sets its own floor. Without one, every release can read an archive that has no idempotency keys.
         byte[] manifest = SnapshotMap.Encode(
             applier.CaptureManifest(handle) with { IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero });
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));

@@ -6,7 +6,7 @@ using RaftSim.Server;
 namespace RaftSim.Runtime;
 
 // The interfaces are covariant, so the compiler infers the five types from the state machine's base class.
-#pragma warning disable RS0026 // The overloads have different receivers.
+#pragma warning disable RS0026 // The overloads have different receivers, or a required key.
 
 /// <summary>Creates typed clients and sessions, and sends their requests.</summary>
 public static class TypedClientExtensions
@@ -65,6 +65,16 @@ public static class TypedClientExtensions
         public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
             TCommand command, CancellationToken cancellationToken = default) =>
             client.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, client.Serializer, cancellationToken);
+
+        /// <inheritdoc cref="RaftClient.ApplyAsync(ReadOnlyMemory{byte}, IdempotencyKey, CancellationToken)"/>
+        public Task<TAnswer> ApplyAsync(TCommand command, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
+            client.Untyped.ApplyAsync<TCommand, TAnswer>(command, client.Serializer, key, cancellationToken);
+
+        /// <inheritdoc cref="RaftClient.ApplyWithIndexAsync(ReadOnlyMemory{byte}, IdempotencyKey, CancellationToken)"/>
+        /// <remarks>System.Text.Json writes a tuple as <c>{}</c>, so let an endpoint return its items.</remarks>
+        public Task<(TAnswer Answer, LogIndex Index)> ApplyWithIndexAsync(
+            TCommand command, IdempotencyKey? key, CancellationToken cancellationToken = default) =>
+            client.Untyped.ApplyWithIndexAsync<TCommand, TAnswer>(command, client.Serializer, key, cancellationToken);
 
         /// <inheritdoc cref="RaftClient.QueryAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
         public Task<TResult> QueryAsync(TQuery query, CancellationToken cancellationToken = default) =>

@@ -72,7 +72,7 @@ internal sealed class UnusableStateScript
         }
 
         StateCheckpoint foreign = StateCheckpoint.TryDecode(state.Checkpoint, out _, out _)! with { Disk = new(1, 1) };
-        RequireStopWith("belongs to another data directory", state with { Checkpoint = foreign.Encode([]) });
+        RequireStopWith("belongs to another data directory", state with { Checkpoint = foreign.Encode([], new()) });
         Replace(stub.File, null);
         RequireStopWith("the state on disk must reach index ", null);
         Put(state);

@@ -1,0 +1,48 @@
+using Google.Protobuf;
+using RaftSim.Server;
+
+namespace RaftSim.Wire;
+
+/// <summary>Converts commands with an idempotency key, in requests and in the log, to and from their generated classes.</summary>
+internal static class KeyMap
+{
+    public static Proto.ProposeWithKeyRequest To(ProposeRequest request, IdempotencyKey key) => new()
+    {
+        Payload = UnsafeByteOperations.UnsafeWrap(request.Payload),
+        Key = key.Value,
+        Lifetime = key.Lifetime.Nanos,
+        RequiredVersion = request.RequiredVersion,
+        RemovedParts = UnsafeByteOperations.UnsafeWrap(request.RemovedParts),
+    };
+
+    public static ProposeRequest From(Proto.ProposeWithKeyRequest request, ReadOnlyMemory<byte> payload) => new(payload)
+    {
+        Key = new(request.Key) { Lifetime = new(request.Lifetime) },
+        RequiredVersion = request.RequiredVersion,
+        RemovedParts = request.RemovedParts.Memory,
+    };
+
+    public static Proto.KeyedCommand To(UserCommand command, KeyUse key) => new()
+    {
+        Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
+        KeyHigh = (ulong)(key.Id >> 64),
+        KeyLow = (ulong)(key.Id & ulong.MaxValue),
+        Lifetime = key.Lifetime.Nanos,
+        KeysMax = key.KeysMax,
+        ResultBytesMax = key.ResultBytesMax,
+        KeepsNullBytes = command.RequiresNullBytes,
+    };
+
+    public static UserCommand From(Proto.KeyedCommand command, CommandId id, WallTime time, Duration clock)
+    {
+        KeyUse key = new(new(command.KeyHigh, command.KeyLow), new(command.Lifetime), command.KeysMax, command.ResultBytesMax);
+        bool canBeStored = key.ResultBytesMax <= ushort.MaxValue
+            && key.Lifetime > Duration.Zero && key.Lifetime <= Duration.Seconds(IdempotencyKey.LifetimeSecondsMax);
+        return canBeStored
+            ? new(command.Payload.Memory)
+            {
+                Id = id, Time = time, Clock = clock, Key = key, RequiresNullBytes = command.KeepsNullBytes,
+            }
+            : throw new WireFormatException("an idempotency key with invalid limits");
+    }
+}
