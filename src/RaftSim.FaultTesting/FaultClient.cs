@@ -13,7 +13,7 @@ public sealed class FaultClient
     {
         _server = server;
         Number = number;
-        Raft = new(server) { ConfigureSession = ConfigureSession };
+        Raft = new(server) { ConfigureSession = ConfigureSession, Time = time };
         Time = time;
     }
 

@@ -19,7 +19,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
 
     private readonly Lock _gate = new();
     private readonly List<ClientRequest> _requests = [];
-    private readonly Dictionary<(LogIndex Session, ulong Number), int> _sessionCommands = [];
+    private readonly Dictionary<RetryId, int> _retriedCommands = [];
     private readonly List<(ClientRequest Request, string Error)> _refusals = [];
     private readonly Dictionary<string, CounterValue> _counters = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Counter, long Value), LogIndex> _writtenAt = [];
@@ -38,13 +38,16 @@ internal sealed class RequestHistory(ClusterDriver cluster)
     /// <summary>Called after each acknowledged write.</summary>
     public Action? Acknowledged { get; set; }
 
-    /// <summary>The commands and queries for the state machine. The retries of a session's command count once.</summary>
+    /// <summary>The commands and queries for the state machine. Retries in a session or with a key count once.</summary>
     public IReadOnlyList<ClientRequest> Requests => Locked(() => _requests.ToArray());
 
     /// <summary>Returns what a response tells about its request.</summary>
     public static RequestOutcome OutcomeOf(ServerReply reply) => reply switch
     {
         ErrorReply { Kind: ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone } => RequestOutcome.Unknown,
+
+        // It was applied, but there is neither a result nor an index to check.
+        ErrorReply { Kind: ServerErrorKind.AlreadyApplied } => RequestOutcome.Unknown,
         ErrorReply => RequestOutcome.Failed,
         _ => RequestOutcome.Succeeded,
     };
@@ -73,7 +76,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
             return;
         }
 
-        (int position, RequestOutcome earlier) = Locked(() => Add(sent, (request as ProposeRequest)?.Session));
+        (int position, RequestOutcome earlier) = Locked(() => Add(sent, RetryId.Of(request)));
         Send(server, request, reply =>
         {
             // A failed retry says nothing about the attempts before it.
@@ -146,11 +149,11 @@ internal sealed class RequestHistory(ClusterDriver cluster)
         bytes is { } set ? BinaryPrimitives.ReadInt64LittleEndian(set.Span) : 0;
 
     // Returns the position of a request, and the outcome of its earlier attempts.
-    private (int Position, RequestOutcome Earlier) Add(ClientRequest sent, SessionNumber? session)
+    private (int Position, RequestOutcome Earlier) Add(ClientRequest sent, RetryId? retried)
     {
-        if (session is { } number && !_sessionCommands.TryAdd((number.Session, number.Number), _requests.Count))
+        if (retried is { } id && !_retriedCommands.TryAdd(id, _requests.Count))
         {
-            int position = _sessionCommands[(number.Session, number.Number)];
+            int position = _retriedCommands[id];
             RequestOutcome earlier = _requests[position].Outcome;
             Update(position, sent);
             return (position, earlier);
@@ -177,7 +180,7 @@ internal sealed class RequestHistory(ClusterDriver cluster)
                 _lastCommand = LogIndex.Max(_lastCommand, command.Index);
 
                 // The response to a retry has the index of the first attempt.
-                return request is ProposeRequest { Session: not null } ? null : CheckWrite(command.Index, before);
+                return RetryId.Of(request) is not null ? null : CheckWrite(command.Index, before);
             case (QueryRequest { Stale: false }, QueryReply query) when query.Index < before.LastCommand:
                 return $"a read was stale: it saw index {query.Index} after a command at {before.LastCommand} was acknowledged";
             case (_, QueryReply query):

@@ -12,6 +12,7 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
 {
     private readonly Lock _gate = new();
     private readonly ResultDeterminism _results = new(replicas, static () => true) { Formatter = formatter };
+    private readonly Dictionary<UInt128, AppliedEntry> _keyed = [];
     private volatile string? _violation;
 
     /// <summary>The first divergence; <see langword="null"/> if there is none.</summary>
@@ -35,6 +36,11 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
         if ((request, reply) is (ProposeRequest command, CommandReply applied) && _results.Find(applied.Index) is { } first)
         {
             RequireSameCommand(first, command.Payload, "a client");
+            if (command.Key is { } key && (!first.IsCommand || first.Entry.Key?.Id != KeyUse.IdOf(key)))
+            {
+                _violation ??= $"a command with the key \"{key.Value}\" was not applied at index {applied.Index}, as reported";
+            }
+
             _results.HandleApplied(first with { Result = applied.Result, Server = server.Number });
         }
         else if ((request, reply) is (QueryRequest query, QueryReply read))
@@ -51,6 +57,7 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
             RequireSameCommand(first, applied.Entry.SentCommand, $"s{applied.Server}");
         }
 
+        RequireOncePerKey(applied);
         _results.HandleApplied(applied);
     });
 
@@ -59,6 +66,30 @@ internal sealed class ResultComparison(ReplicaFactory replicas, IPayloadFormatte
     {
         Check(() => _results.RunFinalCheck(servers, queries, extraCommands: []));
         CheckFailedException.ThrowIf(_violation);
+    }
+
+    private void RequireOncePerKey(in AppliedResult applied)
+    {
+        AppliedEntry entry = applied.Entry;
+        if (entry.Restore is { Verb: RestoreVerb.Commit })
+        {
+            _keyed.Clear();
+        }
+
+        if (!applied.IsCommand || entry.Key is null || _keyed.TryAdd(entry.Key.Id, entry))
+        {
+            return;
+        }
+
+        AppliedEntry first = _keyed[entry.Key.Id];
+        if (entry.ClusterTime > first.ClusterTime + first.Key!.Lifetime.ToTimeSpan())
+        {
+            _keyed[entry.Key.Id] = entry;
+        }
+        else if (entry.Index > first.Index)
+        {
+            _violation ??= $"a key was applied twice: at index {first.Index}, and by s{applied.Server} at {entry.Index}";
+        }
     }
 
     private void RequireSameCommand(AppliedResult first, ReadOnlyMemory<byte> command, string source)

@@ -29,7 +29,8 @@ internal sealed class BackgroundClients(ClusterDriver cluster, RequestHistory hi
     {
         if (cluster.BackgroundCommand is { } command && count % 2 == 0)
         {
-            history.Send(server, command, responded);
+            // All servers send the same keys, and each of them twice. Faults put them ever further apart.
+            history.Send(server, count % 4 == 0 ? command : command with { Key = new($"background {count / 8}") }, responded);
         }
         else
         {

@@ -17,9 +17,8 @@ internal sealed record Attempt(ServerRequest Request, ServerReply? Reply)
 {
     public RequestOutcome Outcome => Reply is null ? RequestOutcome.Unknown : RequestHistory.OutcomeOf(Reply);
 
-    /// <summary>Identifies a session's command across its retries.</summary>
-    public (LogIndex, ulong)? SessionKey =>
-        Request is ProposeRequest { Session: { } number } ? (number.Session, number.Number) : null;
+    /// <summary>Identifies a command across its retries, if the cluster deduplicates them.</summary>
+    public RetryId? Id => RetryId.Of(Request);
 }
 
 /// <summary>
@@ -62,13 +61,13 @@ internal sealed class Operation(ScheduleRun run, HistoryEntry called, OperationS
     public List<ReadOnlyMemory<byte>> GetUnknownCommands()
     {
         Attempt[] attempts = GetAttempts();
-        HashSet<(LogIndex, ulong)?> counted =
-            [.. attempts.Where(static one => one.Reply is CommandReply).Select(static one => one.SessionKey)];
+        HashSet<RetryId?> counted =
+            [.. attempts.Where(static one => one.Reply is CommandReply).Select(static one => one.Id)];
         List<ReadOnlyMemory<byte>> unknown = [];
         foreach (Attempt attempt in attempts)
         {
             if (attempt is { Request: ProposeRequest command, Outcome: RequestOutcome.Unknown }
-                && (attempt.SessionKey is null || counted.Add(attempt.SessionKey)))
+                && (attempt.Id is null || counted.Add(attempt.Id)))
             {
                 unknown.Add(command.Payload);
             }

@@ -137,15 +137,43 @@ internal sealed class ScheduledClients(ScheduleRun run)
     /// <summary>Returns the current moment.</summary>
     public HistoryTime Now() => new(Interlocked.Increment(ref _logicalClock), run.Cluster.Elapsed);
 
+    /// <summary>
+    /// Returns the operations without those that only repeat the keyed commands of earlier ones. A model does not know keys, so
+    /// it would apply such a command again.
+    /// </summary>
+    public List<Operation> WithoutRepeats()
+    {
+        HashSet<RetryId?> sent = [];
+        List<Operation> operations = [];
+        foreach (Operation operation in _operations)
+        {
+            RetryId?[] commands =
+            [
+                .. operation.GetAttempts()
+                    .Where(static one => one is { Request: ProposeRequest, Outcome: not RequestOutcome.Failed })
+                    .Select(static one => one.Id),
+            ];
+            if (commands.Length == 0 || Array.Exists(commands, id => id?.Key is null || !sent.Contains(id)))
+            {
+                operations.Add(operation);
+            }
+
+            sent.UnionWith(commands);
+        }
+
+        return operations;
+    }
+
     /// <summary>Returns the operations that may have taken effect, in the order of their calls.</summary>
     public HistoryEntry[] History()
     {
+        List<Operation> operations = WithoutRepeats();
         HashSet<LogIndex> acknowledged =
-            [.. _operations.SelectMany(static operation => operation.GetApplied()).Select(static reply => reply.Index)];
+            [.. operations.SelectMany(static operation => operation.GetApplied()).Select(static reply => reply.Index)];
         UnacknowledgedCommands unacknowledged = new(run.Cluster.AppliedLog, acknowledged);
         return
         [
-            .. _operations.Select(operation => operation.ToEntry(unacknowledged)).OfType<HistoryEntry>()
+            .. operations.Select(operation => operation.ToEntry(unacknowledged)).OfType<HistoryEntry>()
                 .OrderBy(static entry => entry.Called.Order),
         ];
     }

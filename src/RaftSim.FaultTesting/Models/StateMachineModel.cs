@@ -28,7 +28,7 @@ internal sealed class StateMachineModel(ScheduleRun run)
     /// <summary>Throws <see cref="CheckFailedException"/> for a wrong result. Returns the number of checked calls.</summary>
     public int Check(IReadOnlyList<AppliedResult> log)
     {
-        foreach (Operation operation in run.Operations.All.Where(CanCheck))
+        foreach (Operation operation in run.Operations.WithoutRepeats().Where(CanCheck))
         {
             AddRequests(operation);
         }

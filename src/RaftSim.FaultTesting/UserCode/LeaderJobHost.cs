@@ -18,7 +18,7 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
 
     private readonly ClusterDriver _cluster = run.Cluster;
     private readonly SortedDictionary<int, JobRun> _runs = [];
-    private readonly ConcurrentDictionary<(LogIndex Session, ulong Number), Operation> _sessionCommands = [];
+    private readonly ConcurrentDictionary<RetryId, Operation> _retriedCommands = [];
     private int _commands;
     private bool _isStopping;
 
@@ -107,13 +107,13 @@ internal sealed class LeaderJobHost(ScheduleRun run, JobCode code)
         }
     }
 
-    // Each command is an operation of its own, together with its retries in a session.
+    // Each command is an operation of its own, together with its retries in a session or with a key.
     private Operation? OperationOf(int server, ServerRequest request)
     {
         HasSentRequest = true;
         return request switch
         {
-            ProposeRequest { Session: { } number } => _sessionCommands.GetOrAdd((number.Session, number.Number), _ => Begin()),
+            _ when RetryId.Of(request) is { } id => _retriedCommands.GetOrAdd(id, _ => Begin()),
             ProposeRequest => Begin(),
             _ => null,
         };

@@ -36,6 +36,8 @@ internal sealed class WorldCheckers(SimWorld world)
     // The world also calls the following checkers outside the IChecker interface. They are null if the profile lacks them.
     public Watches? Watches { get; private set; }
 
+    public IdempotencyKeys? Keys { get; private set; }
+
     public Checksums? Checksums { get; private set; }
 
     public StatesOnDisk? StatesOnDisk { get; private set; }
@@ -115,13 +117,14 @@ internal sealed class WorldCheckers(SimWorld world)
     private IChecker[] StateMachineCheckers()
     {
         Watches = new(Order.ToLogIndex);
+        Keys = new(History, Order);
         Checksums = new(world);
         StatesOnDisk = new(world);
         return
         [
             new StateMachineSafety(History), new ExactlyOnce(), Order, new Checkers.Durability(History),
             new Linearizability(History, _lastObserved) { KnowsResults = !world.HasUserMachine },
-            Watches, Checksums, StatesOnDisk, new FinalChecksumCheck(world), .. StartJobs(),
+            Keys, Watches, Checksums, StatesOnDisk, new FinalChecksumCheck(world), .. StartJobs(),
         ];
     }
 

@@ -156,8 +156,8 @@ internal sealed class Linearizability(CommitHistory history, LastObservedIndex o
                         + $"index {reply.Index}, but that is not what was applied there");
                 }
 
-                // A retried session command is one operation, which begins with the first request.
-                bool isDeduplicated = propose.Session is not null;
+                // A command that is retried in a session or with a key is one operation, which begins with the first request.
+                bool isDeduplicated = propose.Session is not null || propose.Key is not null;
                 if (point.IsReported && !isDeduplicated)
                 {
                     throw new ViolationException(Name, $"server {observation.Server} sent a second client the result of "

@@ -264,8 +264,11 @@ internal sealed class ReplyValidity : IChecker
                 || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }),
 
             // The limits on open sessions and waiting requests cannot be reached with fewer requests.
-            ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax
+            ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax || _world.Checkers.Keys!.WasFull(call.Request)
                 || (call.Kind.IsWrite && (call.IsExpired || HasBacklog(call.Server, now))),
+
+            // The first key waits for the version of every member.
+            ServerErrorKind.Refused when call is { Request: ProposeRequest { Key: not null }, IsExpired: true } => true,
             ServerErrorKind.Refused => error.Reason == ReasonCode.CommandSkipped || MayMachineRefuse(call.Request),
             _ => false,
         };

@@ -21,6 +21,8 @@ internal static class RequestKinds
 
     public static ImmutableArray<RequestKind> All { get; } =
     [
+        Write<ProposeRequest, CommandReply>("command with a key", Log, "idempotency-keys").Or(KeyReused, AlreadyApplied)
+            .Only<ProposeRequest>(one => one.Key is not null),
         Write<ProposeRequest, CommandReply>("command", Log, "durability").Only<ProposeRequest>(one => one.Session is null),
         Write<ProposeRequest, CommandReply>("command in a session", Log, Sessions).Or(SessionGone),
         Local<QueryRequest, QueryReply>("stale query", Log).Only<QueryRequest>(one => one.Stale),

@@ -228,7 +228,9 @@ internal sealed class LivenessUnderFaults(SimWorld world)
         for (; _requests < world.Requests.Count; _requests++)
         {
             SimRequest request = world.Requests[_requests];
-            if (request.Request is not ProposeRequest || world.IsClone(request.Server))
+
+            // The first key waits for a member whose version is not known.
+            if (request.Request is not ProposeRequest { Key: null } || world.IsClone(request.Server))
             {
                 continue;
             }

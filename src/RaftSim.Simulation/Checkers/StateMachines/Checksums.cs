@@ -29,6 +29,7 @@ internal sealed class Checksums(SimWorld world) : IChecker
         _suspects.Add(server);
         world.Checkers.Find<StateMachineSafety>()!.ResultsMayDiffer = true;
         world.Checkers.Find<Linearizability>()!.ResultsMayDiffer = true;
+        world.Checkers.Keys!.ResultsMayDiffer = true;
         Array.ForEach([.. world.Servers], one => CheckMajority(one.Status.Configuration));
     }
 

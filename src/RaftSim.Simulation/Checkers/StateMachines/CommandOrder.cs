@@ -111,8 +111,9 @@ internal sealed class CommandOrder(Func<Duration> now, Func<bool> areClocksInBou
     /// <inheritdoc/>
     public void Replied(in ReplyObservation observation)
     {
-        // Session commands are excluded: a retry may get the reply of an entry that was timestamped before this request.
-        if (observation is { Request: ProposeRequest { Session: null }, Reply: CommandReply reply } && reply.Index <= _last.Index)
+        // Sessions and keys are excluded: a retry may get the reply of an entry that was timestamped before this request.
+        if (observation is { Request: ProposeRequest { Session: null, Key: null }, Reply: CommandReply reply }
+            && reply.Index <= _last.Index)
         {
             Duration ahead = Duration.FromTimeSpan(_commands[checked((int)reply.Index.Value - 1)].Time) - observation.AskedAt;
             if (_leadBound is null || _leadBound.Value.Ahead > ahead)

@@ -160,7 +160,9 @@ internal sealed class RunTimesRecorder(SimWorld world) : IChecker
             UpdateWait(hasCommitted: endsRefusals);
         }
 
-        if (_isEnded || observation.Request is not ProposeRequest)
+        // An available cluster may reject a key.
+        bool isKeyedError = observation is { Request: ProposeRequest { Key: not null }, Reply: ErrorReply };
+        if (_isEnded || observation.Request is not ProposeRequest || isKeyedError)
         {
             return;
         }

@@ -3,8 +3,8 @@ using RaftSim.Server;
 namespace RaftSim.Simulation;
 
 /// <summary>
-/// Simulates the gRPC connection of a session. It loses replies, breaks while a request is in flight, delivers requests after the
-/// client has stopped waiting, and reaches servers that do not know the client's token yet.
+/// Simulates the gRPC connection of a session or a keyed call. It loses replies, breaks while a request is in flight, delivers
+/// requests after the client has stopped waiting, and reaches servers that do not know the client's token yet.
 /// </summary>
 internal sealed class SessionLink(SimWorld world, Draw draws)
 {

@@ -13,7 +13,7 @@ internal sealed class WorkloadDriver(SimWorld world)
     private const ulong RequestsPerLoadCycle = 65;
     private const ulong RequestsPerLoadPeak = 40;
 
-    // Sub-streams of a request's draw. Session clients and shared reads both use ClientPart.
+    // Sub-streams of a request's draw. Session clients, keyed clients and shared reads all use ClientPart.
     private const int ClientPart = 0;
     private const int WatcherPart = 1;
     private const int CustomClientPart = 2;
@@ -24,6 +24,7 @@ internal sealed class WorkloadDriver(SimWorld world)
     private readonly Lookup<ServerRequest, SharedReaders> _sharedReads = new();
     private readonly WatchClient[] _watchers = [new(world), new(world)];
     private readonly RareRequests _rare = new(world);
+    private readonly KeyedClient _keyed = new(world);
     private Workload _workload = Workload.None;
     private RequestBursts _bursts = new(world.Seed, isOn: false);
     private Func<ISimCaller>? _clientFactory;
@@ -144,6 +145,10 @@ internal sealed class WorkloadDriver(SimWorld world)
                 SessionClient client = _clients[kind.Below(WorkloadKey.Client, _workload.SessionClients)];
                 client.Act(draw.At(ClientPart), server, () => Payload(draw, _count));
             }
+            else if (!isRead && kind.PerMille(WorkloadKey.HasKey, _workload.KeysPerMille))
+            {
+                _keyed.Act(draw.At(ClientPart), server, () => Payload(draw, _count));
+            }
             else
             {
                 Call(server, isRead ? CreateRead(kind) : new ProposeRequest(Payload(draw, _count)), draw);
@@ -251,5 +256,6 @@ internal sealed class WorkloadDriver(SimWorld world)
         public const ushort Client = 9;
         public const ushort Watcher = 10;
         public const ushort IsCustomClient = 11;
+        public const ushort HasKey = 40;
     }
 }

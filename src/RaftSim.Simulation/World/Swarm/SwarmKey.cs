@@ -38,6 +38,8 @@ internal static class SwarmKey
     public const ushort HasOneOrTwoServers = 39;
     public const ushort CopiesOnWrite = 40;
     public const ushort HasQuietPeriod = 41;
+    public const ushort HasKeys = 42;
+    public const ushort Keys = 43;
     public const ushort HasStateOnDisk = 50;
     public const ushort SyncsStateLater = 51;
     public const ushort StateSyncDelay = 52;

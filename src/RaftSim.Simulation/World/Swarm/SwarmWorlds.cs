@@ -60,6 +60,11 @@ internal static class SwarmWorlds
         SimOptions adjusted = adjust(options);
         bool isCustom = adjusted.StateMachine != options.StateMachine;
         SimOptions limited = Has(SwarmTraits.Limits) ? WithStateLimits(adjusted, draw, isCustom) : adjusted;
+        if (Has(SwarmTraits.Limits) && adjusted.Workload is null && workload.KeysPerMille > 0)
+        {
+            limited = WithKeyLimits(limited, draw.At(StateLimitsPart));
+        }
+
         bool hasServices = Has(SwarmTraits.Sessions) && DrawnServices.IsApplicable(options, adjusted, plan);
         SimOptions withServices = hasServices ? DrawnServices.AddTo(limited, seed) : limited;
         int count = servers ?? Math.Max(shape.Servers, adjusted.Newcomers + 1);
@@ -134,6 +139,9 @@ internal static class SwarmWorlds
             ? 100 << draw.Below(SwarmKey.Sessions, 3)
             : 0,
         SessionClients = 1 + draw.Below(SwarmKey.SessionClients, 4),
+        KeysPerMille = draw.PerMille(SwarmKey.HasKeys, 350) && !disabled.HasFlag(SwarmTraits.Sessions)
+            ? 150 << draw.Below(SwarmKey.Keys, 3)
+            : 0,
         HasBursts = !disabled.HasFlag(SwarmTraits.Pace),
         HasLoadPeaks = plan.IsSwarm && draw.PerMille(SwarmKey.HasLoadPeaks, 920),
     };
@@ -256,6 +264,24 @@ internal static class SwarmWorlds
         return options with { Configure = (number, server) => options.Configure(number, server) with { StateLimits = limits } };
     }
 
+    // Keys expire within a run. Each server has its own limits, because only those of the leader may count.
+    private static SimOptions WithKeyLimits(SimOptions options, Draw draw)
+    {
+        int? keysMax = draw.PerMille(LimitKey.LimitsKeys, 300) ? 2 << draw.Below(LimitKey.Keys, 5) : null;
+        int? resultBytes = draw.PerMille(LimitKey.LimitsResults, 200) ? 15 : null;
+        return options with { Configure = (number, server) => Limit(options.Configure(number, server), number) };
+
+        ServerOptions Limit(ServerOptions server, int number) => server with
+        {
+            IdempotencyKeysMax = (keysMax + number) ?? server.IdempotencyKeysMax,
+            StateLimits = server.StateLimits with
+            {
+                KeptResultBytes = (resultBytes + (number % 2)) ?? server.StateLimits.KeptResultBytes,
+                KeyLifetimeSecondsMin = 1,
+            },
+        };
+    }
+
     // Half of these state machines sync in the background, in 10 ms to 2.5 s.
     private static SimOptions WithStateOnDisk(SimOptions options, Draw draw)
     {
@@ -276,5 +302,8 @@ internal static class SwarmWorlds
         public const ushort AclRecordBytes = 4;
         public const ushort LimitsChanges = 5;
         public const ushort ChangesChars = 6;
+        public const ushort LimitsKeys = 40;
+        public const ushort Keys = 41;
+        public const ushort LimitsResults = 42;
     }
 }

@@ -113,6 +113,7 @@ internal sealed class Tracer(SimWorld world)
 
     public static string Summarize(ServerRequest request) => request switch
     {
+        ProposeRequest { Key: { } key } propose => $"a command of {propose.Payload.Length} bytes with the key \"{key.Value}\"",
         ProposeRequest { Session: null } propose => $"a command of {propose.Payload.Length} bytes",
         ProposeRequest { Session: { } session } => $"command {session}",
         TransferLeadershipRequest transfer => $"transfer leadership to {transfer.Id ?? transfer.Address ?? "the best voter"}",
