@@ -41,7 +41,7 @@ public sealed class SeatTests
             .WithCommands(_seats.Zip(_customers, (seat, customer) => new Pay(seat, customer)))
             .WithCommands(_seats.Zip(_customers, (seat, customer) => new Release(seat, customer)))
             .WithQueries(Gen.Constant(new ListReservations()))
-            .WithClient(client => new BoxOffice(client.Session, client.Time), (office, command) => office.SendAsync(command))
+            .WithClient(client => new Shop(client), (shop, command) => shop.SendAsync(command))
             .WithLeaderJob(client => new Reaper(client.Raft, client.Time) { Interval = TimeSpan.FromMilliseconds(100) })
             .WithFinalCheck((_, log) => AssertNoPaidSeatExpires(log.Where(one => one.Result).Select(one => one.Command)));
 
@@ -53,5 +53,15 @@ public sealed class SeatTests
             Assert.False(change is Expire && previous[change.Seat] is Pay, $"seat {change.Seat} was paid, but has expired");
             previous[change.Seat] = change;
         }
+    }
+
+    // Calls the client code, every other time with an idempotency key.
+    private sealed class Shop(FaultClient<SeatMachine> client)
+    {
+        private readonly BoxOffice _office = new(client.Raft, client.Session, client.Time);
+        private int _calls;
+
+        public Task<bool> SendAsync(SeatCommand command) =>
+            _office.SendAsync(command, ++_calls % 2 == 0 ? null : new($"{client.Number}\n{_calls}"));
     }
 }

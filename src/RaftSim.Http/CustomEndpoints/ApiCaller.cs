@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using RaftSim.Http.Access;
 using RaftSim.Http.Access.Policies;
 
@@ -29,6 +30,17 @@ public sealed class ApiCaller
     private readonly ClientIdentity _client;
 
     internal ApiCaller(ClientIdentity client) => _client = client;
+
+    /// <summary>
+    /// Identifies the client's token on every server, for example as the prefix of an idempotency key. It is the accessor, or for
+    /// a token from the settings a hash that does not reveal the secret. All clients without a token have the same id.
+    /// </summary>
+    public string TokenId => _client.Token switch
+    {
+        null => "",
+        { Name.Length: > 0 } stored => stored.Name,
+        { } configured => Convert.ToHexStringLower(SHA256.HashData(configured.Value.Hash)),
+    };
 
     /// <summary>Whether the client has all permissions: it has a management token, or ACLs are disabled.</summary>
     public bool IsManagement => _client.Has(AclPermissions.Management);

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.TestHost;
 using RaftSim.Http;
+using RaftSim.Http.Access;
 using RaftSim.Integration.Tests.Hosting;
 using RaftSim.Server;
 
@@ -34,6 +35,18 @@ public sealed class CustomEndpointTests
 
         Assert.Equal(status, (int)reply.StatusCode);
         Assert.Contains(text, await reply.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Each_token_has_its_own_id()
+    {
+        StoredToken token = new([1], "the same name", true, [], false, default, null);
+        Stored<StoredToken>[] tokens = [new("accessor", token), new("", token), new("", token with { Hash = [2] })];
+
+        string[] ids = [.. tokens.Select(static one => new ApiCaller(new(one, AclPermissions.All)).TokenId)];
+
+        Assert.Equal("accessor", ids[0]);
+        Assert.Distinct(ids);
     }
 
     [Fact]

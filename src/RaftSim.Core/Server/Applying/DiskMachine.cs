@@ -25,13 +25,15 @@ internal sealed class DiskMachine(IDiskStateMachine machine, SessionTable sessio
 
         // A process that was killed may have renamed a file without syncing the directory.
         _syncDirectory();
-        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem, keys) is not { } checkpoint)
+        KeyTable live = new();
+        if (StateCheckpoint.TryDecode(stored, out List<Session> openSessions, out string problem, live) is not { } checkpoint)
         {
             return new(SnapshotOpKind.Open, Error: problem);
         }
 
         sessions.Restore(openSessions);
         checksums.Replace(checkpoint.Checksum);
+        keys.Replace(live);
         return new(SnapshotOpKind.Open) { Checkpoint = checkpoint };
     }
 

@@ -8,6 +8,9 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal sealed class KeyedClient(SimWorld world)
 {
+    // The sub-stream of a call's draw for its connection.
+    private const int LinkPart = 0;
+
     // Much shorter than a real client's, so that calls give up within a run.
     private static readonly Duration _retryFor = Duration.Seconds(4);
 
@@ -28,7 +31,7 @@ internal sealed class KeyedClient(SimWorld world)
             _sent.Add(request);
         }
 
-        Attempt(new(request, new(world.Clients.Now, _retryFor), new(world, draw.At(0)), []), server);
+        Attempt(new(request, new(world.Clients.Now, _retryFor), new(world, draw.At(LinkPart)), []), server);
     }
 
     // Recent commands are more likely, but any may be chosen.

@@ -172,6 +172,41 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
             new BlobCounts(Nulls: 2, Wakes: 1), JsonSerializer.Deserialize(counts.Result.Span, BlobJson.Default.BlobCounts));
     }
 
+    // Twelve commands have added 1, each with a key. The first are in a snapshot or a checkpoint, and five in the archive.
+    [Theory]
+    [InlineData("keys", Engines.Builtin)]
+    [InlineData("keys", Engines.DotNext)]
+    [InlineData("keys-on-disk", Engines.Builtin)]
+    [InlineData("keys-on-disk", Engines.DotNext)]
+    public async Task Stored_idempotency_keys_get_their_first_results(string origin, string engine)
+    {
+        _stateMachine = () => origin is "keys" ? new SumMachine() : new FileSum();
+        await Archives.ExtractStoredAsync($"{origin}-{engine}.tar.gz", _directory.Path);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", "s1");
+        await StartAsync(engine, servers: 1);
+
+        Assert.Equal([12, 11, 5, 1, 13], await RepeatAsync(12, 11, 5, 1, 99));
+
+        (string inspected, _) =
+            await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "inspect", "backup.snap");
+        Assert.Matches(@"IdempotencyKey +5 ", inspected);
+        await using FileStream archive = File.OpenRead(Path.Combine(_directory.Path, "backup.snap"));
+        await new RaftClient(_servers[0]).RestoreAsync(archive).DefaultTimeout();
+        Assert.Equal([5, 1, 6], await RepeatAsync(5, 1, 12));
+
+        async Task<List<long>> RepeatAsync(params int[] keys)
+        {
+            List<long> sums = [];
+            foreach (int key in keys)
+            {
+                ProposeRequest request = SumMachine.Add(1) with { Key = new($"key {key}") };
+                sums.Add(SumMachine.SumOf(await TestBed.ReplyAsync<CommandReply>(_servers[0], request)));
+            }
+
+            return sums;
+        }
+    }
+
     // The log has an acquisition that keeps the items, and a holder's write with lock-cas, which need version 2.
     [Theory]
     [ClassData(typeof(Engines))]

@@ -1,0 +1,196 @@
+using System.Buffers;
+using Google.Protobuf;
+using Grpc.Core;
+using RaftSim.Grpc;
+using RaftSim.Integration.Tests.Grpc;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests commands with idempotency keys on real servers.</summary>
+public sealed class IdempotencyKeyTests
+{
+    private static readonly IdempotencyKey _key = new("alice\n1");
+
+    [Theory]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, false)]
+    [InlineData(Engines.DotNext, true)]
+    public async Task Keys_belong_to_the_state(string engine, bool isOnDisk)
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path,
+            stateMachine: _ => isOnDisk ? new FileSum() : new SumMachine(),
+            configure: static options =>
+            {
+                TestBed.KeepDeadServers(options);
+                options.SnapshotEntries = 4;
+                options.TrailingEntries = 0;
+            },
+            engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        LocalServer follower = cluster.Servers.First(server => server != leader);
+        (long Sum, LogIndex Index) first = await AddAsync(follower, 5, _key);
+        using MemoryStream archive = new();
+        await new RaftClient(follower).SaveAsync(archive).DefaultTimeout();
+        await AddAsync(follower, 100, new("undone"));
+
+        await leader.KillAsync().DefaultTimeout();
+        Assert.Equal(first, await AddAsync(follower, 5, _key));
+
+        await TestBed.AddAsync(follower, times: 10);
+        await Task.WhenAll(cluster.Servers.Select(static server => server.StopAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Select(static server => server.StartAsync())).DefaultTimeout();
+        foreach (LocalServer server in cluster.Servers.Append(await cluster.AddServerAsync().DefaultTimeout()))
+        {
+            Assert.Equal(first, await AddAsync(server, 5, _key));
+            Assert.Equal(115, await TestBed.SumAsync(server));
+        }
+
+        await new RaftClient(follower).RestoreAsync(archive).DefaultTimeout();
+        await follower.KillAsync().DefaultTimeout();
+        await follower.StartAsync().DefaultTimeout();
+        Assert.Equal(first, await AddAsync(follower, 5, _key));
+        Assert.Equal(105, (await AddAsync(follower, 100, new("undone"))).Sum);
+    }
+
+    // The call retries across the stop of its server. A build that accepts the command does not apply its repeat either.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task The_repeat_of_a_skipped_command_gets_the_stored_failure(string engine)
+    {
+        using TempDirectory directory = new();
+        long? fatal = 13;
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            servers: 1, directory: directory.Path, stateMachine: _ => new SumMachine(fatal), engine: engine);
+        LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
+
+        Task call = AddAsync(server, 13, _key);
+        await Wait.UntilAsync(async () =>
+        {
+            if (server is { IsRunning: false, Failure: { } failure })
+            {
+                server.SkipCommands = failure.Message.Split("SkipCommands=")[1];
+                await server.StartAsync();
+            }
+
+            return call.IsCompleted;
+        });
+        RaftRequestException first = await Assert.ThrowsAsync<RaftRequestException>(() => call);
+        fatal = null;
+        await server.StopAsync().DefaultTimeout();
+        await server.StartAsync().DefaultTimeout();
+        RaftRequestException repeat = await Assert.ThrowsAsync<RaftRequestException>(() => AddAsync(server, 13, _key));
+
+        Assert.Equal((RaftRequestError.Refused, first.Message), (repeat.Error, repeat.Message));
+        Assert.Equal(0, await TestBed.SumAsync(server));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Each_error_has_its_own_kind_and_status(bool isRemote)
+    {
+        await using ServerHost host =
+            await TestBed.StartSingleAsync(new EchoMachine(), static options => options.IdempotencyKeysMax = 2);
+        await using GrpcPort port = await GrpcPort.StartAsync(host);
+        RaftClient client = new(isRemote ? port.Remote : host);
+        byte[] kept = new byte[Limits.IdempotencyResultBytesMax];
+        byte[] large = new byte[kept.Length + 1];
+        await client.ApplyAsync(kept, new IdempotencyKey("kept")).DefaultTimeout();
+        Assert.Equal(large, (await client.ApplyAsync(large, new IdempotencyKey("large")).DefaultTimeout()).ToArray());
+
+        Assert.Equal(kept, (await client.ApplyAsync(kept, new IdempotencyKey("kept")).DefaultTimeout()).ToArray());
+        await RequireAsync(large, "kept", RaftRequestError.KeyReused, 422, StatusCode.AlreadyExists);
+        await RequireAsync(large, "large", RaftRequestError.AlreadyApplied, 409, StatusCode.OutOfRange);
+        await RequireAsync(kept, "third", RaftRequestError.Busy, 503, StatusCode.ResourceExhausted);
+        await RequireAsync(kept, "", RaftRequestError.Refused, 400, StatusCode.FailedPrecondition);
+
+        async Task RequireAsync(byte[] command, string key, RaftRequestError error, int http, StatusCode grpc)
+        {
+            RaftRequestException failure =
+                await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(command, new IdempotencyKey(key)));
+            RpcException call = await Assert.ThrowsAsync<RpcException>(
+                () => port.Client.ApplyWithKeyAsync(new() { Command = ByteString.CopyFrom(command), Key = key }).ResponseAsync);
+            Assert.Equal((error, http, grpc), (failure.Error, failure.HttpStatus, call.StatusCode));
+        }
+    }
+
+    // Release 0.13.0 discards field 40, and refuses a request without a kind. It does not implement the unary call.
+    [Fact]
+    public void Over_gRPC_a_key_is_in_no_request_that_an_older_server_would_execute()
+    {
+        RaftSim.Grpc.Protocol.Request sent = ProtocolMap.ToMessage(1, SumMachine.Add(1) with { Key = _key });
+
+        Assert.Equal(40, (int)sent.KindCase);
+        Assert.Equal(_key, ((ProposeRequest)ProtocolMap.FromMessage(sent)!).Key);
+    }
+
+    [Fact]
+    public async Task A_client_that_cannot_retry_reports_the_unknown_outcome()
+    {
+        using CancellationTokenSource stopping = new();
+        FakeOperator server = new();
+        server.Script = _ =>
+        {
+            if (server.Requests.Count < 2)
+            {
+                return new ErrorReply(ServerErrorKind.OutcomeUnknown, "lost");
+            }
+
+            stopping.Cancel();
+            return new ErrorReply(ServerErrorKind.Busy, "full");
+        };
+        RaftClient client = new(server) { Stopping = stopping.Token };
+
+        RaftRequestException failure = await Assert.ThrowsAsync<RaftRequestException>(() => client.ApplyAsync(new byte[1], _key));
+
+        Assert.Equal((RaftRequestError.OutcomeUnknown, false), (failure.Error, failure.IsTransient));
+        Assert.Equal([_key, _key], server.Requests.Select(static request => ((ProposeRequest)request).Key));
+    }
+
+    // A literal default is a cancellation token, as it was before there were keys.
+    [Fact]
+    public async Task A_typed_command_is_repeated_only_with_its_key()
+    {
+        await using ServerHost host = await TestBed.StartSingleAsync(new Cashbook());
+        IRaftClient<Cashbook> book = new RaftClient(host).For(new Cashbook());
+
+        (Receipt first, LogIndex index) = await book.ApplyWithIndexAsync(new Credit(5), _key);
+        await book.ApplyAsync(new Credit(5), key: null);
+        await book.ApplyAsync(new Credit(5), default);
+        await book.Untyped.ApplyAsync<Booking, Receipt>(new Credit(5), book.Serializer, default);
+        await book.Untyped.ApplyAsync(book.Serializer.ToBytes<Booking>(new Credit(5)), default);
+
+        Assert.Equal((new Receipt(5, index.Value), first), (first, await book.ApplyAsync(new Credit(5), _key)));
+        Assert.Equal(25, await book.QueryAsync("balance"));
+    }
+
+    // Like an application, this repeats a call that has had no effect.
+    private static async Task<(long Sum, LogIndex Index)> AddAsync(IOperator server, long number, IdempotencyKey key)
+    {
+        CommandReply? reply = await Wait.UntilAsync(TryAsync, static reply => reply is not null);
+        return (SumMachine.SumOf(reply!), reply!.Index);
+
+        async Task<CommandReply?> TryAsync()
+        {
+            try
+            {
+                return await new RaftClient(server).ApplyWithIndexAsync(SumMachine.Add(number).Payload, key);
+            }
+            catch (RaftRequestException failure) when (failure.IsTransient)
+            {
+                return null;
+            }
+        }
+    }
+
+    private sealed class EchoMachine : IStateMachine
+    {
+        public void Apply(in AppliedEntry entry, IBufferWriter<byte> result) => result.Write(entry.Payload.Span);
+    }
+}
