@@ -117,7 +117,7 @@ internal sealed class WorldCheckers(SimWorld world)
     private IChecker[] StateMachineCheckers()
     {
         Watches = new(Order.ToLogIndex);
-        Keys = new(History, Order);
+        Keys = new(Order);
         Checksums = new(world);
         StatesOnDisk = new(world);
         return

@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftSim.Server;
 using RaftSim.Simulation.Recording;
 
@@ -8,7 +9,7 @@ namespace RaftSim.Simulation.Checkers;
 /// applied at most once while its key is live. A reply is the outcome of an entry that followed its request. A call never reports
 /// "no effect" after an attempt that may have had one.
 /// </summary>
-internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order) : IChecker
+internal sealed class IdempotencyKeys(CommandOrder order) : IChecker
 {
     private readonly KeyModel _model = new();
     private readonly Lookup<LogIndex, ApplyResult> _expected = new();
@@ -16,6 +17,7 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
 
     // For each request, the last entry that the model had seen when it was made.
     private readonly Lookup<ServerRequest, LogIndex> _calls = new(ReferenceEqualityComparer.Instance);
+    private readonly ArrayBufferWriter<byte> _restoring = new();
     private LogIndex _last;
 
     /// <inheritdoc/>
@@ -31,10 +33,10 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
     /// <summary>Checks any entry that a server has passed to its state machine.</summary>
     public void HandleApplied(int server, in AppliedEntry entry, in ApplyResult result)
     {
-        if (entry.Restore is { Verb: RestoreVerb.Commit } && entry.Index > _last)
+        if (entry.Restore is { } step && entry.Index > _last)
         {
             _last = entry.Index;
-            _model.Restore(history.Restores.CompletedAt(entry.Index)!.State, entry.ClusterTime);
+            HandleRestore(entry, step.Verb);
         }
 
         if (entry.Key is not { } use)
@@ -60,7 +62,7 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
 
     /// <summary>Returns whether the table was full for a request.</summary>
     public bool WasFull(ServerRequest request) => request is ProposeRequest { Key: { } key } command
-        && OutcomesOf(KeyUse.IdOf(key), command.Payload).Exists(static one => one.Outcome == ApplyOutcome.TooManyKeys);
+        && OutcomesOf(KeyModel.IdOf(key), command.Payload).Exists(static one => one.Outcome == ApplyOutcome.TooManyKeys);
 
     /// <summary>Checks the reply that a client gets for its call, after the replies to its attempts.</summary>
     public void CheckCall(IReadOnlyList<ServerReply> attempts, ServerReply final)
@@ -92,7 +94,7 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
         }
 
         LogIndex before = _calls[command];
-        if (!OutcomesOf(KeyUse.IdOf(key), command.Payload).Exists(one => one.Index > before && Reports(reply, one)))
+        if (!OutcomesOf(KeyModel.IdOf(key), command.Payload).Exists(one => one.Index > before && Reports(reply, one)))
         {
             throw new ViolationException(Name, $"server {observation.Server} replied to a keyed command with "
                 + $"\"{RequestSummary.Summarize(reply)}\", but no entry after index {before} had that outcome");
@@ -105,6 +107,21 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
     private static string Describe(in ApplyResult result) =>
         $"{result.Outcome}{(result.RepeatOf > LogIndex.Zero ? $" of index {result.RepeatOf}" : "")} with the result "
             + ByteFormatter.Of(result.Result.Span);
+
+    private void HandleRestore(in AppliedEntry entry, RestoreVerb verb)
+    {
+        switch (verb)
+        {
+            case RestoreVerb.Begin:
+                _restoring.ResetWrittenCount();
+                break;
+            case RestoreVerb.Write:
+                _restoring.Write(entry.Payload.Span);
+                break;
+            case RestoreVerb.Commit when !_model.TryRestore(_restoring.WrittenSpan, entry.ClusterTime):
+                throw new ViolationException(Name, $"the state restored at index {entry.Index} has a key that no command had");
+        }
+    }
 
     // Checkers see log indexes in replies.
     private bool Reports(ServerReply reply, in ApplyResult outcome) => (reply, outcome.Outcome) switch
@@ -123,7 +140,7 @@ internal sealed class IdempotencyKeys(CommitHistory history, CommandOrder order)
 
     private List<ApplyResult> OutcomesOf(UInt128 key, ReadOnlyMemory<byte> command)
     {
-        (UInt128, ulong) id = (key, Digest.Of(command.Span));
+        (UInt128, ulong) id = (key, TraceHash.Of(command.Span, 0));
         _outcomes.Add(id, []);
         return _outcomes[id];
     }

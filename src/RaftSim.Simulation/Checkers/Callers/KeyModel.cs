@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
 using RaftSim.Server;
 
 namespace RaftSim.Simulation.Checkers;
@@ -9,7 +11,18 @@ namespace RaftSim.Simulation.Checkers;
 /// </summary>
 internal sealed class KeyModel
 {
+    // The layout of a block of keys.
+    private const int BlockHeaderBytes = 10;
+    private const int IndexOffset = 32;
+    private const int RemainingOffset = 40;
+    private const int LengthOffset = 49;
+
     private readonly List<Key> _live = [];
+    private readonly Lookup<(UInt128 Id, LogIndex Index), Key> _recorded = new();
+
+    /// <summary>Returns how the log identifies a key.</summary>
+    public static UInt128 IdOf(IdempotencyKey key) =>
+        BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(key.Value)));
 
     /// <summary>Returns what the next keyed entry must end in.</summary>
     /// <param name="entry">The entry.</param>
@@ -18,7 +31,7 @@ internal sealed class KeyModel
     {
         KeyUse use = entry.Key!;
         Duration now = entry.ClusterTime;
-        (ulong Sent, ulong Shortened) command = (Digest.Of(entry.SentCommand.Span), Digest.Of(entry.Payload.Span));
+        (ulong Sent, ulong Shortened) command = (TraceHash.Of(entry.SentCommand.Span, 0), TraceHash.Of(entry.Payload.Span, 0));
         _live.RemoveAll(key => key.LastLiveAt < now);
         if (_live.Find(key => key.Id == use.Id) is { } first)
         {
@@ -33,46 +46,42 @@ internal sealed class KeyModel
             return new(entry.Index, default, ApplyOutcome.TooManyKeys);
         }
 
-        bool isSkipped = Skip.OmitsCommand(entry);
+        bool isSkipped = actual.Outcome == ApplyOutcome.Skipped;
         bool isKept = actual.Result.Length <= use.ResultBytesMax;
         ApplyOutcome applied = isKept ? ApplyOutcome.Repeated : ApplyOutcome.ResultNotKept;
-        _live.Add(new(
+        Key added = new(
             use.Id, command, entry.Index + entry.RestoreIndexOffset, now + use.Lifetime,
-            isSkipped ? ApplyOutcome.Skipped : applied, isKept ? actual.Result : default));
+            isSkipped ? ApplyOutcome.Skipped : applied, isKept ? actual.Result : default);
+        _live.Add(added);
+        _recorded[(added.Id, added.Index)] = added;
         return new(entry.Index, actual.Result, isSkipped ? ApplyOutcome.Skipped : ApplyOutcome.Applied);
     }
 
-    /// <summary>Replaces the keys with those of a saved state, which is restored at a cluster time.</summary>
-    public void Restore(ReadOnlySpan<byte> state, Duration now)
+    /// <summary>Replaces the keys with those of a saved state. Returns false if it has a key that no entry has had.</summary>
+    /// <param name="content">The saved state after its manifest.</param>
+    /// <param name="now">The cluster time of the restore.</param>
+    public bool TryRestore(ReadOnlySpan<byte> content, Duration now)
     {
         _live.Clear();
-        TakePart(ref state);
-        for (ReadOnlySpan<byte> part = TakePart(ref state); !part.IsEmpty; part = TakePart(ref state))
+        while (BinaryPrimitives.ReadInt32LittleEndian(content) is > 0 and int length)
         {
-            for (ReadOnlySpan<byte> keys = part[0] == 0 ? part[10..] : []; !keys.IsEmpty;)
+            ReadOnlySpan<byte> part = content.Slice(sizeof(int), length);
+            content = content[(sizeof(int) + length)..];
+            for (ReadOnlySpan<byte> keys = part[0] == 0 ? part[BlockHeaderBytes..] : []; !keys.IsEmpty;)
             {
-                int end = 51 + BinaryPrimitives.ReadUInt16LittleEndian(keys[49..]);
-                ApplyOutcome repeat = keys[48] switch
+                LogIndex index = new(BinaryPrimitives.ReadUInt64LittleEndian(keys[IndexOffset..]));
+                if (!_recorded.TryFind((BinaryPrimitives.ReadUInt128LittleEndian(keys), index), out Key key))
                 {
-                    1 => ApplyOutcome.Repeated,
-                    2 => ApplyOutcome.ResultNotKept,
-                    _ => ApplyOutcome.Skipped,
-                };
-                _live.Add(new(
-                    BinaryPrimitives.ReadUInt128LittleEndian(keys), (Number(keys[16..]), Number(keys[24..])),
-                    new(Number(keys[32..])), now + new Duration((long)Number(keys[40..])), repeat, keys[51..end].ToArray()));
-                keys = keys[end..];
+                    return false;
+                }
+
+                Duration remaining = new(BinaryPrimitives.ReadInt64LittleEndian(keys[RemainingOffset..]));
+                _live.Add(key with { LastLiveAt = now + remaining });
+                keys = keys[(LengthOffset + sizeof(ushort) + BinaryPrimitives.ReadUInt16LittleEndian(keys[LengthOffset..]))..];
             }
         }
-    }
 
-    private static ulong Number(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt64LittleEndian(bytes);
-
-    private static ReadOnlySpan<byte> TakePart(scoped ref ReadOnlySpan<byte> state)
-    {
-        ReadOnlySpan<byte> part = state.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(state));
-        state = state[(sizeof(int) + part.Length)..];
-        return part;
+        return true;
     }
 
     private sealed record Key(

@@ -219,6 +219,7 @@ internal sealed class SnapshotSaveChecker(
     }
 
     // A state consists of the manifest, the sessions, the keys and an empty block, each length-prefixed, then the state machine.
+    // A block of keys begins with a zero.
     private string? FindError(ReadOnlyMemory<byte> state, LogIndex index)
     {
         List<ReadOnlyMemory<byte>> blocks = [];
@@ -247,7 +248,7 @@ internal sealed class SnapshotSaveChecker(
             _ when manifest.ConfigurationIndex != configured => $"the configuration of index {manifest.ConfigurationIndex}",
             _ when manifest.Autopilot != settings.AsOf(index) => "other settings",
             _ when manifest.RecordsIndex != version.Index => $"the records of index {manifest.RecordsIndex}",
-            _ when blocks[1..^1].Where(static block => !KeyBlocks.IsBlock(block.Span)).Select(SessionMap.Decode)
+            _ when blocks[1..^1].Where(static block => block.Span[0] != 0).Select(SessionMap.Decode)
                 .Any(session => world.Checkers.Order.OpeningOf(session.Id) > index || session.UsedAt > manifest.ClusterTime) =>
                 "a session from a later time",
             _ when !world.HasUserMachine && !linearizability.CatchUpAndCompareState(index, state.Span) =>
