@@ -298,7 +298,7 @@ internal sealed class SeedRun(SimWorld world)
     {
         // A fatal command stops a cluster until all of its servers are back.
         bool expectsProgress = Workload.HasSteadyWrites && world.Filter.HasEveryRequest
-            && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands);
+            && (world.Options.FatalCommand is null || !world.Commands.HasCustomCommands) && world.Options.ThrowsPerMille == 0;
         bool isChecked = expectsProgress && world.Has(Profile.Checked)
             && CanCheck("progress under faults", Delays.ElectionObstacle);
         _duringFaults = isChecked ? new LivenessUnderFaults(world) : null;

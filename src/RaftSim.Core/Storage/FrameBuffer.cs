@@ -28,6 +28,7 @@ internal sealed class FrameBuffer
         Entries = 8,
         RestartAt = 16,
         EngineState = 32,
+        Promise = 64,
     }
 
     /// <summary>Whether no frame is waiting.</summary>
@@ -155,6 +156,11 @@ internal sealed class FrameBuffer
             length += sizeof(int) + state.Length;
         }
 
+        if (batch.Promise is { } promise)
+        {
+            length += sizeof(int) + promise.Length;
+        }
+
         entries = 0;
         foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
         {
@@ -223,6 +229,14 @@ internal sealed class FrameBuffer
             BinaryPrimitives.WriteInt32LittleEndian(body[at..], state.Length);
             state.CopyTo(body[(at + sizeof(int))..]);
             at += sizeof(int) + state.Length;
+        }
+
+        if (batch.Promise is { } promise)
+        {
+            parts |= (byte)Parts.Promise;
+            BinaryPrimitives.WriteInt32LittleEndian(body[at..], promise.Length);
+            promise.CopyTo(body[(at + sizeof(int))..]);
+            at += sizeof(int) + promise.Length;
         }
 
         if (entries > 0)

@@ -10,6 +10,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
     // All entries while they fit the memory budget. After that only the always-loaded ones; the outline describes all.
     private readonly List<LogEntry> _entries = [];
+    private readonly List<byte[]> _promises = [];
     private readonly PayloadCopier _copier = new();
     private LogMetadata? _outline;
     private long _loadedBytes;
@@ -67,7 +68,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
 
         RecoveredState state = new()
         {
-            Cluster = _cluster, HardState = _hardState, LogStart = _start, EngineState = _engineState,
+            Cluster = _cluster, HardState = _hardState, LogStart = _start, EngineState = _engineState, Promises = _promises,
         };
         return _outline is null
             ? state with { Entries = _entries }
@@ -99,7 +100,7 @@ internal sealed class LogReplay(LogPaging? paging = null)
         FrameBuffer.Parts parts = (FrameBuffer.Parts)reader.Byte();
         const FrameBuffer.Parts knownParts = FrameBuffer.Parts.Cluster | FrameBuffer.Parts.HardState
             | FrameBuffer.Parts.RestartAt | FrameBuffer.Parts.TruncateFrom | FrameBuffer.Parts.Entries
-            | FrameBuffer.Parts.EngineState;
+            | FrameBuffer.Parts.EngineState | FrameBuffer.Parts.Promise;
         if ((parts & ~knownParts) != FrameBuffer.Parts.None)
         {
             return $"the batch has parts that this program does not know ({parts:x})";
@@ -138,6 +139,11 @@ internal sealed class LogReplay(LogPaging? paging = null)
         if (parts.HasFlag(FrameBuffer.Parts.EngineState))
         {
             _engineState = reader.Bytes(reader.Int32()).ToArray();
+        }
+
+        if (parts.HasFlag(FrameBuffer.Parts.Promise))
+        {
+            _promises.Add(reader.Bytes(reader.Int32()).ToArray());
         }
 
         AppendedFrom = LastIndex.Next;

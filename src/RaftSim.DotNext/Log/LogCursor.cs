@@ -15,8 +15,7 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     private readonly Inflights _unapplied = new(int.MaxValue, options.Raft.Budget.Window);
 
     // The state machine waits at a command that is to be skipped, and the servers agree on that through later entries.
-    private readonly LogIndex _skipIndex =
-        Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
+    private LogIndex _skipIndex = Skip.Split(options.SkipCommands)!.Select(static one => one.Index).DefaultIfEmpty().Max();
 
     private LogPosition _delivered;
 
@@ -61,6 +60,19 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
         }
 
         return [.. _batch];
+    }
+
+    /// <inheritdoc cref="IConsensus.TryDeliverPast"/>
+    public bool TryDeliverPast(LogIndex awaited)
+    {
+        if (awaited <= _skipIndex)
+        {
+            return false;
+        }
+
+        _skipIndex = awaited;
+        _unapplied.FreeThrough(Delivered);
+        return true;
     }
 
     /// <summary>Moves to the end of a snapshot.</summary>

@@ -8,6 +8,9 @@ internal interface IApplyObserver
     /// <summary>The apply thread holds this lock while it may change the state machine.</summary>
     Lock Gate { get; }
 
+    /// <summary>Whether an exception in Apply fails only its command. If not, it stops the server, and so the test.</summary>
+    bool ExpectsExceptions => false;
+
     /// <summary>Called on the apply thread after each entry.</summary>
     void Applied(in AppliedEntry entry, in ApplyResult result);
 

@@ -123,6 +123,7 @@ internal sealed class FaultInjector(SimWorld world, FaultPlan plan, Duration dur
     /// <summary>Ends the fault phase: stops new faults and heals the active ones.</summary>
     public void Stop()
     {
+        world.ThrowingCommands.End();
         _isStopped = true;
         EndAll();
     }

@@ -31,6 +31,26 @@ public sealed class FatalCommandTests
         Assert.True(hasSkipped);
     }
 
+    // Some of these commands throw only in some processes.
+    [Fact]
+    public void No_completed_command_is_skipped_under_all_faults()
+    {
+        bool hasChecked = false;
+        foreach (ulong seed in FaultSeeds.Take(Repeats.Of(4, 300)))
+        {
+            SimWorld world = SimWorld.Swarm(seed, static options => options with
+            {
+                StateMachine = static () => new TallyMachine { Services = new(TallyFeatures.Events | TallyFeatures.Wakes) },
+                FatalCommand = TallyServices.FatalCommand,
+                ThrowsPerMille = 30,
+            });
+            world.Run(Duration.Seconds(20)).RequireSuccess();
+            hasChecked |= world.Checkers.Skips.HasChecked;
+        }
+
+        Assert.True(hasChecked);
+    }
+
     [Fact]
     public void A_failure_of_one_server_skips_nothing()
     {
@@ -39,7 +59,7 @@ public sealed class FatalCommandTests
         world.Propose(world.Leader!.Value, _fatal);
         Assert.Throws<SimulationFailedException>(() => world.RunFor(_patience));
         Assert.Equal("no-fatal", world.Result.Violation?.Checker);
-        Assert.Matches(@"s\d cannot skip the command at index \d+, because s\d has applied it", world.Result.ToString());
+        Assert.Matches(@"s\d has applied the command, so it stands", world.Result.ToString());
     }
 
     [Fact]

@@ -21,6 +21,13 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
         NewDisk = identities.NewDiskId(),
     });
 
+    // A promise is a batch of its own, which offsets the later sequence numbers by one more. These are not durable yet.
+    private readonly Queue<ulong> _promises = new();
+    private ulong _sequenceOffset = BootstrapSequence;
+    private ulong _lastSequence = BootstrapSequence;
+    private ulong _completed;
+    private byte[]? _engineState;
+
     private RecoveredState? _bootstrapState;
     private LogIndex _released;
     private MonoTime _syncedAt;
@@ -48,6 +55,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     public void WriteBootstrap(RecoveredState first)
     {
         _bootstrapState = first;
+        self.Skips.Scan(first);
         _wal.Append(new LogBatch(
             BootstrapSequence, first.Cluster, first.HardState, null, new ReadOnlyMemory<LogEntry>[] { first.Entries.ToArray() }));
         _wal.Flush();
@@ -56,8 +64,10 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <summary>Adds a batch from the consensus engine to the next group commit.</summary>
     public void Append(in LogBatch batch)
     {
-        _wal.Append(batch with { Sequence = batch.Sequence + BootstrapSequence, Cluster = self.TakeUnsavedCluster() });
-        self.Skips.Lookahead.Scan(batch);
+        _lastSequence = batch.Sequence + _sequenceOffset;
+        _engineState = batch.EngineState;
+        _wal.Append(batch with { Sequence = _lastSequence, Cluster = self.TakeUnsavedCluster() });
+        self.Skips.Scan(batch);
     }
 
     /// <summary>
@@ -66,6 +76,13 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
     /// <param name="waitsForSnapshot">Whether that snapshot is not stored yet. Nothing is written or deleted until it is.</param>
     public void Flush(bool waitsForSnapshot)
     {
+        while (self.Skips.Promises.TakeRecord() is { } record)
+        {
+            _sequenceOffset++;
+            _promises.Enqueue(++_lastSequence);
+            _wal.Append(new LogBatch(_lastSequence, null, null, null, default) { EngineState = _engineState, Promise = record });
+        }
+
         _wal.IsPaused = waitsForSnapshot;
         LogIndex start = self.Raft.LogStart.Index;
         if (start > _released && !waitsForSnapshot)
@@ -141,7 +158,8 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
             switch (logEvent.Kind)
             {
                 case WriteAheadLogEventKind.Opened:
-                    self.Skips.Lookahead.Scan(_wal.Recovered);
+                    _engineState = _wal.Recovered.EngineState;
+                    self.Skips.Scan(_wal.Recovered);
                     return true;
                 case WriteAheadLogEventKind.Durable when _bootstrapState is not null:
                     bootstrapped = _bootstrapState;
@@ -149,7 +167,7 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
                     return true;
                 case WriteAheadLogEventKind.Durable when logEvent.Sequence > BootstrapSequence:
                     _syncedAt = now;
-                    self.Raft.WriteCompleted(logEvent.Sequence - BootstrapSequence, now);
+                    HandleDurable(logEvent.Sequence, now);
                     break;
                 case WriteAheadLogEventKind.Durable:
                     break;
@@ -185,6 +203,22 @@ internal sealed class DurableLog(ThisServer self, Reporter events, Shutdown shut
 
     private static bool IsAlwaysLoaded(EntryKind kind, ReadOnlySpan<byte> payload) =>
         kind != EntryKind.Command || SkipLookahead.IsSkip(kind, payload);
+
+    private void HandleDurable(ulong sequence, MonoTime now)
+    {
+        while (_promises.TryPeek(out ulong promise) && promise <= sequence)
+        {
+            _promises.Dequeue();
+            self.Skips.Promises.RecordDurable();
+        }
+
+        ulong ofEngine = sequence - (_sequenceOffset - (ulong)_promises.Count);
+        if (ofEngine > _completed)
+        {
+            _completed = ofEngine;
+            self.Raft.WriteCompleted(ofEngine, now);
+        }
+    }
 
     // A server survives a full disk: acknowledged data is safe, and all other writes wait. A leader that cannot write steps down,
     // like one with a stalled disk.

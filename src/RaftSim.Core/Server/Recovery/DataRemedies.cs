@@ -52,6 +52,11 @@ internal static class DataRemedies
         $"Start each stopped server with the setting {setting}. Do not restart a running one yet: it may have applied the "
         + $"command. {Manual}#poison-command, {Help} poison-command";
 
+    /// <summary>Returns the remedy for servers that wait to skip a failed command by themselves.</summary>
+    public static string ForFailedCommand(string setting) =>
+        "Start or reconnect each missing server, and the cluster goes on by itself. If one is lost, or its error names the "
+        + $"setting {setting}, you must decide whether to skip the command. {Manual}#poison-command, {Help} poison-command";
+
     private static string Both(ServerAddress one, ServerAddress other) => one.CompareTo(other) <= 0
         ? $"The servers at {one} and {other}"
         : $"The servers at {other} and {one}";

@@ -30,7 +30,8 @@ internal sealed class ClientRequests(ThisServer self, Reporter events, ServerOut
             reply = leave.Complete(leave.IsOutdated(attempt, reply) ? OutcomeUnknown : reply);
         }
 
-        bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) };
+        bool reportsNoEffect = reply is ErrorReply { Kind: not (ServerErrorKind.OutcomeUnknown or ServerErrorKind.SessionGone) }
+            and not ErrorReply { Reason: ReasonCode.CommandSkipped };
         bool mayBeApplied = pending.MayBeApplied || pending.Leave is { IsRetry: true };
         Reply(pending, mayBeApplied && reportsNoEffect ? OutcomeUnknown : reply);
     }

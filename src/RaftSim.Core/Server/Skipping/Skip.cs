@@ -15,6 +15,14 @@ namespace RaftSim.Server;
 /// </param>
 internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? WakeAt)
 {
+    /// <summary>
+    /// The type of the exception, if the servers skip the command by themselves; <see langword="null"/> for an operator's skip.
+    /// It is not part of the identity, nor of the string form.
+    /// </summary>
+    public string? Cause { get; init; }
+
+    public bool IsAutomatic => Cause is not null;
+
     /// <summary>Describes the call for an operator.</summary>
     public string Description => $"{(WakeAt is null ? "the command" : "the call of Wake")} at index {Index}";
 
@@ -65,17 +73,20 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
     }
 
     /// <summary>Whether the entry's command is skipped.</summary>
-    public static bool OmitsCommand(in AppliedEntry entry)
+    public static bool OmitsCommand(in AppliedEntry entry) => FindFor(entry) is not null;
+
+    /// <summary>Returns the skip of the entry's command; <see langword="null"/> if it has none.</summary>
+    public static Skip? FindFor(in AppliedEntry entry)
     {
         foreach (Skip skip in entry.Skips ?? [])
         {
             if (skip.WakeAt is null && skip.Matches(entry))
             {
-                return true;
+                return skip;
             }
         }
 
-        return false;
+        return null;
     }
 
     /// <summary>Returns the state machine's wake-up time; null if that Wake call is skipped as of this entry.</summary>
@@ -93,6 +104,10 @@ internal readonly record struct Skip(LogIndex Index, uint Checksum, TimeSpan? Wa
     }
 
     public bool Matches(in AppliedEntry entry) => Index == entry.Index && this == Of(entry, WakeAt);
+
+    public bool Equals(Skip other) => Index == other.Index && Checksum == other.Checksum && WakeAt == other.WakeAt;
+
+    public override int GetHashCode() => unchecked((int)Checksum);
 
     public override string ToString()
     {

@@ -11,6 +11,9 @@ internal sealed class SkipLookahead
 {
     private readonly List<LogEntry> _entries = [];
 
+    /// <summary>The index of the latest command whose automatic skip <see cref="TakeCommitted"/> has returned.</summary>
+    public LogIndex LatestFailed { get; private set; }
+
     /// <summary>Whether an entry is a <see cref="SkipCommand"/>.</summary>
     public static bool IsSkip(EntryKind kind, ReadOnlySpan<byte> payload) =>
         kind == EntryKind.Command && CommandWire.IsSkip(payload);
@@ -19,18 +22,12 @@ internal sealed class SkipLookahead
     public void Scan(RecoveredState recovered) =>
         _entries.AddRange(recovered.LoadedEntries.Where(static entry => IsSkip(entry.Kind, entry.Payload.Span)));
 
-    /// <summary>Scans the entries of a batch.</summary>
-    public void Scan(in LogBatch batch)
+    /// <summary>Scans an entry that is appended.</summary>
+    public void Scan(in LogEntry entry)
     {
-        foreach (ReadOnlyMemory<LogEntry> slice in batch.Entries.Span)
+        if (IsSkip(entry.Kind, entry.Payload.Span))
         {
-            foreach (ref readonly LogEntry entry in slice.Span)
-            {
-                if (IsSkip(entry.Kind, entry.Payload.Span))
-                {
-                    _entries.Add(entry);
-                }
-            }
+            _entries.Add(entry);
         }
     }
 
@@ -51,6 +48,7 @@ internal sealed class SkipLookahead
             if (entry.Index > raft.LogStart.Index && raft.IsOfTerm(entry.Index, entry.Term))
             {
                 committed = [((SkipCommand)WireCodec.DecodeCommand(entry.Payload)).Skip, .. committed];
+                LatestFailed = committed[0].IsAutomatic ? LogIndex.Max(LatestFailed, committed[0].Index) : LatestFailed;
             }
         }
 

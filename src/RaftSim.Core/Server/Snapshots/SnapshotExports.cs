@@ -116,9 +116,11 @@ internal sealed class SnapshotExports(
 
         SnapshotHandle handle = self.Raft.DescribeSnapshot(applier.Submitted);
 
-        // A restore sets its own floor. Without one, every release can read the archive.
-        byte[] manifest = SnapshotMap.Encode(
-            applier.CaptureManifest(handle) with { IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero });
+        // A restore sets its own floor, and needs no skips of this log. Without either, every release can read the archive.
+        byte[] manifest = SnapshotMap.Encode(applier.CaptureManifest(handle) with
+        {
+            IndexFloor = LogIndex.Zero, RestoredAt = LogIndex.Zero, Skips = [.. self.Skips.Manual], SkipFloor = LogIndex.Zero,
+        });
         SnapshotExport export = new(identities.NewExportId(), identities.NextNumber(), handle.Last, SnapshotPrefix.Of(manifest));
         _exports.Add(export);
         AddReader(export, pending);

@@ -118,6 +118,16 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         }
     }
 
+    /// <summary>Aborts the fetch in progress, if any.</summary>
+    public void Abort()
+    {
+        if (_fetch is not null)
+        {
+            _fetch = null;
+            store.Abandon();
+        }
+    }
+
     private void RequestChunks(MonoTime now)
     {
         SnapshotFetch fetch = _fetch!;
@@ -134,15 +144,6 @@ internal sealed class SnapshotFetcher(ThisServer self, Reporter events, ServerOu
         if (fetch.TryNextToWrite(out ReadOnlyMemory<byte> chunk))
         {
             store.Write(chunk);
-        }
-    }
-
-    private void Abort()
-    {
-        if (_fetch is not null)
-        {
-            _fetch = null;
-            store.Abandon();
         }
     }
 }

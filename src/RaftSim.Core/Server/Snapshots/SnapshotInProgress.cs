@@ -12,6 +12,7 @@ internal sealed class SnapshotInProgress(
     ulong number, SnapshotHandle handle, in StoredSnapshot stored, SnapshotManifest manifest)
 {
     private readonly byte[] _chunk = new byte[SnapshotFormat.ChunkHeaderBytes + stored.ChunkBytes];
+    private SnapshotManifest _manifest = manifest;
     private int _filled;
     private ReadOnlyMemory<byte> _prefix;
     private ulong _nextChunk;
@@ -31,10 +32,13 @@ internal sealed class SnapshotInProgress(
     /// <summary>The bytes of content so far.</summary>
     public long Length { get; private set; }
 
+    /// <summary>Adds skips that were agreed after the manifest was described, and before the state was captured.</summary>
+    public void AddSkips(Skip[] skips) => _manifest = _manifest with { Skips = [.. _manifest.Skips.Union(skips)] };
+
     /// <summary>Completes the manifest with the checksum of the state, which has been captured now.</summary>
     public void MarkCaptured(RunningChecksum? checksum)
     {
-        _prefix = SnapshotPrefix.Of(SnapshotMap.Encode(manifest with { Checksum = checksum }));
+        _prefix = SnapshotPrefix.Of(SnapshotMap.Encode(_manifest with { Checksum = checksum }));
         IsCaptured = true;
     }
 

@@ -28,6 +28,12 @@ internal sealed class SnapshotTaker(
 
     public bool IsTaking => _current is not null;
 
+    /// <summary>Whether a snapshot has been captured, and is not stored yet.</summary>
+    public bool IsWriting => _current is { IsCaptured: true };
+
+    /// <summary>The number of the latest snapshot that was captured; <see langword="null"/> for none.</summary>
+    public ulong? LatestCaptured { get; private set; }
+
     /// <summary>Why the state machine has failed the latest snapshot; <see langword="null"/> if it has not.</summary>
     public string? Failure { get; private set; }
 
@@ -39,7 +45,8 @@ internal sealed class SnapshotTaker(
         self.HasStateOnDisk && self.Raft.LogStart.Index > (store.Current?.Last.Index ?? LogIndex.Zero);
 
     // After an operator's restore, the log contains the whole state once more.
-    private bool IsForced => _isCorrupt || applier.Restores.CompletedCount != _restoresSaved;
+    private bool IsForced => _isCorrupt || applier.Restores.CompletedCount != _restoresSaved
+        || self.Skips.NeedsSnapshotAfter(self.Raft.SnapshotEnd.Index);
 
     private long UnsavedBytes =>
         applier.BytesSinceSnapshot + (_attempted.Snapshot == self.Raft.SnapshotEnd.Index ? _attempted.Bytes : 0);
@@ -179,6 +186,8 @@ internal sealed class SnapshotTaker(
         }
         else if (result.Kind == SnapshotOpKind.Capture)
         {
+            LatestCaptured = snapshot.Number;
+            snapshot.AddSkips(self.UndoesCommands ? self.Skips.Agreed : []);
             Write(snapshot, result.Checksum);
         }
         else

@@ -25,6 +25,7 @@ internal sealed class Snapshots
     private readonly SnapshotInstaller _installer;
     private readonly Checkpoints _checkpoints;
     private readonly LogCompactor _compactor;
+    private readonly StateRebuilder _rebuilder;
 
     public Snapshots(
         ThisServer self, Reporter events, IdGenerator identities, ServerOutbox outbox, ClientRequests clients, Shutdown shutdown,
@@ -43,6 +44,7 @@ internal sealed class Snapshots
         Sender = new SnapshotSender(self, identities, outbox, _store, schedule);
         Exports = new SnapshotExports(self, identities, clients, applier, apply, _checkpoints);
         _compactor = new LogCompactor(self, events, applier, _checkpoints, _taker, Sender, schedule, _store);
+        _rebuilder = new StateRebuilder(self, identities, shutdown, applier.Gate, _store, _taker);
     }
 
     public SnapshotFetcher Fetcher { get; }
@@ -80,6 +82,11 @@ internal sealed class Snapshots
     public void RunDueWork(MonoTime now)
     {
         Exports.Expire(now);
+        if (_rebuilder.IsRebuilding && !_self.IsFailed)
+        {
+            _rebuilder.Advance();
+        }
+
         bool isStoreFree = !_self.IsFailed && !Fetcher.IsFetching && !_installer.IsRestoring;
         if (_self.HasStateOnDisk && !_self.IsFailed)
         {
@@ -96,10 +103,31 @@ internal sealed class Snapshots
         }
     }
 
+    /// <summary>Begins to rebuild the state before a failed command. Returns why that is not possible, or null.</summary>
+    public string? TryRebuild(ApplyFailure failure)
+    {
+        if (_installer.IsRestoring || _store.Current?.Last.Index >= failure.Skip.Index)
+        {
+            return $"{_self.Options.Name} has fetched a later snapshot, with which it can start again";
+        }
+
+        if (_store.Current is null && !failure.HasInitialState)
+        {
+            return "there is no snapshot yet, and the initial state cannot be saved, or has more than 1 MiB";
+        }
+
+        Fetcher.Abort();
+        _rebuilder.Begin(failure);
+        return null;
+    }
+
+    /// <summary>Whether a fetched snapshot that includes an entry is stored, and not restored yet.</summary>
+    public bool IsWaitingToInstall(LogIndex index) => _installer.IsRestoring && _store.Current?.Last.Index >= index;
+
     /// <summary>Handles the leader's offer of its snapshot.</summary>
     public void HandleOffer(in SnapshotOffer offer, MonoTime now)
     {
-        if (_installer.IsRestoring || !Fetcher.ShouldFetch(offer, now))
+        if (_installer.IsRestoring || _rebuilder.IsRebuilding || !Fetcher.ShouldFetch(offer, now))
         {
             return;
         }
@@ -117,7 +145,7 @@ internal sealed class Snapshots
     public void HandleStep(ulong number, SnapshotOpResult result, MonoTime now)
     {
         if (!_taker.TryHandleStep(number, result, now) && !_installer.TryHandleStep(number, result, now)
-            && !_checkpoints.TryHandleStep(number, result))
+            && !_checkpoints.TryHandleStep(number, result) && !_rebuilder.TryHandleStep(number, result))
         {
             Exports.HandleStep(number, result);
         }
@@ -164,10 +192,13 @@ internal sealed class Snapshots
             case SnapshotStoreEventKind.Read when _installer.OwnsRead(storeEvent.Tag):
                 _installer.HandleChunk(storeEvent.Chunk, storeEvent.IsLast, now);
                 break;
+            case SnapshotStoreEventKind.Read when _rebuilder.OwnsRead(storeEvent.Tag):
+                _rebuilder.HandleChunk(storeEvent.Chunk, storeEvent.IsLast);
+                break;
             case SnapshotStoreEventKind.Read:
                 Sender.SendChunk(storeEvent.Tag, storeEvent.Chunk);
                 break;
-            case SnapshotStoreEventKind.Damaged when !_installer.OwnsRead(storeEvent.Tag):
+            case SnapshotStoreEventKind.Damaged when !_installer.OwnsRead(storeEvent.Tag) && !_rebuilder.OwnsRead(storeEvent.Tag):
                 // The state itself is intact.
                 Sender.SendChunk(storeEvent.Tag, default);
                 Sender.StopServing();

@@ -259,9 +259,11 @@ internal sealed class ReplyValidity : IChecker
             ServerErrorKind.NotReady => call.IsExpired && now.Role == RaftRole.Leader,
             ServerErrorKind.NotLeader => call.ForwardedIn is { } term && (now.Role != RaftRole.Leader || now.Term != term),
 
-            // An installed snapshot hides what was applied. After a retry, no rejection is definitive.
+            // An installed snapshot hides what was applied. After a retry, no rejection is definitive. A removed server
+            // acknowledges no command.
             ServerErrorKind.OutcomeUnknown => call.Kind.IsWrite && (call.IsExpired || now.Term != call.Before.Term
-                || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }),
+                || now.LogStart != call.Before.LogStart || call.Request is ProposeRequest { Session: not null }
+                || (_world.Options.UndoesCommands && !now.Configuration.Contains(now.Self))),
 
             // The limits on open sessions and waiting requests cannot be reached with fewer requests.
             ServerErrorKind.Busy => _world.Requests.Count >= Limits.SessionsMax

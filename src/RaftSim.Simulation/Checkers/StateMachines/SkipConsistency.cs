@@ -1,6 +1,9 @@
 namespace RaftSim.Simulation.Checkers;
 
-/// <summary>Checks that a command is skipped by every server that applies beyond its index, or by none.</summary>
+/// <summary>
+/// Checks that a command is skipped by every server that applies beyond its index, or by none. So no command is skipped that any
+/// process has completed, or acknowledged.
+/// </summary>
 internal sealed class SkipConsistency
 {
     /// <summary>The name of the checker.</summary>

@@ -37,6 +37,9 @@ internal sealed class TallyServices(TallyFeatures features)
     /// <summary>If nonzero, alters the state checksum, or the results of a state machine without a checksum.</summary>
     public ulong InjectedDivergence { get; set; }
 
+    /// <summary>Whether it throws for any command.</summary>
+    public bool InjectsException { get; set; }
+
     /// <summary>The length of <see cref="Save"/>.</summary>
     public int SavedBytes => Has(TallyFeatures.Wakes) ? sizeof(long) : 0;
 
@@ -67,7 +70,7 @@ internal sealed class TallyServices(TallyFeatures features)
     public void Apply(in AppliedEntry entry, ulong hash)
     {
         ReadOnlySpan<byte> command = entry.Payload.Span;
-        if (Has(TallyFeatures.FatalCommand) && command.SequenceEqual(FatalCommand.Span))
+        if (InjectsException || (Has(TallyFeatures.FatalCommand) && command.SequenceEqual(FatalCommand.Span)))
         {
             throw new InvalidOperationException("the command is fatal");
         }

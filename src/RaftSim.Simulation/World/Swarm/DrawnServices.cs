@@ -8,6 +8,8 @@ namespace RaftSim.Simulation;
 /// </summary>
 internal static class DrawnServices
 {
+    private const int ThrowsPerMille = 15;
+
     /// <summary>Returns whether a world has all faults, and neither a custom state machine nor a custom workload.</summary>
     public static bool IsApplicable(SimOptions drawn, SimOptions adjusted, FaultPlan plan) =>
         plan.IsSwarm && adjusted is { UpgradedStateMachine: null, Workload: null, FatalCommand: null, LeaderJob: null }
@@ -24,12 +26,15 @@ internal static class DrawnServices
             | Drawn(ServiceKey.WholeItems, 300, TallyFeatures.WholeItems)
             | Drawn(ServiceKey.FatalCommand, 300, TallyFeatures.FatalCommand);
         Duration? syncDelay = (options.StateMachine() as DiskTallyMachine)?.SyncDelay;
+        bool hasThrowingCommands =
+            features.HasFlag(TallyFeatures.FatalCommand) && syncDelay is null && draw.PerMille(ServiceKey.ThrowingCommands, 400);
         return options with
         {
             StateMachine = () => syncDelay is { } delay
                 ? new DiskTallyMachine(delay, features)
                 : new TallyMachine { Services = new(features) },
             FatalCommand = features.HasFlag(TallyFeatures.FatalCommand) ? TallyServices.FatalCommand : options.FatalCommand,
+            ThrowsPerMille = hasThrowingCommands ? ThrowsPerMille : options.ThrowsPerMille,
             LeaderJob = draw.PerMille(ServiceKey.Job, 250) ? static _ => [] : null,
             CheckersOf = world => [.. options.CheckersOf(world), .. ChecksOf(world, features, draw)],
         };
@@ -75,5 +80,6 @@ internal static class DrawnServices
         public const ushort OverflowsByBytes = 10;
         public const ushort DivergenceCheck = 11;
         public const ushort WholeItems = 20;
+        public const ushort ThrowingCommands = 50;
     }
 }

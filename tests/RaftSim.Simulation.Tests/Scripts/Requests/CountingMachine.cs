@@ -14,6 +14,11 @@ internal sealed class CountingMachine : SimpleStateMachine
     /// <summary>The command that throws.</summary>
     public const string Fatal = "fatal";
 
+    /// <summary>The command that adds <see cref="OverflowNotes"/>, and then throws.</summary>
+    public const string Overflow = "overflow";
+
+    public const int OverflowNotes = 1_000;
+
     /// <summary>The command that asks to be woken at once.</summary>
     public const string Alarm = "alarm";
 
@@ -39,6 +44,9 @@ internal sealed class CountingMachine : SimpleStateMachine
 
     /// <summary>Whether it is a build that accepts <see cref="Fatal"/>.</summary>
     public bool IsPatched { get; set; }
+
+    /// <summary>Whether it is a build that accepts <see cref="Overflow"/>.</summary>
+    public bool HandlesOverflow { get; set; }
 
     /// <summary>Whether <see cref="Save"/> throws, and with it the checksum.</summary>
     public bool CannotSave { get; set; }
@@ -71,6 +79,12 @@ internal sealed class CountingMachine : SimpleStateMachine
     {
         string note = Encoding.UTF8.GetString(entry.Payload.Span);
         Add(entry, isFatal: note is Fatal && !IsPatched);
+        if (note is Overflow)
+        {
+            _notes += OverflowNotes - 1;
+            _notes = HandlesOverflow ? _notes : throw new OverflowException("too many notes");
+        }
+
         if (note is Alarm or FatalAlarm)
         {
             _alarm = entry.ClusterTime;

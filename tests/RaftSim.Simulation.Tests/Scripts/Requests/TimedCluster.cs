@@ -53,6 +53,12 @@ internal sealed class TimedCluster : ScriptedCluster
     /// <summary>Selects the messages that are lost, by the numbers of sender and receiver.</summary>
     public Func<int, int, ServerMessage, bool>? Loses { get; set; }
 
+    /// <summary>Replaces the messages that a server sends, given its number.</summary>
+    public Func<int, ServerMessage, ServerMessage>? Rewrites { get; set; }
+
+    /// <inheritdoc cref="SimOptions.UndoesCommands"/>
+    public bool UndoesCommands { get; init; }
+
     public Forwarding Forwarding { get; set; }
 
     /// <summary>The forwarded requests and the requests for stats so far, including lost ones.</summary>
@@ -66,7 +72,8 @@ internal sealed class TimedCluster : ScriptedCluster
             EncodesMessages = Random.Chance(1, 4),
             StateMachine = machine ?? (static () => new CountingMachine()),
             Configure = (_, options) => change?.Invoke(Usual(options)) ?? Usual(options),
-            TransportOf = (_, transport) => new Transport(this, transport),
+            TransportOf = (server, transport) => new Transport(this, server, transport),
+            UndoesCommands = UndoesCommands,
         };
         Create(servers, faultFree);
         World.Network.Rule = FilterMessage;
@@ -159,7 +166,7 @@ internal sealed class TimedCluster : ScriptedCluster
             : Verdict.Keep;
 
     // The network decides at random whether a sender notices a loss.
-    private sealed class Transport(TimedCluster cluster, ITransport network) : ITransport
+    private sealed class Transport(TimedCluster cluster, int server, ITransport network) : ITransport
     {
         public bool TrySend(in Envelope envelope)
         {
@@ -168,8 +175,9 @@ internal sealed class TimedCluster : ScriptedCluster
                 cluster.Asked.Add(envelope);
             }
 
+            ServerMessage message = cluster.Rewrites?.Invoke(server, envelope.Message) ?? envelope.Message;
             return envelope.Message.Kind != ServerMessageKind.Forward || cluster.Forwarding == Forwarding.Works
-                ? network.TrySend(envelope)
+                ? network.TrySend(envelope with { Message = message })
                 : cluster.Forwarding == Forwarding.Lost;
         }
     }

@@ -1,0 +1,25 @@
+namespace RaftSim.Server;
+
+/// <summary>Agreed skips, without the oldest of those that were automatic.</summary>
+/// <param name="Skips">The skips.</param>
+/// <param name="Floor">Automatic skips up to this index may be missing.</param>
+internal readonly record struct SkipList(Skip[] Skips, LogIndex Floor)
+{
+    /// <summary>
+    /// How many automatic skips a server keeps although it no longer needs them. A server that is behind learns of them from it.
+    /// </summary>
+    public const int KeptMax = 32;
+
+    /// <summary>Drops the automatic skips up to an index, except for the latest <see cref="KeptMax"/> of them.</summary>
+    public SkipList Shorten(LogIndex through)
+    {
+        if (Skips.Length <= KeptMax)
+        {
+            return this;
+        }
+
+        LogIndex floor = Skips.Where(skip => skip.IsAutomatic && skip.Index <= through).Select(static skip => skip.Index)
+            .OrderDescending().Skip(KeptMax).FirstOrDefault();
+        return new([.. Skips.Where(skip => !skip.IsAutomatic || skip.Index > floor)], LogIndex.Max(Floor, floor));
+    }
+}

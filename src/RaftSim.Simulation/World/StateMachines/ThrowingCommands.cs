@@ -1,0 +1,75 @@
+using RaftSim.Server;
+
+namespace RaftSim.Simulation;
+
+/// <summary>
+/// Makes a <see cref="TallyMachine"/> throw for some commands of the workload while faults are injected, after it has changed
+/// its state. For half of them, only the processes with a bad build throw, also when they replay the command.
+/// </summary>
+internal sealed class ThrowingCommands(SimWorld world)
+{
+    private const int BadBuildsPerMille = 600;
+
+    private readonly SortedDictionary<LogIndex, Fate> _fates = [];
+    private LogIndex _drawnThrough;
+    private bool _hasEnded;
+
+    private enum Fate : byte
+    {
+        AlwaysThrows,
+        DependsOnBuild,
+        Completed,
+    }
+
+    /// <summary>Whether an entry is one at which state machines may throw. The first call for an index decides that.</summary>
+    public bool Concerns(in AppliedEntry entry)
+    {
+        if (world.Options.ThrowsPerMille == 0)
+        {
+            return false;
+        }
+
+        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(entry.Index.Value);
+        if (entry.Index > _drawnThrough && !_hasEnded && draw.PerMille(ThrowKey.Throws, world.Options.ThrowsPerMille)
+            && SessionMachine.IsForMachine(entry, default))
+        {
+            _fates.Add(entry.Index, draw.PerMille(ThrowKey.DependsOnBuild, 400) ? Fate.DependsOnBuild : Fate.AlwaysThrows);
+        }
+
+        _drawnThrough = LogIndex.Max(_drawnThrough, entry.Index);
+        return _fates.ContainsKey(entry.Index);
+    }
+
+    /// <summary>Whether a server's process throws at such an entry.</summary>
+    public bool Throws(SimServer server, LogIndex index)
+    {
+        Draw draw = Draw.Of(world.Seed, RandomStream.Services).At(server.Number).At(server.Incarnation);
+        bool isBadBuild = !_hasEnded && draw.PerMille(ThrowKey.BadBuild, BadBuildsPerMille);
+        return _fates[index] switch
+        {
+            Fate.AlwaysThrows => true,
+
+            // The others may skip a command without a server that was no member then, so it would have to stop.
+            Fate.DependsOnBuild => isBadBuild || !WasMember(server, index),
+            _ => isBadBuild && !world.IsClone(server.Number),
+        };
+    }
+
+    public void RecordCompleted(LogIndex index) => _fates[index] = Fate.Completed;
+
+    /// <summary>Whether an operator answers a stop at an entry with another build, and not with a skip.</summary>
+    public bool NeedsOtherBuild(LogIndex index) => _fates.TryGetValue(index, out Fate fate) && fate != Fate.AlwaysThrows;
+
+    /// <summary>Lets no further command throw, and repairs every build.</summary>
+    public void End() => _hasEnded = true;
+
+    private bool WasMember(SimServer server, LogIndex index) => !world.IsClone(server.Number)
+        && server.Status.Configuration.TryFind(server.Status.Self, out Raft.ConfiguredServer self) && self.AddedAt < index;
+
+    private static class ThrowKey
+    {
+        public const ushort Throws = 1;
+        public const ushort DependsOnBuild = 2;
+        public const ushort BadBuild = 3;
+    }
+}
