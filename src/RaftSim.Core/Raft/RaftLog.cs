@@ -202,6 +202,12 @@ internal sealed class RaftLog(LogBudget budget)
             kept++;
         }
 
+        CompactIfKept(through);
+    }
+
+    /// <summary>Drops the entries up to an index, unless the log starts there or later already.</summary>
+    public void CompactIfKept(LogIndex through)
+    {
         if (through > Start.Index)
         {
             Compact(through);

@@ -13,6 +13,8 @@ internal sealed class ServerObserver(int number, ResultComparison comparison, Cl
 
     public int Number => number;
 
+    public bool ExpectsExceptions { get; set; }
+
     /// <summary>The state machine of the latest start.</summary>
     public IStateMachine? Machine { get; private set; }
 

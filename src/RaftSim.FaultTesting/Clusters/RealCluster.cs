@@ -68,6 +68,9 @@ internal class RealCluster : ClusterDriver
 
     public override int Count => Nodes.Servers.Count;
 
+    /// <summary>Whether commands may throw. A server that stops at one does not fail the test, and needs an operator.</summary>
+    protected virtual bool ExpectsExceptions => false;
+
     private IStateMachine Validator => field ??= Setup.CreateUpgraded!();
 
     public FaultyLink Link(int from, int to) => Network.Link(_addresses[from], _addresses[to]);
@@ -280,6 +283,7 @@ internal class RealCluster : ClusterDriver
         options.Transport = received => Network.Wrap(address, _transport(address, received));
         options.Engine = _engine;
         options.DataFolder = Path.Combine(_directory.Path, options.Name);
+        _observers[server].ExpectsExceptions = ExpectsExceptions;
         options.ApplyObserver = _observers[server];
         options.IterationObserver = node => _invariants.Observe(options.Name, node);
         options.InterceptDisk = _disks[server].Intercept;
@@ -305,7 +309,8 @@ internal class RealCluster : ClusterDriver
     {
         foreach (LocalServer server in Nodes.Servers)
         {
-            if (server.Failure is { } failure && !_injectedFailures.ContainsKey(failure))
+            if (server.Failure is { } failure && !_injectedFailures.ContainsKey(failure)
+                && !(ExpectsExceptions && failure.Message.Contains(ApplyFailure.Explain(""), StringComparison.Ordinal)))
             {
                 throw failure;
             }

@@ -17,8 +17,11 @@ internal sealed record DotNextSetup
     /// <summary>Whether the schedule may change the membership. Then autopilot also prunes, and keeps zones.</summary>
     public bool ChangesMembership { get; init; }
 
+    /// <summary>Whether the state machine throws for <see cref="FailedCommandSteps.Failing"/>.</summary>
+    public bool FailsCommands { get; init; }
+
     public FaultTest<IStateMachine> ToTest(FaultScheduleGenerator? schedules = null) =>
-        new(() => IsOnDisk ? new FileSum() : new SumMachine())
+        new(() => IsOnDisk ? new FileSum() : new SumMachine(FailsCommands ? FailedCommandSteps.Failing : null))
         {
             Target = new("DotNext nodes", setup => new InstrumentedCluster(setup with { Capacity = 6 }, this)),
             Schedules = schedules ?? new(),
@@ -40,6 +43,8 @@ internal sealed class InstrumentedCluster(ClusterSetup setup, DotNextSetup nodes
     public override int WriteIntervalMilliseconds => 5;
 
     public override ProposeRequest BackgroundCommand { get; } = SumMachine.Add(1);
+
+    protected override bool ExpectsExceptions => nodes.FailsCommands;
 
     public override async Task StartAsync()
     {

@@ -18,6 +18,11 @@ public sealed class ScheduleTests
         new DotNextSetup { IsOnDisk = true }.ToTest(Mostly(ReplicationSteps.AnyCrashAll, servers: 3, stepsMax: 12)).ToProperty()
             .CheckAsync(Repeats.Of(quick: 1, full: 60));
 
+    [Fact]
+    public Task No_schedule_with_failing_commands_loses_a_write() =>
+        new DotNextSetup { FailsCommands = true }.ToTest(Mostly(FailedCommandSteps.AnyFail, servers: 3, stepsMax: 8)).ToProperty()
+            .CheckAsync(Repeats.Of(quick: 4, full: 100));
+
     /// <summary>Returns schedules that keep the membership.</summary>
     internal static FaultScheduleGenerator Faults(int stepsMax) => new()
     {

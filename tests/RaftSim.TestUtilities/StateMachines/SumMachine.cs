@@ -4,7 +4,7 @@ using RaftSim.Server;
 
 namespace RaftSim.TestUtilities;
 
-/// <summary>A state machine that adds numbers and returns the sum. It fails at the given number, if any.</summary>
+/// <summary>A state machine that adds numbers and returns the sum. It adds the given number, if any, and then throws.</summary>
 internal sealed class SumMachine(long? failsAt = null) : IStateMachine
 {
     private const int StateBytes = 1_000;
@@ -17,6 +17,9 @@ internal sealed class SumMachine(long? failsAt = null) : IStateMachine
 
     /// <summary>Whether the state machine takes no snapshots.</summary>
     public bool HasNoSnapshots { get; init; }
+
+    /// <summary>Whether it fails with an exception that stops its server.</summary>
+    public bool RunsOutOfMemory { get; init; }
 
     /// <summary>Whether releasing a captured state fails.</summary>
     public bool FailsToRelease { get; init; }
@@ -34,12 +37,13 @@ internal sealed class SumMachine(long? failsAt = null) : IStateMachine
     public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
     {
         long number = BinaryPrimitives.ReadInt64LittleEndian(entry.Payload.Span);
+        _sum += number;
         if (number == failsAt)
         {
-            throw new InvalidOperationException($"cannot add {number}");
+            string message = $"cannot add {number}";
+            throw RunsOutOfMemory ? new InsufficientMemoryException(message) : new InvalidOperationException(message);
         }
 
-        _sum += number;
         WriteSum(result);
     }
 

@@ -41,6 +41,11 @@ internal sealed class FailedCommands(
         {
             shutdown.Fail(failure.Describe(obstacle));
         }
+        else
+        {
+            // The others would reach the command only with the next heartbeat.
+            applier.AnnounceCommit();
+        }
     }
 
     /// <summary>Handles the announcement of a server of this cluster, which may show that the awaited command stands.</summary>

@@ -10,16 +10,19 @@ internal readonly record struct SkipList(Skip[] Skips, LogIndex Floor)
     /// </summary>
     public const int KeptMax = 32;
 
-    /// <summary>Drops the automatic skips up to an index, except for the latest <see cref="KeptMax"/> of them.</summary>
-    public SkipList Shorten(LogIndex through)
+    /// <summary>How many automatic skips an announcement has. Only a flood of failing commands leaves more in the log.</summary>
+    public const int AnnouncedMax = 256;
+
+    /// <summary>Drops the automatic skips up to an index, except for the latest <paramref name="kept"/> of them.</summary>
+    public SkipList Shorten(LogIndex through, int kept)
     {
-        if (Skips.Length <= KeptMax)
+        if (Skips.Length <= kept)
         {
             return this;
         }
 
         LogIndex floor = Skips.Where(skip => skip.IsAutomatic && skip.Index <= through).Select(static skip => skip.Index)
-            .OrderDescending().Skip(KeptMax).FirstOrDefault();
+            .OrderDescending().Skip(kept).FirstOrDefault();
         return new([.. Skips.Where(skip => !skip.IsAutomatic || skip.Index > floor)], LogIndex.Max(Floor, floor));
     }
 }

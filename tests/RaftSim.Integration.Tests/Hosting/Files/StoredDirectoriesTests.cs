@@ -172,6 +172,22 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
             new BlobCounts(Nulls: 2, Wakes: 1), JsonSerializer.Deserialize(counts.Result.Span, BlobJson.Default.BlobCounts));
     }
 
+    // The snapshots and the logs have skips of Add(13), each followed by Add(1). While s3 was down, the others have promised not
+    // to complete one more. They keep that promise with a build that would apply it.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Stored_skips_and_promises_hold(string engine)
+    {
+        int started = 0;
+        _stateMachine = () => new SumMachine(failsAt: started++ == 2 ? 13 : null);
+
+        await StartAsync($"failed-commands-{engine}", engine);
+
+        QueryReply[] sums = await Task.WhenAll(
+            _servers.Select(static server => TestBed.ReplyAsync<QueryReply>(server, new QueryRequest("sum"u8.ToArray()))));
+        Assert.Equal([70, 70, 70], sums.Select(SumMachine.SumOf));
+    }
+
     // The log has an acquisition that keeps the items, and a holder's write with lock-cas, which need version 2.
     [Theory]
     [ClassData(typeof(Engines))]

@@ -84,7 +84,7 @@ public sealed class AddRaftServerTests
     public async Task A_server_that_fails_stops_its_program()
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
-        builder.Services.AddSingleton<IStateMachine>(new SumMachine(failsAt: 1));
+        builder.Services.AddSingleton<IStateMachine>(new SumMachine(failsAt: 1) { HasNoSnapshots = true });
         builder.Services.AddRaftServer(options =>
         {
             options.Name = "s1";

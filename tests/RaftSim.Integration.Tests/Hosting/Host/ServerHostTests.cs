@@ -121,11 +121,11 @@ public sealed class ServerHostTests
         Assert.InRange(asked.Count(static request => request.IsAlive), 0, 10);
     }
 
-    // If a state machine throws an exception, its state is undefined, so the server stops at once and reports the reason.
+    // Without snapshots, nothing can undo a command that throws, so the server stops at once and reports the reason.
     [Fact]
     public async Task A_state_machine_that_fails_stops_the_server_and_leaves_the_outcome_unknown()
     {
-        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine(failsAt: 13));
+        await using ServerHost server = await TestBed.StartSingleAsync(new SumMachine(failsAt: 13) { HasNoSnapshots = true });
 
         ServerReply reply = await server.RequestAsync(SumMachine.Add(13)).DefaultTimeout();
 
@@ -133,7 +133,8 @@ public sealed class ServerHostTests
         ServerFailedException failure = await Assert.ThrowsAsync<ServerFailedException>(
             () => server.Completion.DefaultTimeout());
         Assert.Matches(
-            "^the state machine failed at index [0-9]+: cannot add 13; for the steps, run raftsim help poison-command; if this "
+            "^the state machine failed at index [0-9]+: cannot add 13; the command is not skipped automatically, because "
+                + "SumMachine does not support snapshots; for the steps, run raftsim help poison-command; if this "
                 + "stops every server, skip the command by starting all of them "
                 + "with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
             failure.Message);

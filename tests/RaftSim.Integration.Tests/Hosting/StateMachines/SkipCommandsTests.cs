@@ -89,7 +89,7 @@ public sealed class SkipCommandsTests
         IConfiguration settings =
             new ConfigurationBuilder().AddCommandLine(["Shop:Raft:Name=s1", "Shop:Raft:Ephemeral=true"]).Build();
         await using ServiceProvider services = new ServiceCollection()
-            .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13))
+            .AddSingleton<IStateMachine>(new SumMachine(failsAt: 13) { HasNoSnapshots = true })
             .AddRaftServer(settings.GetSection("Shop:Raft"), TestBed.Configure, exitOnUncaughtFailure: false)
             .BuildServiceProvider();
         ServerHost server = TestReport.Current.Add(services.GetRequiredService<ServerHost>());

@@ -52,7 +52,7 @@ public sealed class UiStateEndpointTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            3, directory.Path, null, _ => new SumMachine(failsAt: 13), TestBed.KeepDeadServers, engine);
+            3, directory.Path, null, _ => new SumMachine(failsAt: 13) { HasNoSnapshots = true }, TestBed.KeepDeadServers, engine);
         await cluster.Servers[0].RequestAsync(SumMachine.Add(13)).DefaultTimeout();
         Exception failure = await Assert.ThrowsAsync<ServerFailedException>(() => cluster.Completion.DefaultTimeout());
         await Task.WhenAll(cluster.Servers.Select(static server => server.StopAsync())).DefaultTimeout();

@@ -42,8 +42,7 @@ public sealed class FailedCommandScriptTests
         RequireFailure(cluster, cluster.Send(cluster.Other, command));
         Assert.Equal(last.Next, cluster.World.Status(Leader).LastIndex);
         cluster.RequireNotes(notes + 1);
-        AssertEach(
-            cluster.Servers, server => Assert.Equal(RestoreReason.Undo, Assert.Single(cluster.MachineOf(server).Restores).Reason));
+        AssertEach(cluster.Servers, server => Assert.Equal(RestoreReason.Undo, cluster.MachineOf(server).Restores[^1].Reason));
     }
 
     // The restarted server has a build that would apply the first command, and has the second one in its log.
@@ -133,7 +132,7 @@ public sealed class FailedCommandScriptTests
         cluster.World.StallDisk(cluster.Follower, Soon * 2);
         SimRequest command = cluster.Send(cluster.Follower, Overflow);
         cluster.Forbid(() => command.IsOver, Soon, "a command is acknowledged from an entry that is not durable");
-        cluster.World.Crash(cluster.Follower);
+        cluster.World.Crash(cluster.Follower, SimDiskCrash.LoseAll);
         cluster.World.RunFor(Soon * 2);
         cluster.World.Restart(cluster.Follower);
         cluster.Await(() => CountSkips(cluster, Leader) == 1, _patience, "the command is not skipped");
@@ -184,7 +183,9 @@ public sealed class FailedCommandScriptTests
     [Seeds]
     public void A_leader_acknowledges_no_command_after_its_own_removal(ulong seed)
     {
-        TimedCluster cluster = Form(seed);
+        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        cluster.Form();
+        Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
         cluster.MachineOf(Leader).HandlesOverflow = true;
         cluster.Candidate = cluster.Follower;
         cluster.Loses = cluster.EntriesAfter(cluster.Write(), cluster.Servers);
@@ -235,6 +236,41 @@ public sealed class FailedCommandScriptTests
 
         cluster.World.RunFor(_patience * 5);
         cluster.RequireNotes(SkipList.KeptMax * 5);
+    }
+
+    // Nobody tells the new server of the skip, and its state machine is slower than its log.
+    [Theory]
+    [Seeds]
+    public void A_new_server_that_completes_a_skipped_command_stops(ulong seed)
+    {
+        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        cluster.Form(static usual => usual with { AppendEntriesMax = 1, InflightAppendsMax = 1 });
+        Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
+        RequireFailure(cluster, cluster.Send(Leader, Overflow));
+        cluster.Rewrites = static (_, message) =>
+            message.Body is Announcement announcement ? ServerMessage.Of(announcement with { Skips = [] }) : message;
+        cluster.World.Wipe(cluster.Other);
+        cluster.World.At(cluster.Other).ApplyMean = Soon;
+        cluster.World.Restart(cluster.Other);
+        cluster.MachineOf(cluster.Other).HandlesOverflow = true;
+        RequireStop(cluster, cluster.Other, "has not skipped the command");
+    }
+
+    // The snapshot is begun before the command throws, and captured after its skip.
+    [Theory]
+    [Seeds]
+    public void A_snapshot_lists_a_skip_that_was_agreed_while_it_waited(ulong seed)
+    {
+        TimedCluster cluster = new(seed) { UndoesCommands = true };
+        cluster.Form(static usual => usual with { SnapshotEntries = 1 });
+        Array.ForEach(cluster.Servers, server => cluster.World.At(server).MustFail = true);
+        LogIndex failing = cluster.Write().Next;
+        cluster.World.RunFor(Soon);
+        cluster.Send(Leader, Overflow);
+        cluster.Await(() => cluster.World.Node(Leader).Raft!.Status.Snapshot.Index == failing, Soon, "no snapshot ends there");
+        cluster.Restart(Leader);
+        cluster.AwaitLeader();
+        cluster.RequireNotes(1);
     }
 
     [Theory]

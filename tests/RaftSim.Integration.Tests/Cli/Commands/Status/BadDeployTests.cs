@@ -113,7 +113,7 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
     [ClassData(typeof(Engines))]
     public async Task A_pending_skip_is_shown_until_all_servers_agree(string engine)
     {
-        await StartAsync(engine, static _ => new SumMachine(failsAt: 13), TestBed.KeepDeadServers);
+        await StartAsync(engine, static _ => new SumMachine(failsAt: 13) { HasNoSnapshots = true }, TestBed.KeepDeadServers);
         await using ClientSession session = await ClientSession.OpenAsync(_cluster.Servers).DefaultTimeout();
         Task fatal = session.ApplyAsync(SumMachine.Add(13).Payload);
         await Wait.UntilAsync(() => _cluster.Servers.Any(static server => server.Failure is not null));
@@ -153,6 +153,26 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
             server.SkipCommands = value;
             return server.StartAsync().DefaultTimeout();
         }
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_failed_command_waits_for_the_server_that_status_names(string engine)
+    {
+        await StartAsync(engine, static _ => new SumMachine(failsAt: 13), TestBed.KeepDeadServers);
+        await _cluster.Servers[2].StopAsync().DefaultTimeout();
+        await using ClientSession session = await ClientSession.OpenAsync([.. _cluster.Servers.Take(2)]).DefaultTimeout();
+        Task failing = session.ApplyAsync(SumMachine.Add(13).Payload);
+
+        JsonNode status = await WaitForServersAsync("s1", "awaits-skip", "s1 s2");
+        Assert.Contains(
+            "has thrown System.InvalidOperationException, until all servers agree; missing: s3", $"{status["Reasons"]}",
+            StringComparison.Ordinal);
+        Assert.Contains("Start or reconnect each missing server", $"{status["Next"]}", StringComparison.Ordinal);
+
+        await _cluster.Servers[2].StartAsync().DefaultTimeout();
+        RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(() => failing.DefaultTimeout());
+        Assert.Equal(RaftRequestError.Refused, refusal.Error);
     }
 
     private async Task StartAsync(string engine, Func<string, IStateMachine> machine, Action<RaftServerOptions>? configure)

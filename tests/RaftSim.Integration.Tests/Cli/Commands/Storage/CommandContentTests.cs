@@ -21,8 +21,8 @@ public sealed partial class CommandContentTests : IDisposable
     public async Task The_error_for_a_poison_command_names_the_call_that_shows_it(string engine)
     {
         await using LocalCluster cluster = await TestBed.StartAsync(
-            servers: 1, directory: Path.Combine(_directory.Path, "my data"), stateMachine: _ => new SumMachine(failsAt: 200),
-            engine: engine);
+            servers: 1, directory: Path.Combine(_directory.Path, "my data"),
+            stateMachine: _ => new SumMachine(failsAt: 200) { RunsOutOfMemory = true }, engine: engine);
         LocalServer server = cluster.Servers[0];
         await RestoreFromAnotherClusterAsync(server);
         LogIndex seen = (await TestBed.ReplyAsync<CommandReply>(server, SumMachine.Add(1))).Index;

@@ -1,0 +1,92 @@
+using System.Text.Json.Serialization;
+using RaftSim.Runtime;
+using RaftSim.Server;
+
+namespace RaftSim.Integration.Tests.Hosting;
+
+/// <summary>Tests that an exception in Apply fails only its command on real servers.</summary>
+public sealed partial class FailedCommandTests
+{
+    // The first failure is the first command of a state machine that was added later. The commands overlap, and there are more
+    // than a server remembers. The skips then hold after a restart, and on a new server.
+    [Theory]
+    [InlineData(Engines.Builtin, false)]
+    [InlineData(Engines.Builtin, true)]
+    [InlineData(Engines.DotNext, false)]
+    [InlineData(Engines.DotNext, true)]
+    public async Task Overflowing_transfers_leave_the_balances_exact(string engine, bool isAddedLater)
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: _ => new Ledger(isAddedLater), engine: engine,
+            configure: static options => options.LogMemoryBytes = 8 << 10);
+        await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).DefaultTimeout();
+        await OverflowAsync();
+        for (int round = 0; round < 20; round++)
+        {
+            await Task.WhenAll(Enumerable.Range(0, 4).SelectMany(_ => (Task[])[OverflowAsync(), TransferAsync(1)]));
+        }
+
+        await RequireBalancesAsync();
+        await Task.WhenAll(cluster.Servers.Select(static server => server.KillAsync())).DefaultTimeout();
+        await Task.WhenAll(cluster.Servers.Select(static server => server.StartAsync())).DefaultTimeout();
+        await cluster.WaitForLeaderAsync().DefaultTimeout();
+        await cluster.AddServerAsync().DefaultTimeout();
+        await OverflowAsync();
+        await RequireBalancesAsync();
+
+        Task<decimal> TransferAsync(decimal amount) =>
+            session.ApplyAsync<decimal, decimal>(amount, LedgerJson.Default).DefaultTimeout();
+
+        async Task OverflowAsync()
+        {
+            RaftRequestException refusal = await Assert.ThrowsAsync<RaftRequestException>(() => TransferAsync(decimal.MaxValue));
+            Assert.Equal(RaftRequestError.Refused, refusal.Error);
+            Assert.Contains("System.OverflowException", refusal.Message, StringComparison.Ordinal);
+        }
+
+        async Task RequireBalancesAsync()
+        {
+            foreach (LocalServer server in cluster.Servers)
+            {
+                QueryReply reply = await TestBed.ReplyAsync<QueryReply>(server, new QueryRequest("0"u8.ToArray()));
+                Assert.Equal("[920,81]"u8.ToArray(), reply.Result.ToArray());
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_state_on_disk_is_refused_by_name()
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster =
+            await TestBed.StartAsync(servers: 1, directory: directory.Path, stateMachine: static _ => new FileSum());
+
+        await cluster.Servers[0].RequestAsync(new ProposeRequest(new byte[1])).DefaultTimeout();
+
+        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => cluster.Completion.DefaultTimeout());
+        Assert.Contains(
+            "not skipped automatically, because the changes of an IDiskStateMachine cannot be undone", failure.Message,
+            StringComparison.Ordinal);
+    }
+
+    // The first account is debited before the credit overflows.
+    private sealed class Ledger(bool isAddedLater)
+        : TypedStateMachine<decimal[], decimal, decimal, int, decimal[]>(LedgerJson.Default, [1_000, 1])
+    {
+        public override bool IsAddedLater => isAddedLater;
+
+        public override int CodeVersion => 1;
+
+        protected override decimal Apply(decimal command, in AppliedEntry entry)
+        {
+            State[0] -= command;
+            return State[1] += command;
+        }
+
+        protected override decimal[] Query(int query) => State;
+    }
+
+    [JsonSerializable(typeof(decimal[])), JsonSerializable(typeof(int))]
+    private sealed partial class LedgerJson : JsonSerializerContext;
+}
