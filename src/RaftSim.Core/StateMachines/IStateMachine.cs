@@ -14,6 +14,8 @@ public interface IStateMachine
     /// <remarks>
     /// A state machine must not call its own server, from here or from any other method, because the server would wait for the
     /// state machine. Such a request is rejected immediately with <see cref="ReasonCode.CalledFromStateMachine"/>.
+    /// If it throws on every server, the command fails, and the state is rebuilt from the latest snapshot and the log. That needs
+    /// snapshots and a state in memory; otherwise the server stops.
     /// </remarks>
     void Apply(in AppliedEntry entry, IBufferWriter<byte> result);
 

@@ -26,7 +26,8 @@ internal static class FailedCommandSteps
     public static FaultStep Fail(int server, int milliseconds, int[] crashing) =>
         Step($"Fail({server}, {milliseconds}, [{string.Join(", ", crashing)}])", async context =>
         {
-            await FaultStep.Heal().Run(context.Run);
+            context.Cluster.Heal();
+            await Task.WhenAll(context.All.Select(context.Run.StartAsync));
             ProposeRequest command = SumMachine.Add(Failing);
             Task<ServerReply?[]> replies = Task.WhenAll(context.SendAsync(server, command), context.SendAsync(server, command));
             await WaitAtMostAsync(replies, milliseconds);
@@ -36,7 +37,7 @@ internal static class FailedCommandSteps
             await context.Run.RequireAsync("the cluster did not get past a failed command", async () =>
             {
                 await FollowErrorsAsync(context);
-                return replies.IsCompleted && await context.Run.IsServingAsync(server);
+                return replies.IsCompleted && await context.Run.RequestAsync(server, SumMachine.Add(1)) is CommandReply;
             });
             Assert.DoesNotContain(await replies, static reply => reply is CommandReply);
         });

@@ -16,7 +16,9 @@ internal sealed class SnapshotExportTracker
     public void Record(in SnapshotOp op, bool isDone, Duration now)
     {
         ulong number = op.Number;
-        if (op.Kind == SnapshotOpKind.CaptureCopy && !isDone)
+
+        // An operation that was held behind a failed command is submitted again.
+        if (op.Kind == SnapshotOpKind.CaptureCopy && !isDone && !_exports.Exists(export => export.Number == number))
         {
             _exports.Add(new(number));
             Count++;

@@ -25,6 +25,7 @@ public sealed class FailedCommandScriptTests
 
         LogIndex session = cluster.Ask<SessionReply>(Leader, new OpenSessionRequest(Duration.Seconds(60))).Session;
         ProposeRequest command = Overflow with { Session = new SessionNumber(session, 1, 1) };
+        Array.ForEach(cluster.Servers, server => cluster.World.At(server).ApplyMean = Hop * 2);
         SimRequest failed = cluster.Send(cluster.Follower, command);
         SimRequest next = cluster.Send(cluster.Follower, Note("note"));
         List<SimRequest> queries = [];
@@ -132,10 +133,7 @@ public sealed class FailedCommandScriptTests
         cluster.World.StallDisk(cluster.Follower, Soon * 2);
         SimRequest command = cluster.Send(cluster.Follower, Overflow);
         cluster.Forbid(() => command.IsOver, Soon, "a command is acknowledged from an entry that is not durable");
-        cluster.World.Crash(cluster.Follower, SimDiskCrash.LoseAll);
-        cluster.World.RunFor(Soon * 2);
-        cluster.World.Restart(cluster.Follower);
-        cluster.Await(() => CountSkips(cluster, Leader) == 1, _patience, "the command is not skipped");
+        cluster.ReplyTo<CommandReply>(command, _patience);
     }
 
     [Theory]
@@ -176,6 +174,27 @@ public sealed class FailedCommandScriptTests
         cluster.World.Kill(cluster.Follower);
         Array.ForEach([Leader, cluster.Other], server => cluster.Restart(server, error.Split("SkipCommands=")[1]));
         cluster.Await(() => CountSkips(cluster, Leader) == 1, _patience * 3, "the operator's skip has no effect");
+    }
+
+    // The new leader has more entries behind the command than it passes to its state machine at a time.
+    [Theory]
+    [Seeds]
+    public void A_leader_that_is_elected_while_it_waits_can_remove_the_missing_member(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        string missing = cluster.World.Node(cluster.Other).Id.Value;
+        cluster.World.Kill(cluster.Other);
+        cluster.Send(Leader, Overflow);
+        for (int i = 0; i < 40; i++)
+        {
+            cluster.Send(Leader, Note(new('x', 200)));
+        }
+
+        cluster.World.RunFor(Soon);
+        cluster.Restart(Leader);
+        cluster.AwaitLeader();
+        cluster.Send(Leader, new RemoveServerRequest(missing, null));
+        RequireStop(cluster, Leader, "was removed from the cluster");
     }
 
     // The others need no promise of it for that entry.
