@@ -79,18 +79,25 @@ internal sealed class FailedCommands(
     {
         if (_stopError is not null)
         {
-            if (State.Promises.IsDurable)
-            {
-                shutdown.Fail(_stopError);
-            }
+            return;
         }
-        else if (State.AwaitedByPromise is { } skip)
+
+        if (State.AwaitedByPromise is { } skip)
         {
             WithdrawIfUseless(skip);
         }
         else if (State.Failed is { } failure && !State.Promises.Skips.Contains(failure.Skip))
         {
             PromiseIfSupported(failure);
+        }
+    }
+
+    /// <summary>Stops the server once its withdrawal of a promise is durable, if its state machine has thrown there.</summary>
+    public void StopIfWithdrawn()
+    {
+        if (_stopError is not null && State.Promises.IsDurable && !self.IsFailed)
+        {
+            shutdown.Fail(_stopError);
         }
     }
 

@@ -192,18 +192,16 @@ public sealed class ServiceScriptTests : FormedClusterTests
             $"a command beside an old member gets {refusal}");
     }
 
-    // One server cannot skip a command. The world restarts the server with the setting that its error names. It must not
-    // skip what the others have applied.
+    // One server cannot skip a command. It stops, because the others have applied it.
     [Theory]
     [Seeds]
     public void A_command_stops_only_one_server(ulong seed)
     {
         Form(seed);
         SimServer failing = World.At(Follower);
-        int incarnation = failing.Incarnation;
         ((NotesMachine)World.StateMachine(Follower)).IsBroken = failing.MustFail = true;
         Cluster.Ask<CommandReply>(Leader, new ProposeRequest(NotesMachine.Fatal));
-        Cluster.Await(() => failing.Incarnation > incarnation && !failing.IsUp, Cluster.Interval, "a server with a skip runs on");
+        Cluster.Await(() => !failing.IsUp, Cluster.Interval, "a server that has failed alone runs on");
         failing.MustFail = false;
         Restart();
         RequireNotes(1);
