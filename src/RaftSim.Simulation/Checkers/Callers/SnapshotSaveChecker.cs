@@ -100,11 +100,14 @@ internal sealed class SnapshotSaveChecker(
             CheckPart(observation.Server, request, call, begun, part);
         }
         else if (observation.Reply is ErrorReply { Kind: ServerErrorKind.NotFound or ServerErrorKind.Refused } error
-            && !world.HasUserMachine && holder is not null && MustServe(observation, request, call, holder))
+            && SeesAllExports && holder is not null && MustServe(observation, request, call, holder))
         {
             throw NewViolation(observation.Server, $"refused part {request.Part} of a save without a reason: {error.Text}");
         }
     }
+
+    // An export that waits behind a failed command has not reached the apply stage, but can evict another one.
+    private bool SeesAllExports => !world.HasUserMachine && world.Options.ThrowsPerMille == 0;
 
     // Returns the exports of the server that replied, if that is certain.
     private SnapshotExportTracker? HolderOf(int server, SaveSnapshotRequest request, Call call)
