@@ -318,6 +318,7 @@ internal sealed class SeedRun(SimWorld world)
     // The cluster must recover, and all of its features must work again.
     private void RequireRecovery()
     {
+        world.ThrowingCommands.RemoveLostMembers();
         _liveness = new Liveness(world);
         _liveness.Check();
         WakeUpCheck.Require(world);

@@ -9,6 +9,7 @@ namespace RaftSim.Simulation;
 internal sealed class ThrowingCommands(SimWorld world)
 {
     private const int BadBuildsPerMille = 600;
+    private const int RemovalRoundsMax = 60;
 
     private readonly SortedDictionary<LogIndex, Fate> _fates = [];
     private LogIndex _drawnThrough;
@@ -62,6 +63,26 @@ internal sealed class ThrowingCommands(SimWorld world)
 
     /// <summary>Lets no further command throw, and repairs every build.</summary>
     public void End() => _hasEnded = true;
+
+    /// <summary>Removes members that are gone for good while servers wait for their promises, as an operator must.</summary>
+    public void RemoveLostMembers()
+    {
+        for (int round = 0; round < RemovalRoundsMax && world.Options.ThrowsPerMille > 0 && IsAnyWaiting(); round++)
+        {
+            if (world.Leader is int leader
+                && Array.Find(world.Servers, server => IsLostMember(server, leader)) is { } lost)
+            {
+                world.Request(leader, new RemoveServerRequest(lost.Status.Self.Value, null));
+            }
+
+            world.RunFor(Duration.Seconds(1));
+        }
+    }
+
+    private bool IsAnyWaiting() => Array.Exists(world.Servers, static server => server.Node?.Skips.Awaited is not null);
+
+    private bool IsLostMember(SimServer server, int leader) =>
+        !world.IsPresent(server.Number) && world.Status(leader).Configuration.Contains(server.Status.Self);
 
     private bool WasMember(SimServer server, LogIndex index) => !world.IsClone(server.Number)
         && server.Status.Configuration.TryFind(server.Status.Self, out Raft.ConfiguredServer self) && self.AddedAt < index;
