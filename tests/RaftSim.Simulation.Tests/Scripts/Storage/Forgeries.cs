@@ -15,7 +15,7 @@ internal static class Forgeries
 
     private static Func<ForgedDirectory, LogDamage>[] OfBatches =>
     [
-        static f => f.Batch("parts that this program does not know", (byte)64),
+        static f => f.Batch("parts that this program does not know", (byte)128),
         static f => f.Batch("term 1 comes after term 2", HasHardState, 1UL, (ushort)0),
         static f => f.Batch("cannot be truncated at 0", HasTruncation, 0UL),
         static f => f.Batch($"cannot be truncated at {f.Last.Index + 2}", HasTruncation, f.Last.Index + 2),

@@ -52,7 +52,7 @@ public sealed class StorageScriptTests
     public void A_wrong_verdict_on_a_directory_is_detected()
     {
         ForgedDirectory directory = new(new Prng(1));
-        LogDamage corruption = directory.Batch("does not know", (byte)64);
+        LogDamage corruption = directory.Batch("does not know", (byte)128);
         ForgeryAssertions verdicts = new(directory);
         verdicts.RequireRefusal(corruption, isAtStart: true);
         Assert.Throws<TrueException>(() => verdicts.RequireRefusal(corruption with { Offset = 0 }, isAtStart: true));
