@@ -25,7 +25,7 @@ public sealed class Seed708Tests
             only message drop s0 s2 3  # at 448ms drop of PreVote from s0 to s2
             only request 1  # at 181ms s1 receives request 0: a command of 33 bytes
             only request 2  # at 263ms s1 receives request 1: a command of 8 bytes
-            only request 3  # at 307ms s2 receives request 2: a command of 26 bytes
+            only request 3  # at 307ms s2 receives request 2: a command of 26 bytes with the key "key 0"
             """)
             .Run()
             .RequireSuccess();
