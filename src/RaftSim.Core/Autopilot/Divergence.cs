@@ -12,10 +12,10 @@ internal readonly record struct Divergence(LogIndex Index, bool IsTie)
     /// <summary>Whether a divergence was detected.</summary>
     public bool IsDetected => Index > LogIndex.Zero;
 
-    /// <summary>This server's <c>CodeVersion</c>, if only servers with a different one disagree with it.</summary>
+    /// <summary>This server's <c>CodeVersion</c>, if a different one can explain the divergence.</summary>
     public int LocalVersion { get; init; }
 
-    /// <summary>The version of those servers.</summary>
+    /// <summary>That different version.</summary>
     public int OtherVersion { get; init; }
 
     /// <summary>Whether version skew can explain the divergence.</summary>

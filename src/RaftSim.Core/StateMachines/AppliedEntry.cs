@@ -46,6 +46,9 @@ public readonly record struct AppliedEntry(LogIndex Index, Term Term, WallTime T
     /// <summary>Whether the entry only advances the cluster time.</summary>
     internal bool IsTick { get; init; }
 
+    /// <summary>Whether the entry only changes the common <c>CodeVersion</c>, which restarts the running checksum.</summary>
+    internal bool ChangesCodeVersion { get; init; }
+
     /// <summary>Whether its command has required a <see cref="IStateMachine.CodeVersion"/>.</summary>
     internal bool RequiresVersion { get; init; }
 

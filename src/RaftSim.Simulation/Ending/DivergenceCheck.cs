@@ -98,7 +98,11 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
         bool isReported = reported.Index > LogIndex.Zero;
         bool warns = _reportingServers.Contains(server);
         bool isAccurate = diverges ? isReported && warns && !observed.Health.Healthy : !isReported && !warns;
-        if (isAccurate && reported.IsTie == isTie)
+
+        // A server may have been compared before a second one diverged. The tie then does not replace that verdict.
+        bool mayPrecedeTie = isTie && ServicesOf(server).InjectedDivergence != 0
+            && Members.Count(one => ServicesOf(one).InjectedDivergence != 0) > 1;
+        if (isAccurate && (reported.IsTie == isTie || mayPrecedeTie))
         {
             return null;
         }

@@ -93,10 +93,41 @@ public sealed partial class ChecksummerTests
         detector.Record(ids[0], [wrong with { State = 8, Format = 2 }]);
         detector.Record(ids[1], [wrong with { State = 8 }]);
         detector.Record(ids[2], [wrong]);
-        Assert.Null(detector.Evaluate(ids[2], three, isReported: true));
+        Assert.Null(detector.Evaluate(ids[2], three, reportedAt: wrong.Index));
 
         detector.Record(ids[1], [wrong]);
-        Assert.Equal(new(wrong, default), detector.Evaluate(ids[2], three, isReported: true));
+        Assert.Equal(new(wrong, default), detector.Evaluate(ids[2], three, reportedAt: wrong.Index));
+    }
+
+    // All servers run version 2. The log records that at index 10, and their samples are from before.
+    [Fact]
+    public void Results_from_before_the_end_of_an_upgrade_stop_no_server()
+    {
+        Configuration three = new([TestCluster.Configured(1), TestCluster.Configured(2), TestCluster.Configured(3)]);
+        ServerId[] ids = [.. three.Servers.ToArray().Select(static server => server.Id)];
+        ChecksumSample usual = new(new(new(2), new(9), 1), null, 0);
+        DivergenceDetector detector = new();
+        detector.Record(ids[0], [usual], version: 2);
+        detector.Record(ids[1], [usual], version: 2);
+        detector.Record(ids[2], [new(usual.Results with { Sum = 2 }, null, 0)], version: 2);
+
+        Assert.True(detector.Evaluate(ids[2], three, common: new(1))!.Divergence.IsVersionSkew);
+        Assert.True(detector.Evaluate(ids[2], three, common: new(2, new(10), 1))!.Divergence.IsVersionSkew);
+        Assert.True(detector.Evaluate(ids[2], three, common: new(2, new(2), 1))!.Divergence.WithholdsResults);
+
+        detector.Record(ids[0], [new(new(new(10), new(10), 0), null, 0), usual], version: 2);
+        Assert.Null(detector.Evaluate(ids[2], three, common: new(2)));
+    }
+
+    // The server learns of a verdict only with the next poll, which may already bring the tie.
+    [Fact]
+    public void A_tie_does_not_replace_a_verdict_that_withholds_results()
+    {
+        SessionMachine machine = new(new Publisher(1));
+        ChecksumSample own = SampleOf(machine);
+        machine.Checksums.Poll(new(new(own, new(own.Index, IsTie: false)), default, Duration.Zero));
+        ChecksumPoll tie = new(new(own, new(own.Index, IsTie: true)), default, Duration.Zero);
+        Assert.True(machine.Checksums.Poll(tie).Divergence.WithholdsResults);
     }
 
     private static ChecksumSample SampleOf(IStateMachine machine) => SampleOf(new SessionMachine(machine));

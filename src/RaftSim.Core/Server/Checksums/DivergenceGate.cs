@@ -10,7 +10,7 @@ namespace RaftSim.Server;
 //    becomes an unknown outcome if an earlier attempt may have been applied.
 // 3. A diverged leader misleads or blocks the other servers. It still appends their commands and issues read indexes, neither of
 //    which depends on its state. It only sends no result, so the forwarding server takes that from its own state machine.
-// 4. A restart ends the refusal. The stored verdict holds from the start, until a comparison or a new state outdates it.
+// 4. A restart ends the refusal. The stored verdict holds from the start, until an agreement or a new state outdates it.
 // 5. The refusal prevents its own end. Comparisons need no commands, and restores, sessions, tokens and the operator's requests
 //    pass.
 

@@ -14,7 +14,10 @@ internal sealed class LocalChecksums(ThisServer self, Reporter events, IApplySta
     public void Poll(ChecksumVerdict? verdict, MonoTime now)
     {
         ChecksumReport before = Latest;
-        Latest = apply.PollChecksums(new(verdict, now, self.Options.AutopilotStateInterval * IdleRounds));
+
+        // The apply stage does not know the stored verdict.
+        ChecksumPoll poll = new(verdict?.After(before.Divergence), now, self.Options.AutopilotStateInterval * IdleRounds);
+        Latest = apply.PollChecksums(poll with { Applied = self.Raft.Status.Applied });
         self.HasDivergedSinceStart = Latest.Divergence.IsInMinority;
 
         // The log may have lost its end. A restore must still outdate the stored verdict.

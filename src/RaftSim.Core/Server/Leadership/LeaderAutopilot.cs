@@ -91,7 +91,7 @@ internal sealed class LeaderAutopilot(
 
     /// <summary>Returns the checksum verdict on a server's state; <see langword="null"/> if there is none.</summary>
     public ChecksumVerdict? VerdictOn(ServerId server) => _divergenceDetector.Evaluate(
-        server, self.Raft.Configuration, isReported: State?.Find(server) is { Stats.Divergence.IsDetected: true });
+        server, self.Raft.Configuration, State?.Find(server)?.Stats.Divergence.Index ?? LogIndex.Zero, state.CommonCodeVersion);
 
     /// <summary>Compares the leader's own checksums and probes its disk, as a stats request does for followers.</summary>
     public void CheckLocalServer(MonoTime now)

@@ -72,13 +72,14 @@ public sealed class ChecksumScriptTests
             cluster.World.Network.Transport(Leader).TrySend(copy);
         }
 
+        // The tie does not replace the follower's report.
         Plant(cluster.Other, 2);
-        RequireReports(cluster, server => server == cluster.Follower ? "DD" : "D");
+        RequireReports(cluster, static _ => "D");
 
         // Divergent results stay in the checksum until the state is replaced.
         Array.ForEach(cluster.Servers, server => Plant(server, 0));
         cluster.Restore(saved);
-        RequireReports(cluster, server => server == cluster.Follower ? "DDW" : "DW");
+        RequireReports(cluster, static _ => "DW");
 
         void Plant(int server, byte flaw) => cluster.MachineOf(server).Flaws =
             (kind == 0 ? flaw : default, kind == 1 ? flaw : default, kind == 2 ? flaw : default);

@@ -157,10 +157,106 @@ public sealed class DivergedServerScriptTests
         Divergence Verdict() => cluster.World.Node(cluster.Follower).Divergence;
     }
 
-    private static TimedCluster Form(ulong seed)
+    [Theory]
+    [Seeds]
+    public void Results_that_an_upgrade_has_changed_stop_no_server(ulong seed)
+    {
+        UpgradedCluster upgraded = new(seed);
+        TimedCluster cluster = upgraded.Cluster;
+        upgraded.Upgrade(cluster.Follower);
+        upgraded.ChangeOneResult(cluster.Follower);
+        foreach (int server in (int[])[cluster.Other, Leader])
+        {
+            upgraded.Upgrade(server);
+            cluster.Forbid(() => upgraded.Verdict.WithholdsResults, _verdict * 2, "the upgrade stops a correct server");
+        }
+
+        // The results do not tell whether the states differ, too, so the report stays.
+        Assert.True(upgraded.Verdict.IsVersionSkew);
+        cluster.RequireNotes(22);
+
+        // A replay restarts the checksum at the same entry, so the results are still compared.
+        cluster.Restart(cluster.Follower);
+        cluster.World.RunFor(Soon);
+        upgraded.ChangeOneResult(cluster.Follower);
+        RequireRefusals(cluster, cluster.Follower);
+    }
+
+    // No snapshot has a result of the old version, so each upgraded server replays all commands.
+    [Theory]
+    [Seeds]
+    public void The_reports_end_with_an_upgrade_that_makes_all_results_equal(ulong seed)
+    {
+        UpgradedCluster upgraded = new(seed) { ChangesResults = true };
+        TimedCluster cluster = upgraded.Cluster;
+        foreach (int server in (int[])[cluster.Follower, cluster.Other, Leader])
+        {
+            upgraded.Upgrade(server);
+            cluster.World.RunFor(_verdict * 2);
+            Assert.Equal(server != Leader, cluster.Servers.Any(one => cluster.World.Node(one).Divergence.IsDetected));
+        }
+    }
+
+    [Theory]
+    [Seeds]
+    public void An_upgrade_does_not_end_the_refusals(ulong seed)
+    {
+        foreach (bool isFirst in (bool[])[true, false])
+        {
+            UpgradedCluster upgraded = new(seed);
+            TimedCluster cluster = upgraded.Cluster;
+            int wrong = cluster.Follower;
+            upgraded.ChangeOneResult(wrong);
+            foreach (int server in (int[])(isFirst ? [wrong, cluster.Other, Leader] : [cluster.Other, Leader, wrong]))
+            {
+                upgraded.Upgrade(server);
+                cluster.Write();
+                cluster.Forbid(() => !upgraded.Verdict.WithholdsResults, _verdict * 2, "the diverged server serves");
+            }
+
+            RequireRefusals(cluster, wrong);
+            cluster.Restore(cluster.Save());
+            cluster.World.RunFor(_interval * 3);
+            cluster.Ask<CommandReply>(wrong, Note("repaired"));
+        }
+    }
+
+    // The two voters that remain against it are no majority of four.
+    [Theory]
+    [Seeds]
+    public void A_tie_does_not_end_the_refusals(ulong seed)
+    {
+        TimedCluster cluster = Form(seed, servers: 4);
+        int wrong = cluster.Follower;
+        Diverge(cluster, wrong);
+        cluster.Await(() => cluster.World.Node(wrong).Divergence.WithholdsResults, _verdict, "no majority is found");
+        cluster.World.Kill(3);
+        cluster.Write();
+        cluster.World.RunFor(_verdict * 2);
+        RequireRefusals(cluster, wrong);
+    }
+
+    // After a recovery, the index of the verdict may be that of an entry that is not for the state machine.
+    [Theory]
+    [Seeds]
+    public void A_stored_verdict_beyond_the_last_command_ends_with_an_agreement(ulong seed)
+    {
+        TimedCluster cluster = Form(seed, servers: 1);
+        cluster.Ask<SetAutopilotConfigReply>(Leader, new SetAutopilotConfigRequest(cluster.Options.InitialAutopilot, null));
+        SimServer server = cluster.World.At(Leader);
+        server.Options = server.Options with { DivergenceBeforeStart = new(server.Status.LastIndex, IsTie: false) };
+        cluster.Restart(Leader);
+        cluster.AwaitLeader();
+        cluster.World.RunFor(_verdict * 2);
+
+        cluster.Write();
+        cluster.Forbid(() => server.Node!.Divergence.IsDetected, _verdict, "the stored verdict returns");
+    }
+
+    private static TimedCluster Form(ulong seed, int servers = 3)
     {
         TimedCluster cluster = new(seed);
-        cluster.Form(static options => options with { AutopilotStateInterval = _interval });
+        cluster.Form(static options => options with { AutopilotStateInterval = _interval }, servers);
         cluster.Write();
         return cluster;
     }
@@ -195,5 +291,59 @@ public sealed class DivergedServerScriptTests
         Assert.Equal(kind, error.Kind);
         Assert.Equal(kind == ServerErrorKind.Refused ? ReasonCode.Unavailable : ReasonCode.None, error.Reason);
         Assert.Matches("has diverged: its state differs .*use another server.*raftsim help divergence$", error.Text);
+    }
+
+    // Three servers that compare only their results, and keep their verdicts across an upgrade.
+    private sealed class UpgradedCluster
+    {
+        private const int SnapshotEntries = 20;
+
+        private int _version;
+
+        public UpgradedCluster(ulong seed)
+        {
+            Cluster = new(seed);
+            Cluster.Form(
+                static options => options with { AutopilotStateInterval = _interval, SnapshotEntries = SnapshotEntries },
+                machine: () => new CountingMachine
+                {
+                    Version = _version, HasChecksum = false, Flaws = (0, (byte)(ChangesResults ? _version : 0), 0),
+                });
+            Cluster.Loses = static (_, _, message) => message.Raft.Kind == RaftMessageKind.TimeoutNow;
+            Cluster.Write();
+        }
+
+        public TimedCluster Cluster { get; }
+
+        public bool ChangesResults { get; init; }
+
+        public Divergence Verdict => Cluster.World.Node(Cluster.Follower).Divergence;
+
+        public void Upgrade(int number)
+        {
+            _version = 1;
+            SimServer server = Cluster.World.At(number);
+            server.Options = server.Options with { DivergenceBeforeStart = server.Node!.Divergence };
+            Cluster.Restart(number);
+            Cluster.World.RunFor(Soon);
+            Cluster.AwaitLeader();
+        }
+
+        // The result gets into a snapshot, so no replay undoes it.
+        public void ChangeOneResult(int server)
+        {
+            Cluster.MachineOf(server).Flaws = (0, 1, 0);
+            LogIndex changed = Cluster.Write();
+            Cluster.World.RunFor(Soon);
+            Cluster.MachineOf(server).Flaws = default;
+            for (int i = 0; i < SnapshotEntries; i++)
+            {
+                Cluster.Write();
+            }
+
+            Cluster.World.RunFor(_verdict * 2);
+            Assert.True(Cluster.World.Status(server).Snapshot.Index >= changed);
+            Assert.True(Verdict.IsInMinority);
+        }
     }
 }

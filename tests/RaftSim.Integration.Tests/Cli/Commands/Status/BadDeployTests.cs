@@ -60,12 +60,16 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
         _machines["s3"].Drift(third);
         foreach (string name in _apis.Keys)
         {
-            JsonNode status = await WaitForServersAsync(name, "diverged", reported);
+            // A diverged leader transfers leadership, and a server is unhealthy until it has reported the new term.
+            JsonNode status = await WaitForServersAsync(name, "diverged", reported, others: "healthy");
             Assert.Equal([DataRemedies.ForDivergence], status["Next"]!.AsArray().Select(static step => (string?)step));
             Assert.Contains("s3 has diverged: its state differs", $"{status["Reasons"]}", StringComparison.Ordinal);
         }
 
-        Assert.EndsWith("raftsim help divergence\n", await RunAsync(2, "s1", "status"), StringComparison.Ordinal);
+        await Wait.UntilAsync(
+            () => InProcess.RunAsync(".", null, "status", "-address", _apis["s1"].Urls.Single()),
+            static run => run.Exit == 2 && run.Out.EndsWith("raftsim help divergence\n", StringComparison.Ordinal),
+            "the status to end with the remedy");
         long expected = _machines[correct].Count;
         Assert.Contains("raftsim help divergence", await RunAsync(0, "s1", "operator safe-to-stop -wait 1m s2"),
             StringComparison.Ordinal);
@@ -164,14 +168,17 @@ public sealed class BadDeployTests : IAsyncLifetime, IDisposable
         }
     }
 
-    // Returns the status once exactly the named servers have a health.
-    private Task<JsonNode> WaitForServersAsync(string asked, string health, string names) => Wait.UntilAsync(
+    // Returns the status once exactly the named servers have a health, and the others have theirs, if one is given.
+    private Task<JsonNode> WaitForServersAsync(
+        string asked, string health, string names, string? others = null) => Wait.UntilAsync(
         async () => JsonNode.Parse(
             (await InProcess.RunAsync(".", null, "status", "-json", "-address", _apis[asked].Urls.Single())).Out)!,
         status => status["Servers"]!.AsArray()
             .Where(server => string.Equals((string?)server!["Health"], health, StringComparison.Ordinal))
             .Select(static server => (string?)server!["Name"]).Order(StringComparer.Ordinal)
-            .SequenceEqual(names.Split(' '), StringComparer.Ordinal),
+            .SequenceEqual(names.Split(' '), StringComparer.Ordinal)
+            && (others is null || status["Servers"]!.AsArray().All(
+                server => new[] { health, others }.Contains((string?)server!["Health"], StringComparer.Ordinal))),
         $"{names} to be {health}");
 
     private async Task<string> RunAsync(int exit, string asked, string command)
