@@ -46,6 +46,47 @@ public sealed class FailedCommandScriptTests
         AssertEach(cluster.Servers, server => Assert.Equal(RestoreReason.Undo, cluster.MachineOf(server).Restores[^1].Reason));
     }
 
+    [Theory]
+    [Seeds]
+    public void Keys_survive_a_rebuild_and_keep_the_failure(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        ProposeRequest good = Note("good") with { Key = new("good") };
+        ProposeRequest bad = Overflow with { Key = new("bad") };
+        cluster.ReplyTo<CommandReply>(cluster.Send(Leader, good), _patience);
+        RequireFailure(cluster, cluster.Send(cluster.Follower, bad));
+        RequireFailure(cluster, cluster.Send(Leader, Overflow));
+
+        RequireFailure(cluster, cluster.Send(cluster.Other, bad));
+        cluster.ReplyTo<CommandReply>(cluster.Send(cluster.Other, good), _patience);
+
+        Assert.Equal(2, CountSkips(cluster, Leader));
+        cluster.RequireNotes(1);
+    }
+
+    // The running checksum restarts there, so a replay without that entry could not be compared.
+    [Fact]
+    public void A_rebuild_replays_the_end_of_an_upgrade()
+    {
+        int version = 0;
+        TimedCluster cluster = new(seed: 1) { UndoesCommands = true };
+        cluster.Form(machine: () => new CountingMachine { Version = version });
+        cluster.Write();
+        version = 1;
+        foreach (int server in cluster.Servers)
+        {
+            cluster.World.At(server).MustFail = true;
+            cluster.Restart(server);
+            cluster.World.RunFor(_patience * 2);
+        }
+
+        cluster.ReplyTo<CommandReply>(cluster.Send(cluster.Follower, Note("upgraded")), _patience);
+        cluster.World.RunFor(AtOnce);
+        cluster.MachineOf(cluster.Follower).Flaws = (0, Answers: 1, 0);
+        cluster.Send(Leader, Overflow);
+        RequireStop(cluster, cluster.Follower, "the commands before it have returned other results");
+    }
+
     // The restarted server has a build that would apply the first command, and has the second one in its log.
     [Theory]
     [Seeds]
