@@ -88,7 +88,7 @@ internal sealed class StoredLog
             return (log.Reading, log.Contents);
         }
 
-        LogContents contents = LogContents.Of(reading);
+        LogContents contents = Replay(reading);
         return contents.Problem is { } problem
             ? throw Corrupted(reading.DamageAt(problem.Index, problem.Rule))
             : (reading, contents);
@@ -106,6 +106,18 @@ internal sealed class StoredLog
         }
     }
 
+    private LogContents Replay(LogReading reading)
+    {
+        try
+        {
+            return LogContents.Of(reading);
+        }
+        catch (InvariantException e) when (reading.Snapshot is { } snapshot)
+        {
+            throw Unreadable($"{snapshot.File}", e);
+        }
+    }
+
     private OfflineLog ReadDotNext(LogReading server)
     {
         try
@@ -116,7 +128,15 @@ internal sealed class StoredLog
         {
             throw new UsageException($"--data-dir \"{_pathArgument}\": {e.Message}", e);
         }
+        catch (InvariantException e) when (server.Snapshot is { } snapshot)
+        {
+            throw Unreadable($"{EngineMarker.ServerDirectory}/{snapshot.File}", e);
+        }
     }
+
+    // The checksums of the snapshot are correct, so it is as its server wrote it.
+    private UsageException Unreadable(string snapshot, InvariantException cause) =>
+        new($"--data-dir \"{_pathArgument}\": {snapshot}: {cause.Message}; use the release that has written it", cause);
 
     private UsageException Corrupted(LogDamage corruption) => new($"--data-dir \"{_pathArgument}\": {corruption}");
 

@@ -1,4 +1,7 @@
+using Google.Protobuf;
 using RaftSim.Integration.Tests.Hosting;
+using RaftSim.Integration.Tests.Http;
+using RaftSim.Storage;
 
 namespace RaftSim.Integration.Tests.Cli;
 
@@ -97,6 +100,23 @@ public sealed class StorageVerifyTests : IDisposable
         await RefusedAsync(
             $"{StoredDirectory.Third}, offset 21184: entry 13: a command in the log cannot be read: format version 9 "
             + "is newer than 1, the newest supported version");
+    }
+
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_snapshot_of_a_later_release_is_reported_in_one_line(string engine)
+    {
+        Directory.Delete(_data, recursive: true);
+        await Archives.ExtractStoredAsync($"keys-{engine}.tar.gz", _directory.Path);
+        string file = Directory.GetFiles(_data, "snapshot-*.snap", SearchOption.AllDirectories).Single();
+        Assert.Null(SnapshotFormat.ReadHeader(await File.ReadAllBytesAsync(file), out SnapshotHeader header));
+        byte[] manifest = new RaftSim.Wire.Proto.SnapshotManifest { Content = 999 }.ToByteArray();
+        byte[] chunk = [.. new byte[SnapshotFormat.ChunkHeaderBytes], .. SnapshotPrefix.Of(manifest)];
+        SnapshotFormat.SealChunk(chunk, header.Snapshot.Id, 0, isLast: true);
+        await File.WriteAllBytesAsync(file, [.. SnapshotFormat.WriteHeader(header), .. chunk]);
+
+        await RefusedAsync($"{Path.GetRelativePath(_data, file).Replace('\\', '/')}: the beginning of a snapshot cannot be read: "
+            + "its content is of kind 999, but this program supports 1; use the release that has written it");
     }
 
     [Fact]
