@@ -26,7 +26,7 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
             {
                 options.Address = new($"{options.Name}:1");
                 options.Transport = received => hub.Connect(options.Address, received);
-                options.IdempotencyKeysMax = int.MaxValue;
+                options.IdempotencyKeysMax = KeyTable.CountMax;
             },
         });
         await _cluster.StartAsync();
@@ -37,7 +37,6 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
-        Console.WriteLine($"// {_keys} keys were used");
         GC.SuppressFinalize(this);
     }
 
@@ -45,7 +44,18 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
     public Task PlainAsync() => SendAsync(static _ => null);
 
     [Benchmark(Description = "with a new key", OperationsPerInvoke = Concurrency)]
-    public Task NewKeyAsync() => SendAsync(_ => new($"customer\n{++_keys}"));
+    public async Task NewKeyAsync()
+    {
+        // No key expires during a run, so a full table needs a new cluster.
+        if (_keys + Concurrency > KeyTable.CountMax)
+        {
+            await _cluster.DisposeAsync();
+            await StartAsync();
+            _keys = 0;
+        }
+
+        await SendAsync(_ => new($"customer\n{++_keys}"));
+    }
 
     [Benchmark(Description = "repeat", OperationsPerInvoke = Concurrency)]
     public Task RepeatAsync() => SendAsync(static number => new($"customer\n{number}"));
@@ -55,7 +65,7 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
 }
 
 /// <summary>
-/// Measures the thread that applies commands, with a full table of idempotency keys: the default limit, and ten times that.
+/// Measures the thread that applies commands, with a full table of idempotency keys: the default limit, and the highest.
 /// </summary>
 public class KeyTableBenchmarks : IDisposable
 {
@@ -69,7 +79,7 @@ public class KeyTableBenchmarks : IDisposable
     private SessionMachine _machine = null!;
     private ulong _index;
 
-    [Params(400_000, 4_000_000)]
+    [Params(400_000, KeyTable.CountMax)]
     public int Keys { get; set; }
 
     [GlobalSetup]

@@ -13,6 +13,7 @@ internal static class KeyMap
         Lifetime = key.Lifetime.Nanos,
         RequiredVersion = request.RequiredVersion,
         RemovedParts = UnsafeByteOperations.UnsafeWrap(request.RemovedParts),
+        Refusal = request.Refusal ?? "",
     };
 
     public static ProposeRequest From(Proto.ProposeWithKeyRequest request, ReadOnlyMemory<byte> payload) => new(payload)
@@ -20,24 +21,40 @@ internal static class KeyMap
         Key = new(request.Key) { Lifetime = new(request.Lifetime) },
         RequiredVersion = request.RequiredVersion,
         RemovedParts = request.RemovedParts.Memory,
+        Refusal = request.Refusal.Length > 0 ? request.Refusal : null,
     };
 
-    public static Proto.KeyedCommand To(UserCommand command, KeyUse key) => new()
+    public static Proto.KeyedCommand To(UserCommand command, KeyUse key)
     {
-        Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
-        KeyHigh = (ulong)(key.Id >> 64),
-        KeyLow = (ulong)(key.Id & ulong.MaxValue),
-        Lifetime = key.Lifetime.Nanos,
-        KeysMax = key.KeysMax,
-        ResultBytesMax = key.ResultBytesMax,
-        KeepsNullBytes = command.RequiresNullBytes,
-    };
+        Proto.KeyedCommand result = new()
+        {
+            Payload = UnsafeByteOperations.UnsafeWrap(command.Payload),
+            KeyHigh = (ulong)(key.Id >> 64),
+            KeyLow = (ulong)(key.Id & ulong.MaxValue),
+            Lifetime = key.Lifetime.Nanos,
+            KeysMax = key.KeysMax,
+            ResultBytesMax = key.ResultBytesMax,
+            KeepsNullBytes = command.RequiresNullBytes,
+            Refusal = key.Refusal ?? "",
+        };
+        if (key.Command is { } fingerprint)
+        {
+            result.SentDigest = fingerprint.Sent;
+            result.ShortenedDigest = fingerprint.Shortened;
+        }
+
+        return result;
+    }
 
     public static UserCommand From(Proto.KeyedCommand command, CommandId id, WallTime time, Duration clock)
     {
-        KeyUse key = new(new(command.KeyHigh, command.KeyLow), new(command.Lifetime), command.KeysMax, command.ResultBytesMax);
-        bool canBeStored = key.ResultBytesMax <= ushort.MaxValue
-            && key.Lifetime > Duration.Zero && key.Lifetime <= Duration.Seconds(IdempotencyKey.LifetimeSecondsMax);
+        KeyUse key = new(new(command.KeyHigh, command.KeyLow), new(command.Lifetime), command.KeysMax, command.ResultBytesMax)
+        {
+            Command = command.HasSentDigest ? new(command.SentDigest, command.ShortenedDigest) : null,
+            Refusal = command.Refusal.Length > 0 ? command.Refusal : null,
+        };
+        bool canBeStored = key is { KeysMax: <= KeyTable.CountMax, ResultBytesMax: <= Limits.IdempotencyResultBytesMax }
+            && key.Lifetime > Duration.Zero && key.Lifetime <= KeyUse.LifetimeMax;
         return canBeStored
             ? new(command.Payload.Memory)
             {

@@ -59,7 +59,8 @@ internal sealed partial class LeaderJobRunner(
             return null;
         }
 
-        Tenure session = new(new RaftClient(server), server.Name, await holder.Started.ConfigureAwait(false), holder.Revalidate);
+        RaftClient client = new(server) { Stopping = stopping };
+        Tenure session = new(client, server.Name, await holder.Started.ConfigureAwait(false), holder.Revalidate);
         Began(logger, server.Name, session.FencingNumber);
         long beganAt = time.GetTimestamp();
         Task<bool> run = Task.Run(() => TryRunAsync(job, session, holder.Token), CancellationToken.None);
@@ -90,7 +91,8 @@ internal sealed partial class LeaderJobRunner(
             await job(session, token).ConfigureAwait(false);
             return true;
         }
-        catch (Exception e) when (e is OperationCanceledException or RaftRequestException && token.IsCancellationRequested)
+        catch (Exception e) when (e is OperationCanceledException or RaftRequestException
+            && (token.IsCancellationRequested || session.Raft.Stopping.IsCancellationRequested))
         {
             // The usual ways in which a job observes the end of its leadership session.
             return true;

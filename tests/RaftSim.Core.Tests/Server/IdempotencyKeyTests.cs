@@ -11,6 +11,7 @@ public sealed class IdempotencyKeyTests
 
     private static readonly SnapshotManifest _manifest = new(new(1), new byte[] { 9 }, null, default, default, default);
 
+    private readonly ServerOptions _options = new PartsRig().Self.Options;
     private readonly ByteMachine _state = new();
     private readonly SessionMachine _machine;
     private ulong _index;
@@ -65,8 +66,55 @@ public sealed class IdempotencyKeyTests
     }
 
     [Fact]
-    public void The_default_limit_sustains_100_keys_a_second() =>
-        Assert.True(new PartsRig().Self.Options.IdempotencyKeysMax >= 100 * Hour);
+    public void The_default_limit_sustains_100_keys_a_second()
+    {
+        KeyUse use = KeyUse.Of(new("a"), _options);
+
+        Assert.True(use.KeysMax >= 100 * use.Lifetime.ToTimeSpan().TotalSeconds);
+    }
+
+    [Theory]
+    [InlineData(Hour)]
+    [InlineData(24 * Hour)]
+    public void The_last_retry_of_a_repeat_that_began_in_time_finds_the_key(int lifetime)
+    {
+        KeyUse use = KeyUse.Of(new("a") { Lifetime = Duration.Seconds(lifetime) }, _options);
+        Duration longestCall = KeyedCall.RetryTimeout + (_options.RequestTimeout * 2);
+        _machine.Apply(Entry("a", at: 0) with { Key = use });
+
+        AppliedEntry retry = Entry("a", at: lifetime + (int)longestCall.ToTimeSpan().TotalSeconds) with { Key = use };
+
+        Assert.Equal(ApplyOutcome.Repeated, Loaded(Saved(_machine)).Apply(retry).Outcome);
+    }
+
+    [Fact]
+    public void The_fullest_table_admits_keys_by_their_number_and_is_loaded_again()
+    {
+        KeyTable table = new();
+        StoredKey largest = new(0, default, default, default, KeyOutcome.Applied, new byte[Limits.IdempotencyResultBytesMax]);
+        for (uint id = 1; id < KeyTable.CountMax; id++)
+        {
+            table.Add(largest with { Id = id });
+        }
+
+        AppliedEntry last = Entry("a", keysMax: KeyTable.CountMax);
+        Assert.Null(table.Check(last, last.Key!));
+        Decode(largest);
+
+        Assert.Equal(ApplyOutcome.TooManyKeys, table.Check(last, last.Key!)?.Outcome);
+        Assert.InRange(KeyBlocks.SizeOf(table), 0, 900_000_000);
+        Assert.Throws<InvariantException>(() => Decode(largest with { Id = KeyTable.CountMax }));
+
+        void Decode(StoredKey key) => KeyBlocks.Decode(KeyBlocks.Encode(new(default, [key])).Single().Span[sizeof(int)..], table);
+    }
+
+    [Fact]
+    public void A_limit_that_a_checkpoint_could_not_hold_is_refused()
+    {
+        (_options with { IdempotencyKeysMax = KeyTable.CountMax }).Validate();
+
+        Assert.ThrowsAny<ArgumentException>((_options with { IdempotencyKeysMax = KeyTable.CountMax + 1 }).Validate);
+    }
 
     [Fact]
     public void A_large_result_is_returned_once()

@@ -48,7 +48,8 @@ internal static class KeyBlocks
         table.Advance(now);
         for (ReadOnlySpan<byte> rest = block[HeaderBytes..]; !rest.IsEmpty;)
         {
-            Invariant.Require(!table.IsOutOfSpace, "a snapshot must not contain more idempotency keys than can be live");
+            Invariant.Require(
+                table.Count < KeyTable.CountMax, "a snapshot must not contain more idempotency keys than can be live");
             StoredKey key = Read(rest, now);
             table.Add(key);
             rest = rest[SizeOf(key)..];
@@ -95,9 +96,9 @@ internal static class KeyBlocks
         Duration remaining = new(BinaryPrimitives.ReadInt64LittleEndian(bytes[RemainingOffset..]));
         KeyOutcome outcome = (KeyOutcome)bytes[OutcomeOffset];
         Invariant.Require(
-            remaining >= Duration.Zero && remaining <= Duration.Seconds(IdempotencyKey.LifetimeSecondsMax)
-                && Enum.IsDefined(outcome),
-            "an idempotency key must have a valid lifetime and outcome");
+            remaining >= Duration.Zero && remaining <= KeyUse.LifetimeMax
+                && Enum.IsDefined(outcome) && resultBytes <= Limits.IdempotencyResultBytesMax,
+            "an idempotency key must have a valid lifetime, outcome and result");
         CommandFingerprint command = new(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[SentOffset..]),
             BinaryPrimitives.ReadUInt64LittleEndian(bytes[ShortenedOffset..]));

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace RaftSim.Server;
 
 /// <summary>The errors for a command that was not applied because of its idempotency key.</summary>
@@ -17,6 +19,7 @@ internal static class KeyReplies
         ApplyOutcome.TooManyKeys => new(ServerErrorKind.Busy,
             "the table of idempotency keys is full: try again when keys have expired, or raise "
                 + nameof(ServerOptions.IdempotencyKeysMax)),
+        ApplyOutcome.CommandRefused => CommandGate.Refusal(Encoding.UTF8.GetString(result.Result.Span)),
         _ => null,
     };
 }

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace RaftSim.Server;
 
 // Invariants of idempotency keys, and why they hold:
@@ -5,20 +7,24 @@ namespace RaftSim.Server;
 //    before it is applied, and nothing but its expiry or an operator's restore removes a key. A full table refuses new keys.
 // 2. A repeat gets the first outcome: the index and the result, the failure of a skipped command, or "already applied". Another
 //    command with the key gets an error that does not claim that the key is unused.
-// 3. Servers agree. The table depends only on the log: the time is the cluster time, and the lifetime and the limits are in the
-//    entry (KeyUse).
+// 3. Servers agree. The table depends only on the log: the time is the cluster time, and the lifetime, the limits and the
+//    fingerprint of a typed command are in the entry (KeyUse). Only the number of keys decides whether the table is full.
 // 4. The keys belong to the state. A key is recorded only after Apply has returned, or the command was skipped. The table is
 //    captured, stored and replaced together with the state machine (SessionSink, DiskMachine). So a key is live exactly if the
 //    state includes its command, even after a restart, a restore or a recovery.
 // 5. No server ignores a key. See KeyGate.
 // 6. A client never hears "no effect" while an attempt may have had one. See KeyedCall.
+// 7. Validation hides no live key. An invalid command enters the log as a lookup, which has no payload, never reaches the state
+//    machine and records nothing. It is refused only if its key is not live at that entry. See also KeyGate.
 
 /// <summary>The live idempotency keys, with the outcomes of their first commands.</summary>
 internal sealed class KeyTable
 {
-    // A checkpoint is one array, and SQLite stores at most a billion bytes in one value. The default limit stays below this, even
-    // if every result has the largest size.
-    private const long BytesMax = 512 << 20;
+    /// <summary>
+    /// The highest limit on the number of keys. A checkpoint is one array, and SQLite stores at most a billion bytes in one
+    /// value. This many keys stay below that, even if every result has the largest size.
+    /// </summary>
+    public const int CountMax = 800_000;
 
     private Lookup<UInt128, StoredKey> _keys = new();
     private PriorityQueue<StoredKey, long> _byExpiry = new();
@@ -31,9 +37,6 @@ internal sealed class KeyTable
 
     /// <summary>Their encoded size.</summary>
     public long Bytes { get; private set; }
-
-    /// <summary>Whether no key may be added, whatever the limit on their number is.</summary>
-    public bool IsOutOfSpace => Bytes >= BytesMax;
 
     /// <summary>Advances the time, if the given one is later, and removes the keys that have expired.</summary>
     public void Advance(Duration now)
@@ -59,7 +62,12 @@ internal sealed class KeyTable
     {
         if (!_keys.TryFind(use.Id, out StoredKey first))
         {
-            return Count >= use.KeysMax || IsOutOfSpace ? new ApplyResult(entry.Index, default, ApplyOutcome.TooManyKeys) : null;
+            if (use.Refusal is { } refusal)
+            {
+                return new ApplyResult(entry.Index, Encoding.UTF8.GetBytes(refusal), ApplyOutcome.CommandRefused);
+            }
+
+            return Count >= use.KeysMax ? new ApplyResult(entry.Index, default, ApplyOutcome.TooManyKeys) : null;
         }
 
         bool isRepeat = first.Command.Matches(CommandFingerprint.Of(entry));

@@ -2,7 +2,8 @@ namespace RaftSim.Server;
 
 // Each attempt is an ordinary write, so the reply of its server is true of that attempt. Once an attempt has no known outcome, an
 // error of a later one says nothing about it. The call then ends only in what the table of keys has recorded, or in "outcome
-// unknown". It gives up long before a key can expire, so its own retry never finds the key gone.
+// unknown". A key is kept for a margin beyond its lifetime (KeyUse), so a call that begins within the lifetime gives up before
+// its own retry could find the key gone.
 
 /// <summary>The client side of one command with an idempotency key: decides on retries and on the final reply.</summary>
 /// <param name="startedAt">When the first attempt began.</param>

@@ -8,7 +8,8 @@ namespace RaftSim.Server;
 /// themselves are in the apply stage: <see cref="SessionMachine"/>.
 /// </summary>
 internal sealed class Proposer(
-    ThisServer self, ClientRequests clients, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate)
+    ThisServer self, ClientRequests clients, ClusterState state, Compatibility compatibility, LeaderClock clock, CommandGate gate,
+    KeyGate keys)
 {
     // The latest session time, when it was computed, and the leader term for which it is valid.
     private Duration _sessionTime;
@@ -86,6 +87,12 @@ internal sealed class Proposer(
     // Returns false if the command must wait, and later ones behind it.
     private bool TryPropose(PendingRequest pending, ClusterCommand command, MonoTime now)
     {
+        // An older server may have been admitted while the command was deferred.
+        if (command is UserCommand { Key: not null } && !keys.TryApprove(pending))
+        {
+            return true;
+        }
+
         // Every client command enters the log here, so it is validated regardless of earlier checks.
         if (gate.ApproveOrRefuse(pending, ref command) is { } refusal)
         {
@@ -120,6 +127,11 @@ internal sealed class Proposer(
         {
             case ProposeResult.Accepted:
                 clients.Pending.MarkProposed(pending, outcome.First, outcome.Term);
+                if (command is UserCommand { Key: not null })
+                {
+                    keys.RecordUse();
+                }
+
                 if (command is SetAutopilotCommand or RestoreCommand { Step.Verb: RestoreVerb.Commit })
                 {
                     _settingsAt.Enqueue(new LogPosition(outcome.First, outcome.Term));

@@ -93,8 +93,11 @@ internal sealed class IdempotencyKeys(CommandOrder order) : IChecker
             return;
         }
 
+        // The lookup for an invalid command has no payload.
         LogIndex before = _calls[command];
-        if (!OutcomesOf(KeyModel.IdOf(key), command.Payload).Exists(one => one.Index > before && Reports(reply, one)))
+        UInt128 id = KeyModel.IdOf(key);
+        IEnumerable<ApplyResult> outcomes = OutcomesOf(id, command.Payload).Concat(OutcomesOf(id, default));
+        if (!outcomes.Any(one => one.Index > before && Reports(reply, one)))
         {
             throw new ViolationException(Name, $"server {observation.Server} replied to a keyed command with "
                 + $"\"{RequestSummary.Summarize(reply)}\", but no entry after index {before} had that outcome");

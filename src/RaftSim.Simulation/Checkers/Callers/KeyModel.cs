@@ -31,14 +31,26 @@ internal sealed class KeyModel
     {
         KeyUse use = entry.Key!;
         Duration now = entry.ClusterTime;
-        (ulong Sent, ulong Shortened) command = (TraceHash.Of(entry.SentCommand.Span, 0), TraceHash.Of(entry.Payload.Span, 0));
+        (ulong Sent, ulong Shortened) command = use.Command is { } logged
+            ? (logged.Sent, logged.Shortened)
+            : (TraceHash.Of(entry.SentCommand.Span, 0), TraceHash.Of(entry.Payload.Span, 0));
         _live.RemoveAll(key => key.LastLiveAt < now);
         if (_live.Find(key => key.Id == use.Id) is { } first)
         {
             ApplyOutcome reused = first.Repeat == ApplyOutcome.Skipped ? ApplyOutcome.SkippedKeyReused : ApplyOutcome.KeyReused;
-            return first.Command.Sent == command.Sent || first.Command.Shortened == command.Shortened
+
+            // A lookup has no bytes that could be compared with those of an untyped command.
+            bool isRepeat = first.IsTyped == use.Command.HasValue
+                ? first.Command.Sent == command.Sent || first.Command.Shortened == command.Shortened
+                : actual.Outcome != reused;
+            return isRepeat
                 ? new(entry.Index, first.Result, first.Repeat, first.Index)
                 : new(entry.Index, default, reused, first.Index);
+        }
+
+        if (use.Refusal is { } refusal)
+        {
+            return new(entry.Index, Encoding.UTF8.GetBytes(refusal), ApplyOutcome.CommandRefused);
         }
 
         if (_live.Count >= use.KeysMax)
@@ -51,7 +63,7 @@ internal sealed class KeyModel
         ApplyOutcome applied = isKept ? ApplyOutcome.Repeated : ApplyOutcome.ResultNotKept;
         Key added = new(
             use.Id, command, entry.Index + entry.RestoreIndexOffset, now + use.Lifetime,
-            isSkipped ? ApplyOutcome.Skipped : applied, isKept ? actual.Result : default);
+            isSkipped ? ApplyOutcome.Skipped : applied, isKept ? actual.Result : default, use.Command.HasValue);
         _live.Add(added);
         _recorded[(added.Id, added.Index)] = added;
         return new(entry.Index, actual.Result, isSkipped ? ApplyOutcome.Skipped : ApplyOutcome.Applied);
@@ -86,5 +98,5 @@ internal sealed class KeyModel
 
     private sealed record Key(
         UInt128 Id, (ulong Sent, ulong Shortened) Command, LogIndex Index, Duration LastLiveAt, ApplyOutcome Repeat,
-        ReadOnlyMemory<byte> Result);
+        ReadOnlyMemory<byte> Result, bool IsTyped);
 }

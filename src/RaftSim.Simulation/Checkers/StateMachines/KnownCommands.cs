@@ -40,7 +40,8 @@ internal static class KnownCommands
     public static void Require(SimServer server, IStateMachine machine, IStateMachine newest, in AppliedEntry entry)
     {
         // A new version may reject commands that the old one has accepted. It must still apply them.
-        if (server.Code.RunsNew || entry is not { Restore: null, IsTick: false, Session: null or { Verb: SessionVerb.Propose } })
+        if (server.Code.RunsNew || entry.Key?.Refusal is not null
+            || entry is not { Restore: null, IsTick: false, Session: null or { Verb: SessionVerb.Propose } })
         {
             return;
         }

@@ -278,6 +278,7 @@ internal static class SwarmWorlds
             {
                 KeptResultBytes = (resultBytes + (number % 2)) ?? server.StateLimits.KeptResultBytes,
                 KeyLifetimeSecondsMin = 1,
+                KeyMarginSeconds = 0,
             },
         };
     }

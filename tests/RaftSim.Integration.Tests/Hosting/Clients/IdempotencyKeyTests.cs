@@ -1,4 +1,7 @@
 using System.Buffers;
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Serialization;
 using Google.Protobuf;
 using Grpc.Core;
 using RaftSim.Grpc;
@@ -10,7 +13,7 @@ using RaftSim.Server;
 namespace RaftSim.Integration.Tests.Hosting;
 
 /// <summary>Tests commands with idempotency keys on real servers.</summary>
-public sealed class IdempotencyKeyTests
+public sealed partial class IdempotencyKeyTests
 {
     private static readonly IdempotencyKey _key = new("alice\n1");
 
@@ -170,6 +173,47 @@ public sealed class IdempotencyKeyTests
         Assert.Equal(25, await book.QueryAsync("balance"));
     }
 
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task Only_the_order_of_a_list_makes_another_typed_command(string engine)
+    {
+        await using LocalCluster cluster = await TestBed.StartAsync(stateMachine: static _ => new Shop(), engine: engine);
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        LocalServer follower = cluster.Servers.First(server => server != leader);
+        Assert.Equal(RaftRequestError.Refused, await ErrorAsync("{"));
+        LogIndex first = (await SendAsync(leader, """{"Tags":["a","b"],"Sizes":{"x":[1,2],"y":[]},"Steps":[1,2]}""")).Index;
+
+        CommandReply repeat = await SendAsync(follower, """{"Steps":[1,2],"Sizes":{"y":[],"x":[2,1]},"Tags":["b","a"]}""");
+
+        Assert.Equal(first, repeat.Index);
+        Assert.Equal(
+            RaftRequestError.KeyReused, await ErrorAsync("""{"Tags":["a","b"],"Sizes":{"x":[1,2],"y":[]},"Steps":[2,1]}"""));
+        Assert.Equal(
+            RaftRequestError.KeyReused, await ErrorAsync("""{"Tags":["a","b"],"Sizes":{"x":[1],"y":[2]},"Steps":[1,2]}"""));
+        Assert.Equal(RaftRequestError.KeyReused, await ErrorAsync("{"));
+
+        static Task<CommandReply> SendAsync(IOperator server, string json) =>
+            new RaftClient(server).ApplyWithIndexAsync(Encoding.UTF8.GetBytes(json), _key).DefaultTimeout();
+
+        async Task<RaftRequestError> ErrorAsync(string json) =>
+            (await Assert.ThrowsAsync<RaftRequestException>(() => SendAsync(follower, json))).Error;
+    }
+
+    [Fact]
+    public async Task A_job_stops_its_retries_with_its_server()
+    {
+        await using ServerHost host = await TestBed.StartSingleAsync(new EchoMachine());
+        TaskCompletionSource<RaftClient> started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task job = host.RunLeaderJobAsync((tenure, _) => Task.FromResult(started.TrySetResult(tenure.Raft)));
+        RaftClient client = await started.Task.DefaultTimeout();
+        Assert.False(client.Stopping.IsCancellationRequested);
+
+        await host.StopAsync().DefaultTimeout();
+        await job.DefaultTimeout();
+
+        Assert.True(client.Stopping.IsCancellationRequested);
+    }
+
     // Like an application, this repeats a call that has had no effect.
     private static async Task<(long Sum, LogIndex Index)> AddAsync(IOperator server, long number, IdempotencyKey key)
     {
@@ -187,6 +231,17 @@ public sealed class IdempotencyKeyTests
                 return null;
             }
         }
+    }
+
+    private sealed record Order(
+        ImmutableHashSet<string> Tags, ImmutableDictionary<string, ImmutableHashSet<int>> Sizes, ImmutableList<int> Steps);
+
+    [JsonSerializable(typeof(Order))]
+    private sealed partial class KeyedShopJson : JsonSerializerContext;
+
+    private sealed class Shop() : TypedStateMachine<int, Order, int, int, int>(KeyedShopJson.Default, 0)
+    {
+        protected override int Apply(Order command, in AppliedEntry entry) => ++State;
     }
 
     private sealed class EchoMachine : IStateMachine

@@ -54,6 +54,22 @@ public sealed class KeyUpgradeScriptTests : FormedClusterTests
 
     [Theory]
     [Seeds]
+    public void A_refused_command_keeps_no_older_server_out(ulong seed)
+    {
+        Form(seed);
+        ProposeRequest invalid = ScriptedCluster.Note(NotesMachine.Malformed) with { Key = new("a") };
+        Assert.Equal(ReasonCode.CommandRefused, Cluster.Ask<ErrorReply>(Asked, invalid).Reason);
+        Assert.True(Cluster.Ask<ErrorReply>(Leader, Keyed with { RequiredVersion = 2 }).AwaitsUpgrade);
+        Downgrade(Joiner);
+
+        Cluster.Start(Joiner, [Joiner], options => options with { Join = [World.AddressOf(Leader)] });
+        World.RunFor(Cluster.Interval * 3);
+
+        Assert.True(Cluster.IsConfigured(Joiner, Leader));
+    }
+
+    [Theory]
+    [Seeds]
     public void A_state_with_keys_is_not_restored_beside_an_older_member(ulong seed)
     {
         Form(seed);

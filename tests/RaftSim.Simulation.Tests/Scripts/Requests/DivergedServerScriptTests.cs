@@ -100,6 +100,37 @@ public sealed class DivergedServerScriptTests
 
     [Theory]
     [Seeds]
+    public void A_keyed_call_gets_no_stored_result_and_stays_unknown(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        int wrong = cluster.Follower;
+        ProposeRequest keyed = Note("pay") with { Key = new("a") };
+        LogIndex first = cluster.Ask<CommandReply>(wrong, keyed).Index;
+        cluster.Asked.Clear();
+        cluster.Forwarding = Forwarding.Lost;
+        SimRequest repeat = cluster.Send(wrong, keyed with { });
+        SimRequest reuse = cluster.Send(wrong, Note("other") with { Key = keyed.Key });
+        cluster.World.RunFor(AtOnce * 2);
+        Diverge(cluster, wrong);
+
+        cluster.Forwarding = Forwarding.Works;
+        cluster.Asked.FindAll(static one => one.Message.Kind == ServerMessageKind.Forward)
+            .ForEach(copy => cluster.World.Network.Transport(wrong).TrySend(copy));
+        ErrorReply withheld = cluster.ReplyTo<ErrorReply>(repeat, Soon);
+        ErrorReply refused = cluster.Ask<ErrorReply>(wrong, keyed with { });
+
+        RequireCause(withheld, ServerErrorKind.OutcomeUnknown);
+        RequireCause(cluster.ReplyTo<ErrorReply>(reuse, Soon), ServerErrorKind.OutcomeUnknown);
+        RequireCause(refused, ServerErrorKind.Refused);
+        KeyedCall call = new(default, KeyedCall.RetryTimeout);
+        Assert.Null(call.HandleReply(withheld));
+        Assert.Null(call.HandleReply(refused));
+        RequireCause(call.OutcomeUnknown, ServerErrorKind.OutcomeUnknown);
+        Assert.Equal(first, cluster.Ask<CommandReply>(Leader, keyed with { }).Index);
+    }
+
+    [Theory]
+    [Seeds]
     public void A_stored_verdict_holds_from_the_start_until_the_next_comparison(ulong seed)
     {
         TimedCluster cluster = Form(seed);

@@ -1,0 +1,140 @@
+using System.Text.Json.Serialization;
+using RaftSim.Server;
+using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
+using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
+
+namespace RaftSim.Simulation.Tests.Scripts;
+
+/// <summary>Checks that validation hides no live idempotency key.</summary>
+public sealed partial class KeyedCommandScriptTests
+{
+    [Theory]
+    [Seeds]
+    public void A_repeat_that_has_become_invalid_gets_the_first_result(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        CommandReply first = cluster.Ask<CommandReply>(Leader, Order(5, "a"));
+        cluster.World.RunFor(Soon);
+
+        ShopOf(cluster, cluster.Follower).AmountMax = 4;
+        RequireFirstResult(cluster.Follower);
+        Array.ForEach(cluster.Servers, server => ShopOf(cluster, server).AmountMax = 4);
+        AssertEach(cluster.Servers, RequireFirstResult);
+
+        void RequireFirstResult(int server)
+        {
+            CommandReply repeat = cluster.Ask<CommandReply>(server, Order(5, "a"));
+            Assert.Equal(first.Index, repeat.Index);
+            Assert.Equal(first.Result.ToArray(), repeat.Result.ToArray());
+        }
+    }
+
+    [Theory]
+    [Seeds]
+    public void Another_command_is_told_of_the_key_although_it_is_invalid(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.Ask<CommandReply>(Leader, Order(5, "a"));
+
+        AssertEach(cluster.Servers, server =>
+        {
+            Assert.Equal(ServerErrorKind.KeyReused, cluster.Ask<ErrorReply>(server, Order(-1, "a")).Kind);
+            Assert.Equal(ServerErrorKind.KeyReused, cluster.Ask<ErrorReply>(server, Note("{") with { Key = new("a") }).Kind);
+        });
+    }
+
+    // The first round precedes the cluster's first key. The leader would accept what the follower refuses.
+    [Theory]
+    [Seeds]
+    public void An_invalid_command_is_refused_and_records_no_key(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        ShopOf(cluster, cluster.Follower).AmountMax = 4;
+
+        foreach ((string key, string total) in new[] { ("a", "1"), ("b", "2") })
+        {
+            ErrorReply[] errors =
+                [cluster.Ask<ErrorReply>(Leader, Order(-1, key)), cluster.Ask<ErrorReply>(cluster.Follower, Order(5, key))];
+            AssertEach(errors, static error =>
+            {
+                Assert.Equal((ServerErrorKind.Refused, ReasonCode.CommandRefused), (error.Kind, error.Reason));
+                Assert.EndsWith("refuses the command: no such amount", error.Text, StringComparison.Ordinal);
+            });
+            Assert.Equal(Note(total).Payload.ToArray(), cluster.Ask<CommandReply>(Leader, Order(1, key)).Result.ToArray());
+        }
+    }
+
+    // A server of release 0.13.0 would stop at a lookup.
+    [Theory]
+    [Seeds]
+    public void Before_the_first_key_a_refusal_leaves_no_entry(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.Rest();
+        LogIndex last = cluster.World.Status(Leader).LastIndex;
+
+        Array.ForEach(cluster.Servers, server => cluster.Ask<ErrorReply>(server, Order(-1, "a")));
+
+        Assert.Equal(last, cluster.World.Status(Leader).LastIndex);
+    }
+
+    // Another leader may have applied the cluster's first key meanwhile.
+    [Theory]
+    [Seeds]
+    public void A_leader_without_a_majority_does_not_refuse(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.Loses = static (from, _, _) => from == Leader;
+
+        SimRequest sent = cluster.Send(Leader, Order(-1, "a"));
+
+        cluster.Forbid(() => sent.IsOver, AtOnce * 4, "the command is refused");
+    }
+
+    // The first key is in the log, but not committed, when the read is confirmed.
+    [Theory]
+    [Seeds]
+    public void A_first_key_that_overtakes_the_refusal_is_found(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+
+        SimRequest invalid = cluster.Send(Leader, Order(-1, "a"));
+        cluster.Send(Leader, Order(1, "a"));
+
+        Assert.Equal(ServerErrorKind.KeyReused, cluster.ReplyTo<ErrorReply>(invalid, Soon).Kind);
+    }
+
+    private static TimedCluster Form(ulong seed)
+    {
+        TimedCluster cluster = new(seed);
+        cluster.Form(machine: static () => new Shop());
+        return cluster;
+    }
+
+    private static Shop ShopOf(TimedCluster cluster, int server) => (Shop)cluster.World.StateMachine(server);
+
+    private static ProposeRequest Order(int amount, string key) => Note($"{amount}") with { Key = new(key) };
+
+    [JsonSerializable(typeof(int))]
+    private sealed partial class KeyedShopJson : JsonSerializerContext;
+
+    private sealed class Shop() : TypedStateMachine<int, int, int, int, int>(KeyedShopJson.Default, 0)
+    {
+        public int AmountMax { get; set; } = int.MaxValue;
+
+        protected override void ValidateCommand(int command)
+        {
+            if (command < 0 || command > AmountMax)
+            {
+                throw new FormatException("no such amount");
+            }
+        }
+
+        protected override int Apply(int command, in AppliedEntry entry) => State += command;
+
+        protected override int Query(int query) => State;
+
+        // A state machine with this override may have fields of its own.
+        public override void Restored(LogIndex index, RestoreReason reason) { }
+    }
+}
