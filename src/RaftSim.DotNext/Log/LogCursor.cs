@@ -32,6 +32,9 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
     /// <summary>The last entry that the server has applied.</summary>
     public LogIndex Applied { get; set; }
 
+    /// <inheritdoc cref="IConsensus.IsApplyWindowFull"/>
+    public bool IsWindowFull => _unapplied.IsFull;
+
     /// <summary>The last position of the server's latest snapshot.</summary>
     public LogPosition Snapshot { get; set; }
 
@@ -44,18 +47,19 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
         _batch.Clear();
         _configurationBefore = (committed.Index, committed.Current.Payload);
         _unapplied.FreeThrough(Applied);
-        while (!_unapplied.IsFull && log?.ReadCommitted(_readThrough.Next) is { IsEmpty: false } slice)
+        while ((Applied < _skipIndex || !_unapplied.IsFull) && log?.ReadCommitted(_readThrough.Next) is { IsEmpty: false } slice)
         {
-            long freeBytes = _unapplied.FreeBytes;
+            long budget = _unapplied.IsFull ? options.Raft.Budget.Window : _unapplied.FreeBytes;
+            long freeBytes = budget;
             int count = LogBudget.CountWithin(slice.Span, ref freeBytes, isFirst: true);
             foreach (ref readonly LogEntry entry in slice.Span[..count])
             {
                 Deliver(entry);
             }
 
-            if (Applied >= _skipIndex && Applied < Delivered)
+            if (Applied < Delivered && !_unapplied.IsFull)
             {
-                _unapplied.Add(Delivered, _unapplied.FreeBytes - freeBytes);
+                _unapplied.Add(Delivered, budget - freeBytes);
             }
         }
 
@@ -71,7 +75,6 @@ internal sealed class LogCursor(CommittedConfiguration committed, ServerOptions 
         }
 
         _skipIndex = awaited;
-        _unapplied.FreeThrough(Delivered);
         return true;
     }
 

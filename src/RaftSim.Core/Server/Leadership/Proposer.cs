@@ -106,6 +106,12 @@ internal sealed class Proposer(
     {
         if (command is UserCommand or SessionCommand or RestoreCommand)
         {
+            if (self.Skips.Awaited is not null && self.Raft.IsApplyWindowFull)
+            {
+                clients.Complete(pending, DescribeBacklog());
+                return;
+            }
+
             command = command with { Clock = clock.Advance(now), RequiresNullBytes = RequiresNullBytes };
         }
 
@@ -127,13 +133,18 @@ internal sealed class Proposer(
 
                 break;
             case ProposeResult.Busy:
-                clients.Complete(pending, Busy);
+                clients.Complete(pending, DescribeBacklog());
                 break;
             default:
                 pending.BlockedReason = null;
                 break;
         }
     }
+
+    private ErrorReply DescribeBacklog() => self.Skips.Awaited is { } skip
+        ? new(ServerErrorKind.Busy, $"too many commands are waiting until all servers agree to skip {skip.Description}: "
+            + "see raftsim status")
+        : Busy;
 
     /// <summary>Proposes the command for a request that concerns a client session.</summary>
     public void ProposeInSession(PendingRequest pending, MonoTime now)

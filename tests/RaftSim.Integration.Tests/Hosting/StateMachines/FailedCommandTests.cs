@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json.Serialization;
 using RaftSim.Runtime;
 using RaftSim.Server;
@@ -53,6 +54,41 @@ public sealed partial class FailedCommandTests
                 Assert.Equal("[920,81]"u8.ToArray(), reply.Result.ToArray());
             }
         }
+    }
+
+    // Each command waits in memory. The limit on their number is far away.
+    [Fact]
+    public async Task DotNext_accepts_only_a_window_of_commands_while_the_cluster_waits()
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            directory: directory.Path, stateMachine: static _ => new Ledger(isAddedLater: false), engine: Engines.DotNext,
+            configure: static options =>
+            {
+                options.LogMemoryBytes = 8 << 10;
+                TestBed.KeepDeadServers(options);
+                TestBed.NoRequestTimeout(options);
+            });
+        LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
+        LocalServer missing = cluster.Servers.First(server => server != leader);
+        await TransferAsync("1").DefaultTimeout();
+        await missing.KillAsync().DefaultTimeout();
+        List<Task<ServerReply>> waiting = [TransferAsync("79228162514264337593543950335")];
+        await Wait.UntilAsync(() =>
+        {
+            waiting.Add(TransferAsync(new string(' ', 500) + "1"));
+            return waiting.Exists(static reply => reply.IsCompleted);
+        });
+
+        ErrorReply busy = Assert.IsType<ErrorReply>(await waiting.First(static reply => reply.IsCompleted));
+        Assert.Equal(ServerErrorKind.Busy, busy.Kind);
+        Assert.Contains("until all servers agree to skip the command", busy.Text, StringComparison.Ordinal);
+        Assert.InRange(waiting.Count, 2, 500);
+        await missing.StartAsync().DefaultTimeout();
+        await Task.WhenAll(waiting).DefaultTimeout();
+        Assert.IsType<CommandReply>(await TransferAsync("1").DefaultTimeout());
+
+        Task<ServerReply> TransferAsync(string amount) => leader.RequestAsync(new ProposeRequest(Encoding.UTF8.GetBytes(amount)));
     }
 
     [Fact]
