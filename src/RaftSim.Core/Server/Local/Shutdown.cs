@@ -9,6 +9,7 @@ namespace RaftSim.Server;
 internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests clients, GracefulLeave leave)
 {
     private MonoTime _stopDeadline = MonoTime.Never;
+    private bool _isDrained;
     private bool _isFinished;
     private bool _isAnnounced;
 
@@ -29,6 +30,9 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
 
     /// <summary>Whether the stop is waiting for an on-disk state to be persisted.</summary>
     public bool IsPersisting { get; set; }
+
+    /// <summary>Whether the stop waits only until the log shows which commands the server has not completed.</summary>
+    public bool IsRecording => _isDrained && !CanStop;
 
     /// <summary>Whether the server has failed because its log or its snapshot is corrupt.</summary>
     public bool HasFoundCorruption { get; private set; }
@@ -79,7 +83,8 @@ internal sealed class Shutdown(ThisServer self, Reporter events, ClientRequests 
 
         bool canWait = self.HasConsensus && now < _stopDeadline;
         bool keepsWaiting = canWait && (IsPersisting || ShouldWait(self.Raft));
-        _isFinished |= !keepsWaiting;
+        _isDrained |= !keepsWaiting;
+        _isFinished |= _isDrained && !(canWait && (self.NeedsStopRecord || !self.Skips.Promises.IsDurable));
         return true;
     }
 

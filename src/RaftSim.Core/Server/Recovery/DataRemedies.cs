@@ -54,7 +54,8 @@ internal static class DataRemedies
 
     /// <summary>Returns the remedy for servers that wait to skip a failed command by themselves.</summary>
     public static string ForFailedCommand(string setting) =>
-        "Start or reconnect each missing server, and the cluster goes on by itself. If one is lost, or its error names the "
+        "Start or reconnect each missing server, at its address and with its data directory, and the cluster goes on by itself. "
+        + "If one is lost or must move, or its error names the "
         + $"setting {setting}, you must decide whether to skip the command. {Manual}#poison-command, {Help} poison-command";
 
     private static string Both(ServerAddress one, ServerAddress other) => one.CompareTo(other) <= 0

@@ -9,7 +9,8 @@ namespace RaftSim.Server;
 //    (Applier). The leader proposes the skip only if no member was removed since the entry, and all have promised
 //    (SkipAgreement).
 // 2. A server promises only a command that it has never completed, in any process. It applies only entries that are durable in
-//    its log, so an entry that it has completed before a restart is in the log at startup. It promises none of those (Promises).
+//    its log, so an entry that it has completed before a restart is in the log at startup. It promises none of those, unless
+//    a record shows that no process has reached them: its latest promise, or that of a graceful stop (Promises).
 // 3. A promise is kept. It is durable before it is announced, and blocks the command in every later process, whatever its build.
 //    Older releases refuse a log with a promise.
 // 4. A promise is withdrawn only if it can no longer lead to a skip: a member has completed the command, or was removed.
@@ -90,6 +91,18 @@ internal sealed class FailedCommands(
         {
             PromiseIfSupported(failure);
         }
+    }
+
+    /// <summary>Ends the work of the state machine in a graceful stop. Returns whether there is a record to write.</summary>
+    public bool TryRecordStop()
+    {
+        if (applier.Gate.Halt() is not { } last || !self.NeedsStopRecord)
+        {
+            return false;
+        }
+
+        State.Promises.Stop(last);
+        return true;
     }
 
     /// <summary>Stops the server once its withdrawal of a promise is durable, if its state machine has thrown there.</summary>

@@ -14,7 +14,7 @@ internal sealed class Promises
     private readonly Queue<byte[]> _unwritten = new();
     private int _undurable;
 
-    // The latest promise, as long as no process has gone on from there.
+    // The latest promise, or the entry before which a process has stopped, as long as no process has gone on from there.
     private Skip? _stoppedAt;
 
     // Earlier processes have completed no entry after this index, and none of a later term.
@@ -25,6 +25,7 @@ internal sealed class Promises
         Promise = 1,
         Withdraw = 2,
         Resume = 3,
+        Stop = 4,
     }
 
     /// <summary>The promised commands that the state machine has not passed.</summary>
@@ -33,12 +34,15 @@ internal sealed class Promises
     /// <summary>Whether every change is durable.</summary>
     public bool IsDurable => _undurable == 0;
 
+    /// <summary>Whether the records tell the next process which entries this server has not completed.</summary>
+    public bool HasStopped => _stoppedAt is not null;
+
     /// <summary>Reads the records of a log that was just opened. Throws <see cref="InvariantException"/> for a bad one.</summary>
     public void Recover(RecoveredState log)
     {
         foreach (byte[] record in log.Promises)
         {
-            if (record is not [Format, >= (byte)Verb.Promise and <= (byte)Verb.Resume, .. var text]
+            if (record is not [Format, >= (byte)Verb.Promise and <= (byte)Verb.Stop, .. var text]
                 || SkipMap.TryParseFailed(Encoding.UTF8.GetString(text)) is not { } skip)
             {
                 throw new InvariantException("the log has a promise in a format that this program does not know");
@@ -72,6 +76,10 @@ internal sealed class Promises
         return IsDurable;
     }
 
+    /// <summary>Records that this process has completed no entry after an index. Earlier ones may have got further.</summary>
+    public void Stop(LogIndex last) =>
+        Write(Verb.Stop, new(LogIndex.Max(last, _reached.Index).Next, Checksum: 0, WakeAt: null) { Cause = "stop" });
+
     /// <summary>Takes the next record to append to the log; <see langword="null"/> if there is none.</summary>
     public byte[]? TakeRecord() => _unwritten.TryDequeue(out byte[]? record) ? record : null;
 
@@ -87,7 +95,7 @@ internal sealed class Promises
 
     private void Apply(Verb verb, Skip skip)
     {
-        _stoppedAt = verb == Verb.Promise ? skip : null;
+        _stoppedAt = verb is Verb.Promise or Verb.Stop ? skip : null;
         if (verb == Verb.Promise)
         {
             Skips.Add(skip);

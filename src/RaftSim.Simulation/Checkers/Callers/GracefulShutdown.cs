@@ -64,7 +64,15 @@ internal sealed class GracefulShutdown(
             return isStopping ? null : $"still runs {(now - shutdown.Since).Rounded()} after it had to stop";
         }
 
-        RaftStatus status = server.Node!.Raft?.Status ?? SimWorld.UnknownStatus;
+        if (shutdown.IsRecording)
+        {
+            return null;
+        }
+
+        // A server that records its stop serves nothing more.
+        shutdown.IsRecording = server.Node!.IsRecordingStop;
+        isStopping |= shutdown.IsRecording;
+        RaftStatus status = server.Node.Raft?.Status ?? SimWorld.UnknownStatus;
         bool leads = status.Role == RaftRole.Leader;
         if (leads && shutdown.LeaderTerm != status.Term)
         {
@@ -96,5 +104,7 @@ internal sealed class GracefulShutdown(
         public Term LeaderTerm { get; set; }
 
         public bool HasSuccessor { get; set; }
+
+        public bool IsRecording { get; set; }
     }
 }

@@ -1,4 +1,6 @@
+using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Wire;
 using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 
@@ -61,7 +63,7 @@ public sealed class FailedCommandScriptTests
         Assert.EndsWith(
             $"which has thrown System.OverflowException, until all servers agree; missing: s{cluster.Other}", pending.Message,
             StringComparison.Ordinal);
-        Assert.StartsWith("Start or reconnect each missing server", pending.Remedy, StringComparison.Ordinal);
+        Assert.StartsWith("Start or reconnect each missing server, at its address", pending.Remedy, StringComparison.Ordinal);
 
         cluster.World.Crash(cluster.Follower);
         cluster.World.Restart(cluster.Follower);
@@ -93,6 +95,145 @@ public sealed class FailedCommandScriptTests
         cluster.AwaitLeader();
         QueryReply count = cluster.ReplyTo<QueryReply>(cluster.Send(Leader, Count), Soon);
         Assert.Equal(CountingMachine.OverflowNotes, CountingMachine.CountIn(count.Result));
+    }
+
+    // After their restart, the other two get both commands at once.
+    [Theory]
+    [Seeds]
+    public void A_command_before_a_promised_one_stands_after_a_restart(ulong seed)
+    {
+        TimedCluster cluster = Form(seed, hasSnapshots: false);
+        int[] running = [Leader, cluster.Follower];
+        cluster.World.Kill(cluster.Other);
+        Array.ForEach(running, server => cluster.MachineOf(server).HandlesOverflow = true);
+        cluster.Write(CountingMachine.Overflow);
+        cluster.Send(Leader, Note(CountingMachine.Fatal));
+        cluster.World.RunFor(Soon);
+        foreach (int server in running)
+        {
+            cluster.Restart(server);
+            cluster.MachineOf(server).HandlesOverflow = true;
+        }
+
+        cluster.AwaitLeader();
+        cluster.World.Restart(cluster.Other);
+        RequireStop(cluster, cluster.Other, "has applied the command, so it stands");
+    }
+
+    // Two leaders can leave such a log. Both skips lie beyond the entries that are passed to the state machine at a time.
+    [Theory]
+    [Seeds]
+    public void The_first_skip_of_a_command_gives_its_result(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.World.Kill(cluster.Other);
+        SimRequest command = cluster.Send(Leader, Overflow);
+        for (int i = 0; i < 40; i++)
+        {
+            cluster.Send(Leader, Note(new('x', 200)));
+        }
+
+        cluster.World.RunFor(Soon);
+        ServerNode leader = cluster.World.Node(Leader);
+        Skip skip = leader.Skips.Awaited!.Value;
+        MonoTime now = cluster.World.At(Leader).TimeAt(cluster.World.Timeline.Now);
+        Assert.True(leader.Raft!.Propose([Entry(skip with { Cause = null }, 1), Entry(skip, 2)], now).IsAccepted);
+        Assert.EndsWith("an operator had it skipped", cluster.ReplyTo<ErrorReply>(command, Soon).Text, StringComparison.Ordinal);
+
+        Proposal Entry(Skip one, ulong sequence)
+        {
+            SkipCommand entry = new(one) { Id = new(leader.Id, 1, sequence), Time = default };
+            return new(WireCodec.EncodeCommand(entry)) { BypassesLimits = true };
+        }
+    }
+
+    // It may be a copy of the disk, made before the original completed the command.
+    [Theory]
+    [Seeds]
+    public void A_member_that_returns_at_another_address_counts_as_removed(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.World.Kill(cluster.Other);
+        cluster.Send(Leader, Overflow);
+        cluster.World.RunFor(cluster.Options.FailureTimeout);
+        cluster.World.Readdress(cluster.Other);
+        RequireStop(cluster, Leader, "was removed from the cluster, and may have applied it");
+        ForbidSkip(cluster);
+    }
+
+    // The follower stops with the command in its log, before it learns that the command is committed.
+    [Theory]
+    [Seeds]
+    public void After_a_graceful_stop_a_server_promises_what_it_has_not_reached(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        RequireFailure(cluster, cluster.Send(Leader, Overflow));
+        LogIndex before = cluster.Write();
+        cluster.World.RunFor(Soon);
+        SimRequest command = cluster.Send(Leader, Overflow);
+        cluster.Await(() => cluster.World.Status(cluster.Follower).DurableIndex > before, AtOnce, "the entry is not stored");
+        cluster.Loses = (_, to, _) => to == cluster.Follower;
+        StopGracefully(cluster, cluster.Follower);
+        cluster.Loses = null;
+        cluster.World.Restart(cluster.Follower);
+        RequireFailure(cluster, command);
+    }
+
+    // The follower completes the command before the stop, or in the next process, which crashes.
+    [Theory]
+    [Seeds]
+    public void A_graceful_stop_lets_no_server_promise_what_it_has_completed(ulong seed)
+    {
+        TimedCluster cluster = Form(seed, hasSnapshots: false);
+        RequireFailure(cluster, cluster.Send(Leader, Overflow));
+        cluster.World.RunFor(Soon);
+        if (seed % 2 == 0)
+        {
+            CompleteOnFollowerOnly(cluster);
+            StopGracefully(cluster, cluster.Follower);
+        }
+        else
+        {
+            StopGracefully(cluster, cluster.Follower);
+            cluster.World.Restart(cluster.Follower);
+            cluster.World.RunFor(Soon);
+            CompleteOnFollowerOnly(cluster);
+            cluster.World.Crash(cluster.Follower);
+        }
+
+        cluster.Loses = null;
+        cluster.World.Restart(cluster.Follower);
+        RequireStop(cluster, cluster.Follower, "may have applied it before its restart");
+        ForbidSkip(cluster, skipped: 1);
+    }
+
+    // Release 0.13.0 would refuse the log.
+    [Fact]
+    public void A_graceful_stop_is_not_recorded_before_a_command_has_failed()
+    {
+        TimedCluster cluster = Form(seed: 1);
+        cluster.Write();
+        ServerNode follower = cluster.World.Node(cluster.Follower);
+        StopGracefully(cluster, cluster.Follower);
+        Assert.False(follower.Skips.Promises.HasStopped);
+    }
+
+    // The skip may be in the log already. The server with the empty disk would replace the missing member.
+    [Theory]
+    [Seeds]
+    public void No_server_of_the_last_release_is_admitted_while_a_skip_is_awaited(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.World.Wipe(cluster.Other);
+        cluster.Send(Leader, Overflow);
+        cluster.World.RunFor(Soon);
+        cluster.Rewrites = (from, message) => from == cluster.Other && message.Body is Announcement announcement
+            ? ServerMessage.Of(announcement with { CommandLevel = ClusterCommand.FailedCommandsLevel - 1 })
+            : message;
+        cluster.World.Restart(cluster.Other);
+        cluster.Await(
+            () => cluster.EventsOf(Leader).Any(static raised => raised.Text.Contains("cannot skip", StringComparison.Ordinal)),
+            _patience, "the server is not refused");
     }
 
     [Theory]
@@ -337,6 +478,12 @@ public sealed class FailedCommandScriptTests
         cluster.Loses = (from, _, message) => from == cluster.Follower && message.Kind == ServerMessageKind.Announcement;
         cluster.ReplyTo<CommandReply>(cluster.Send(cluster.Follower, Overflow), Soon);
         cluster.World.RunFor(AtOnce);
+    }
+
+    private static void StopGracefully(TimedCluster cluster, int server)
+    {
+        cluster.World.Shutdown(server);
+        cluster.Await(() => !cluster.World.IsUp(server), AtOnce, $"server {server} does not stop");
     }
 
     private static void RequireFailure(TimedCluster cluster, SimRequest command)
