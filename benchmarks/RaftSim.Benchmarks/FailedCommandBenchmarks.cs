@@ -13,7 +13,7 @@ namespace RaftSim.Benchmarks;
 /// </summary>
 [MemoryDiagnoser(displayGenColumns: false)]
 [Iterations(warmup: 2, measured: 10)]
-public partial class FailedCommandBenchmarks
+public partial class FailedCommandBenchmarks : IAsyncDisposable
 {
     private const int AccountsPerCommand = 1_000;
     private const int ConcurrentCommands = 100;
@@ -54,10 +54,11 @@ public partial class FailedCommandBenchmarks
     }
 
     [GlobalCleanup]
-    public async Task StopAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         _directory.Delete(recursive: true);
+        GC.SuppressFinalize(this);
     }
 
     // One call for each iteration, so that the log keeps its length.

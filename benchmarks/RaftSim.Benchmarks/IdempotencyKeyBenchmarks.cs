@@ -60,7 +60,7 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
     [Benchmark(Description = "repeat", OperationsPerInvoke = Concurrency)]
     public Task RepeatAsync() => SendAsync(static number => new($"customer\n{number}"));
 
-    private Task SendAsync(Func<int, IdempotencyKey?> keyOf) =>
+    private Task<ReadOnlyMemory<byte>[]> SendAsync(Func<int, IdempotencyKey?> keyOf) =>
         Task.WhenAll(Enumerable.Range(0, Concurrency).Select(number => _client.ApplyAsync(_command, keyOf(number))));
 }
 

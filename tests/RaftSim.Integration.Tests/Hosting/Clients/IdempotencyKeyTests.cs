@@ -38,7 +38,7 @@ public sealed partial class IdempotencyKeyTests
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer follower = cluster.Servers.First(server => server != leader);
         (long Sum, LogIndex Index) first = await AddAsync(follower, 5, _key);
-        using MemoryStream archive = new();
+        await using MemoryStream archive = new();
         await new RaftClient(follower).SaveAsync(archive).DefaultTimeout();
         await AddAsync(follower, 100, new("undone"));
 

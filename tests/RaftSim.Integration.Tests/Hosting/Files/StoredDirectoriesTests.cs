@@ -189,7 +189,7 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
 
         (string inspected, _) =
             await InProcess.EndAsync(0, _directory.Path, null, "operator", "snapshot", "inspect", "backup.snap");
-        Assert.Matches(@"IdempotencyKey +5 ", inspected);
+        Assert.Matches("IdempotencyKey +5 ", inspected);
         await using FileStream archive = File.OpenRead(Path.Combine(_directory.Path, "backup.snap"));
         await new RaftClient(_servers[0]).RestoreAsync(archive).DefaultTimeout();
         Assert.Equal([5, 1, 6], await RepeatAsync(5, 1, 12));

@@ -134,8 +134,8 @@ public sealed class ServerHostTests
             () => server.Completion.DefaultTimeout());
         Assert.Matches(
             "^the state machine failed at index [0-9]+: cannot add 13; the command is not skipped automatically, because "
-                + "SumMachine does not support snapshots; for the steps, run raftsim help poison-command; if this "
-                + "stops every server, skip the command by starting all of them "
+                + "SumMachine does not support snapshots; for the steps, run raftsim help poison-command; if no "
+                + "server has applied it, skip the command by starting each server that stops "
                 + "with the setting SkipCommands=[0-9]+-[0-9a-f]{8}$",
             failure.Message);
     }

@@ -19,8 +19,8 @@ public sealed partial class FailedCommandTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            directory: directory.Path, stateMachine: _ => new Ledger(isAddedLater), engine: engine,
-            configure: static options => options.LogMemoryBytes = 8 << 10);
+            directory: directory.Path, stateMachine: _ => new Ledger(isAddedLater),
+            configure: static options => options.LogMemoryBytes = 8 << 10, engine: engine);
         await using ClientSession session = await ClientSession.OpenAsync(cluster.Servers).DefaultTimeout();
         await OverflowAsync();
         for (int round = 0; round < 20; round++)
@@ -62,13 +62,14 @@ public sealed partial class FailedCommandTests
     {
         using TempDirectory directory = new();
         await using LocalCluster cluster = await TestBed.StartAsync(
-            directory: directory.Path, stateMachine: static _ => new Ledger(isAddedLater: false), engine: Engines.DotNext,
+            directory: directory.Path, stateMachine: static _ => new Ledger(isAddedLater: false),
             configure: static options =>
             {
                 options.LogMemoryBytes = 8 << 10;
                 TestBed.KeepDeadServers(options);
                 TestBed.NoRequestTimeout(options);
-            });
+            },
+            engine: Engines.DotNext);
         LocalServer leader = await cluster.WaitForLeaderAsync().DefaultTimeout();
         LocalServer missing = cluster.Servers.First(server => server != leader);
         await TransferAsync("1").DefaultTimeout();

@@ -41,7 +41,13 @@ public sealed partial class EnvelopeCoverageTests
 
     private sealed class Shop() : TypedStateMachine<List<string>, Order, int, string, int>(ShopJson.Default, [])
     {
-        protected override void ValidateCommand(Order command) => ArgumentException.ThrowIfNullOrEmpty((command as Keyed)?.Key);
+        protected override void ValidateCommand(Order command)
+        {
+            if (command is not Keyed { Key.Length: > 0 })
+            {
+                throw new ArgumentException("a command needs a key", nameof(command));
+            }
+        }
 
         protected override int Apply(Order command, in AppliedEntry entry)
         {

@@ -59,7 +59,7 @@ internal sealed class RequestCheck
         string? problem;
         try
         {
-            byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(request, (JsonTypeInfo<T>)_writing.GetTypeInfo(typeof(T)));
+            byte[] bytes = JsonSerializer.SerializeToUtf8Bytes(request, _writing.GetTypeInfo<T>());
             problem = _texts.Find(request, shape, static (one, _, _) => ProblemOf(one)) ?? FindDifference<T>(bytes, shape);
             if (problem is null)
             {
