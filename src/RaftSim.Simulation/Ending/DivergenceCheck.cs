@@ -58,7 +58,7 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
     private void RequireReports(bool isBusy, string since)
     {
         Duration end = World.Now + Bound;
-        while (FirstReportError() is { } error)
+        while (!HaveResultsSpread() && FirstReportError() is { } error)
         {
             Require(World.Now < end, $"{Bound} after {since}, {error}");
             if (isBusy)
@@ -76,6 +76,10 @@ internal sealed class DivergenceCheck(SimWorld world, Prng random) : ServiceChec
                 : reply is CommandReply);
         }
     }
+
+    // A snapshot passes the diverged results on. Without a checksum of the state, they decide, so the majority is not known here.
+    private bool HaveResultsSpread() => Array.Exists(Members, server => World.Checkers.Checksums!.IsSuspect(server)
+        && ServicesOf(server).InjectedDivergence == 0 && !ServicesOf(server).Has(TallyFeatures.Checksum));
 
     private string? FirstReportError() => Members.Select(ReportError).OfType<string>().FirstOrDefault();
 

@@ -33,6 +33,9 @@ internal sealed class Checksums(SimWorld world) : IChecker
         Array.ForEach([.. world.Servers], one => CheckMajority(one.Status.Configuration));
     }
 
+    /// <summary>Whether the state of a server may have diverged, also by a snapshot of such a state.</summary>
+    public bool IsSuspect(int server) => _suspects.Contains(server);
+
     /// <summary>Records that a server captures its state for a snapshot.</summary>
     public void Captured(int server, LogIndex through)
     {

@@ -59,7 +59,8 @@ internal sealed class ThrowingCommands(SimWorld world)
     public void RecordCompleted(LogIndex index) => _fates[index] = Fate.Completed;
 
     /// <summary>Whether an operator answers a stop at an entry with another build, and not with a skip.</summary>
-    public bool NeedsOtherBuild(LogIndex index) => _fates.TryGetValue(index, out Fate fate) && fate != Fate.AlwaysThrows;
+    public bool NeedsOtherBuild(SimServer server, LogIndex index) => _fates.TryGetValue(index, out Fate fate)
+        && (fate == Fate.Completed || (fate == Fate.DependsOnBuild && WasMember(server, index)));
 
     /// <summary>Lets no further command throw, and repairs every build.</summary>
     public void End() => _hasEnded = true;
@@ -67,9 +68,10 @@ internal sealed class ThrowingCommands(SimWorld world)
     /// <summary>Removes members that are gone for good while servers wait for their promises, as an operator must.</summary>
     public void RemoveLostMembers()
     {
-        for (int round = 0; round < RemovalRoundsMax && world.Options.ThrowsPerMille > 0 && IsAnyWaiting(); round++)
+        // Servers that restart wait only a moment later.
+        for (int round = 0; round < RemovalRoundsMax && _fates.Count > 0 && MayHaveLostMember(); round++)
         {
-            if (world.Leader is int leader
+            if (IsAnyWaiting() && world.Leader is int leader
                 && Array.Find(world.Servers, server => IsLostMember(server, leader)) is { } lost)
             {
                 world.Request(leader, new RemoveServerRequest(lost.Status.Self.Value, null));
@@ -78,6 +80,9 @@ internal sealed class ThrowingCommands(SimWorld world)
             world.RunFor(Duration.Seconds(1));
         }
     }
+
+    private bool MayHaveLostMember() =>
+        world.Leader is not int leader || Array.Exists(world.Servers, server => IsLostMember(server, leader));
 
     private bool IsAnyWaiting() => Array.Exists(world.Servers, static server => server.Node?.Skips.Awaited is not null);
 
