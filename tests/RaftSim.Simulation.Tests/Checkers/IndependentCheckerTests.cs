@@ -31,7 +31,7 @@ public sealed class IndependentCheckerTests
         "ServerMessage.get_Raft",
         "ServerNode.get_AutopilotState", "ServerNode.get_Cluster", "ServerNode.get_Disk", "ServerNode.get_Divergence",
         "ServerNode.get_Id",
-        "ServerNode.get_IsReadyToStop", "ServerNode.get_IsRestoring", "ServerNode.get_IsStarted",
+        "ServerNode.get_IsReadyToStop", "ServerNode.get_IsRecordingStop", "ServerNode.get_IsRestoring", "ServerNode.get_IsStarted",
         "ServerNode.get_Raft", "ServerNode.get_State",
         "ServerOptions.get_ClockDriftPpmMax", "ServerOptions.get_ElectionTimeout",
         "ServerOptions.get_ReadLease",

@@ -133,6 +133,21 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.InRange(opened.Session.Value, recovered + 1, recovered + 100);
     }
 
+    // The server got its own archive back. Only the snapshot has the index of that restore.
+    [Theory]
+    [InlineData(Engines.Builtin, 3, "9")]
+    [InlineData(Engines.DotNext, 5, "10")]
+    public async Task The_index_of_a_restore_is_kept(string engine, ulong modified, string restored)
+    {
+        await Archives.ExtractStoredAsync($"restored-{engine}.tar.gz", _directory.Path);
+        await StartAsync(engine, servers: 1);
+        await using ApiServer api = await ApiServer.StartAsync(_servers[0]);
+
+        Reply kept = await api.SendAsync("GET", "/v1/var/kept");
+
+        Assert.Equal((modified, restored), ((ulong)JsonNode.Parse(kept.Text)!["ModifyIndex"]!, kept.Header("X-Nomad-Index")));
+    }
+
     [Theory]
     [ClassData(typeof(Engines))]
     [Vetted]

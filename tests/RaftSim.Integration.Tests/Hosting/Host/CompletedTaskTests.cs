@@ -116,8 +116,8 @@ public sealed class CompletedTaskTests
     {
         for (int i = 0; i < Repetitions; i++)
         {
-            await using LocalCluster cluster =
-                await TestBed.StartAsync(servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison));
+            await using LocalCluster cluster = await TestBed.StartAsync(
+                servers: 1, hub: new(), stateMachine: static _ => new SumMachine(Poison) { HasNoSnapshots = true });
             LocalServer server = await cluster.WaitForLeaderAsync().DefaultTimeout();
             Assert.IsType<ErrorReply>(await server.RequestAsync(SumMachine.Add(Poison)).DefaultTimeout());
 
