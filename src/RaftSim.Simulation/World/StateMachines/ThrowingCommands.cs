@@ -22,10 +22,14 @@ internal sealed class ThrowingCommands(SimWorld world)
         Completed,
     }
 
+    /// <summary>The commands at which some servers may throw, although one has completed them.</summary>
+    public IEnumerable<LogIndex> Completed => from fate in _fates where fate.Value == Fate.Completed select fate.Key;
+
     /// <summary>Whether an entry is one at which state machines may throw. The first call for an index decides that.</summary>
     public bool Concerns(in AppliedEntry entry)
     {
-        if (world.Options.ThrowsPerMille == 0)
+        // The step that abandons a restore has the index of the entry before it.
+        if (world.Options.ThrowsPerMille == 0 || entry.Restore is not null)
         {
             return false;
         }

@@ -15,7 +15,7 @@ public sealed class ApplyStageTests
         Inbox inbox = new(new MonotonicClock(TimeProvider.System), 10);
         ApplyStage stage = new("s1", machine, inbox, _ => { });
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Capture));
-        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
+        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
         await machine.HasBegun.Task.DefaultTimeout();
 
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
@@ -30,7 +30,7 @@ public sealed class ApplyStageTests
     public async Task Commands_do_not_wait_for_a_slow_read()
     {
         using BusyMachine machine = new() { ReadsSlowly = true };
-        ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
+        ApplyStage stage = StartWithState(machine);
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
         await machine.HasCaptured.Task.DefaultTimeout();
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
@@ -38,7 +38,7 @@ public sealed class ApplyStageTests
 
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Capture));
         stage.Submit(new SnapshotOp(2, SnapshotOpKind.Release));
-        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
+        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
         await machine.HasBegun.Task.DefaultTimeout();
 
         machine.MayEnd.Set();
@@ -51,14 +51,14 @@ public sealed class ApplyStageTests
     public async Task Commands_do_not_wait_for_the_release_of_an_export_that_is_being_read()
     {
         using BusyMachine machine = new() { ReadsSlowly = true };
-        ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
+        ApplyStage stage = StartWithState(machine);
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.CaptureCopy));
         await machine.HasCaptured.Task.DefaultTimeout();
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Read, Buffer: new byte[10]));
         await machine.HasRead.Task.DefaultTimeout();
 
         stage.Submit(new SnapshotOp(1, SnapshotOpKind.Release));
-        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, new byte[] { 1 }) }, new(1));
+        stage.Submit(new AppliedEntry[] { new(new(2), new(1), default, default, new byte[] { 1 }) }, new(2));
         await machine.HasBegun.Task.DefaultTimeout();
 
         Assert.False(machine.ReleasingThread.Task.IsCompleted);
@@ -68,8 +68,18 @@ public sealed class ApplyStageTests
         await stage.Ended.DefaultTimeout();
     }
 
+    // The stage reads the initial state before the first entry.
+    private static ApplyStage StartWithState(BusyMachine machine)
+    {
+        ApplyStage stage = new("s1", machine, new(new MonotonicClock(TimeProvider.System), 10), _ => { });
+        stage.Submit(new AppliedEntry[] { new(new(1), new(1), default, default, default) }, new(1));
+        return stage;
+    }
+
     private sealed class BusyMachine : IStateMachine, ISnapshotSource
     {
+        private bool _hasState;
+
         public TaskCompletionSource HasBegun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public TaskCompletionSource HasRead { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -84,12 +94,23 @@ public sealed class ApplyStageTests
 
         public void Apply(in AppliedEntry entry, IBufferWriter<byte> result)
         {
+            _hasState = true;
+            if (entry.Payload.IsEmpty)
+            {
+                return;
+            }
+
             HasBegun.SetResult();
             MayEnd.Wait();
         }
 
-        public ISnapshotSource Capture()
+        public ISnapshotSource? Capture()
         {
+            if (ReadsSlowly && !_hasState)
+            {
+                return null;
+            }
+
             HasCaptured.TrySetResult();
             return this;
         }
