@@ -65,7 +65,13 @@ test("A killed server is shown as down at once", () => withLab(url => withPage(u
 test("With two of four voters killed, the page says at once that the quorum is lost", () => withLab(url =>
   withPage(url, Looks.light, async page => {
     await says(page, "detail", "4 servers, all healthy");
-    await page.waitForSelector("#strip .safe", { timeout: 60_000 });
+    // The history dates a failure back to an earlier poll, so only a span of several polls is sure to stay.
+    await page.waitForFunction(() => {
+      const strip = document.getElementById("strip"), bar = strip.querySelector(".safe");
+      const start = document.getElementById("hour-start").textContent;
+      const [, minutes = 0, seconds = 0] = /^(?:(\d+) min )?(?:(\d+) s )?/.exec(start);
+      return bar?.getBoundingClientRect().width / strip.clientWidth * (minutes * 60 + Number(seconds)) >= 3;
+    }, null, { timeout: 60_000 });
     const followers = page.getByRole("row").filter({ hasText: "healthy" }).filter({ hasNot: page.locator(".badge:not(:empty)") });
     const names = (await followers.locator(".name").allTextContents()).slice(-2);
     for (const name of names) {
