@@ -130,6 +130,21 @@ public sealed partial class ChecksummerTests
         Assert.True(machine.Checksums.Poll(tie).Divergence.WithholdsResults);
     }
 
+    // The running checksum has restarted at index 10. A replay may repair the second difference, and leave the first.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_agreement_that_misses_the_first_difference_ends_no_refusal(bool differsAgain)
+    {
+        Divergence first = new(new(5), IsTie: false);
+        ChecksumSample later = new(new(new(10), new(20), 1), null, 0);
+        ChecksumVerdict second = new(later, new(later.Index, IsTie: false));
+        Divergence held = differsAgain ? second.After(first).Divergence : first;
+
+        Assert.Equal(first, new ChecksumVerdict(later, default).After(held).Divergence);
+        Assert.Equal(default, new ChecksumVerdict(later with { State = 7 }, default).After(held).Divergence);
+    }
+
     private static ChecksumSample SampleOf(IStateMachine machine) => SampleOf(new SessionMachine(machine));
 
     private static ChecksumSample SampleOf(SessionMachine machine)
