@@ -36,6 +36,7 @@ internal static class KeyMap
             ResultBytesMax = key.ResultBytesMax,
             KeepsNullBytes = command.RequiresNullBytes,
             Refusal = key.Refusal ?? "",
+            AwaitsUpgrade = key.AwaitsUpgrade,
         };
         if (key.Command is { } fingerprint)
         {
@@ -52,6 +53,7 @@ internal static class KeyMap
         {
             Command = command.HasSentDigest ? new(command.SentDigest, command.ShortenedDigest) : null,
             Refusal = command.Refusal.Length > 0 ? command.Refusal : null,
+            AwaitsUpgrade = command.AwaitsUpgrade,
         };
         bool canBeStored = key is { KeysMax: <= KeyTable.CountMax, ResultBytesMax: <= Limits.IdempotencyResultBytesMax }
             && key.Lifetime > Duration.Zero && key.Lifetime <= KeyUse.LifetimeMax;

@@ -10,7 +10,7 @@ namespace RaftSim.Server;
 //    linearizable read then shows that there is no key at all.
 
 /// <summary>Leader only: keeps idempotency keys and servers that do not support them apart.</summary>
-internal sealed class KeyGate(ThisServer self, ClusterState state, Compatibility compatibility)
+internal sealed class KeyGate(ThisServer self, ClusterState state, Compatibility compatibility, CommandGate gate)
 {
     private Term? _usedIn;
 
@@ -24,9 +24,9 @@ internal sealed class KeyGate(ThisServer self, ClusterState state, Compatibility
     /// <summary>Records that an entry brings keys into the log, in the same step in which it was approved.</summary>
     public void RecordUse() => _usedIn = self.Raft.Term;
 
-    /// <summary>Returns the refusal of an invalid keyed command, as long as this leader knows of no key.</summary>
+    /// <summary>Returns the refusal of a keyed command, as long as this leader knows of no key.</summary>
     public ErrorReply? RefusalBeforeFirstKey(ServerRequest request) =>
-        !IsUsed && CommandGate.Check(self, ref request) is null && request is ProposeRequest { Refusal: { } refusal }
-            ? CommandGate.Refusal(refusal)
+        !IsUsed && CommandGate.Check(self, ref request) is null && request is ProposeRequest command
+            ? gate.RefusalOfNewKey(command)
             : null;
 }

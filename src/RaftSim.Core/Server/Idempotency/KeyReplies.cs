@@ -20,6 +20,8 @@ internal static class KeyReplies
             "the table of idempotency keys is full: try again when keys have expired, or raise "
                 + nameof(ServerOptions.IdempotencyKeysMax)),
         ApplyOutcome.CommandRefused => CommandGate.Refusal(Encoding.UTF8.GetString(result.Result.Span)),
+        ApplyOutcome.CommandAwaitsUpgrade =>
+            CommandGate.Refusal(Encoding.UTF8.GetString(result.Result.Span)) with { AwaitsUpgrade = true },
         _ => null,
     };
 }

@@ -14,8 +14,8 @@ namespace RaftSim.Server;
 //    state includes its command, even after a restart, a restore or a recovery.
 // 5. No server ignores a key. See KeyGate.
 // 6. A client never hears "no effect" while an attempt may have had one. See KeyedCall.
-// 7. Validation hides no live key. An invalid command enters the log as a lookup, which has no payload, never reaches the state
-//    machine and records nothing. It is refused only if its key is not live at that entry. See also KeyGate.
+// 7. Neither validation nor a missing version hides a live key. Such a command enters the log as a lookup, which has no payload,
+//    never reaches the state machine and records nothing. It is refused only if its key is not live there. See also KeyGate.
 
 /// <summary>The live idempotency keys, with the outcomes of their first commands.</summary>
 internal sealed class KeyTable
@@ -64,7 +64,8 @@ internal sealed class KeyTable
         {
             if (use.Refusal is { } refusal)
             {
-                return new ApplyResult(entry.Index, Encoding.UTF8.GetBytes(refusal), ApplyOutcome.CommandRefused);
+                ApplyOutcome refused = use.AwaitsUpgrade ? ApplyOutcome.CommandAwaitsUpgrade : ApplyOutcome.CommandRefused;
+                return new ApplyResult(entry.Index, Encoding.UTF8.GetBytes(refusal), refused);
             }
 
             return Count >= use.KeysMax ? new ApplyResult(entry.Index, default, ApplyOutcome.TooManyKeys) : null;

@@ -26,8 +26,11 @@ internal sealed record KeyUse(UInt128 Id, Duration Lifetime, int KeysMax, int Re
     /// <summary>The leader's fingerprint of the command; <see langword="null"/> if it is that of the entry's bytes.</summary>
     public CommandFingerprint? Command { get; init; }
 
-    /// <summary>Why the command is invalid, if the entry only looks up its key; otherwise <see langword="null"/>.</summary>
+    /// <summary>Why the command is refused, if the entry only looks up its key; otherwise <see langword="null"/>.</summary>
     public string? Refusal { get; init; }
+
+    /// <summary>Whether an upgrade ends the <see cref="Refusal"/>.</summary>
+    public bool AwaitsUpgrade { get; init; }
 
     /// <summary>Returns how a leader with the given settings logs a key.</summary>
     public static KeyUse Of(IdempotencyKey key, ServerOptions options) => new(
@@ -41,11 +44,17 @@ internal sealed record KeyUse(UInt128 Id, Duration Lifetime, int KeysMax, int Re
         BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(key.Value)));
 
     /// <summary>Adds what the entry's bytes do not tell about a request that the <see cref="CommandGate"/> has checked.</summary>
-    public KeyUse For(ProposeRequest request, IStateMachine? machine)
+    /// <param name="request">The request.</param>
+    /// <param name="machine">The leader's state machine.</param>
+    /// <param name="refusal">The reply if the key is not live; <see langword="null"/> if the command is then applied.</param>
+    public KeyUse For(ProposeRequest request, IStateMachine? machine, ErrorReply? refusal = null)
     {
         TypeShape? shape = (machine as SimpleStateMachine)?.Contract?.Command;
-        return shape is null && request.Refusal is null
-            ? this
-            : this with { Command = CommandFingerprint.Of(request, shape), Refusal = request.Refusal };
+        return shape is null && refusal is null ? this : this with
+        {
+            Command = CommandFingerprint.Of(request, shape),
+            Refusal = refusal?.Text,
+            AwaitsUpgrade = refusal is { AwaitsUpgrade: true },
+        };
     }
 }

@@ -50,7 +50,8 @@ internal sealed class KeyModel
 
         if (use.Refusal is { } refusal)
         {
-            return new(entry.Index, Encoding.UTF8.GetBytes(refusal), ApplyOutcome.CommandRefused);
+            ApplyOutcome refused = use.AwaitsUpgrade ? ApplyOutcome.CommandAwaitsUpgrade : ApplyOutcome.CommandRefused;
+            return new(entry.Index, Encoding.UTF8.GetBytes(refusal), refused);
         }
 
         if (_live.Count >= use.KeysMax)

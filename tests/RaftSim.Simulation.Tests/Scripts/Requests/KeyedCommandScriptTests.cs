@@ -5,7 +5,7 @@ using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 
 namespace RaftSim.Simulation.Tests.Scripts;
 
-/// <summary>Checks that validation hides no live idempotency key.</summary>
+/// <summary>Checks that neither validation nor a missing version hides a live idempotency key.</summary>
 public sealed partial class KeyedCommandScriptTests
 {
     [Theory]
@@ -43,6 +43,44 @@ public sealed partial class KeyedCommandScriptTests
         });
     }
 
+    // One server has a new build, in which the same command requires a new version.
+    [Theory]
+    [Seeds]
+    public void A_repeat_that_has_come_to_require_an_upgrade_gets_the_first_result(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        CommandReply first = cluster.Ask<CommandReply>(Leader, Order(5, "a"));
+
+        foreach (int server in new[] { cluster.Follower, Leader })
+        {
+            ShopOf(cluster, server).Version = 1;
+            CommandReply repeat = cluster.Ask<CommandReply>(server, Order(5, "a"));
+            Assert.Equal(first.Index, repeat.Index);
+            Assert.Equal(first.Result.ToArray(), repeat.Result.ToArray());
+            Assert.Equal(ServerErrorKind.KeyReused, cluster.Ask<ErrorReply>(server, Order(6, "a")).Kind);
+        }
+    }
+
+    // The first round precedes the cluster's first key.
+    [Theory]
+    [Seeds]
+    public void A_new_command_that_requires_an_upgrade_awaits_it_and_records_no_key(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        ShopOf(cluster, cluster.Follower).Version = 1;
+
+        foreach ((string key, string total) in new[] { ("a", "1"), ("b", "2") })
+        {
+            ErrorReply error = cluster.Ask<ErrorReply>(cluster.Follower, Order(5, key));
+            Assert.Equal(
+                (ServerErrorKind.Refused, ReasonCode.CommandRefused, true), (error.Kind, error.Reason, error.AwaitsUpgrade));
+            Assert.StartsWith("the command requires version 1 of the state machine", error.Text, StringComparison.Ordinal);
+            Assert.Equal(Note(total).Payload.ToArray(), cluster.Ask<CommandReply>(Leader, Order(1, key)).Result.ToArray());
+        }
+
+        AssertEach(cluster.Servers, server => Assert.Equal(0, cluster.World.Node(server).State.UsedVersion));
+    }
+
     // The first round precedes the cluster's first key. The leader would accept what the follower refuses.
     [Theory]
     [Seeds]
@@ -57,7 +95,8 @@ public sealed partial class KeyedCommandScriptTests
                 [cluster.Ask<ErrorReply>(Leader, Order(-1, key)), cluster.Ask<ErrorReply>(cluster.Follower, Order(5, key))];
             AssertEach(errors, static error =>
             {
-                Assert.Equal((ServerErrorKind.Refused, ReasonCode.CommandRefused), (error.Kind, error.Reason));
+                Assert.Equal(
+                    (ServerErrorKind.Refused, ReasonCode.CommandRefused, false), (error.Kind, error.Reason, error.AwaitsUpgrade));
                 Assert.EndsWith("refuses the command: no such amount", error.Text, StringComparison.Ordinal);
             });
             Assert.Equal(Note(total).Payload.ToArray(), cluster.Ask<CommandReply>(Leader, Order(1, key)).Result.ToArray());
@@ -86,9 +125,10 @@ public sealed partial class KeyedCommandScriptTests
         TimedCluster cluster = Form(seed);
         cluster.Loses = static (from, _, _) => from == Leader;
 
-        SimRequest sent = cluster.Send(Leader, Order(-1, "a"));
+        SimRequest invalid = cluster.Send(Leader, Order(-1, "a"));
+        SimRequest tooNew = cluster.Send(Leader, Order(1, "a") with { RequiredVersion = 1 });
 
-        cluster.Forbid(() => sent.IsOver, AtOnce * 4, "the command is refused");
+        cluster.Forbid(() => invalid.IsOver || tooNew.IsOver, AtOnce * 4, "a command is refused");
     }
 
     // The first key is in the log, but not committed, when the read is confirmed.
@@ -121,6 +161,12 @@ public sealed partial class KeyedCommandScriptTests
     private sealed class Shop() : TypedStateMachine<int, int, int, int, int>(KeyedShopJson.Default, 0)
     {
         public int AmountMax { get; set; } = int.MaxValue;
+
+        public int Version { get; set; }
+
+        public override int CodeVersion => Version;
+
+        protected override int RequiredVersion(int command) => Version;
 
         protected override void ValidateCommand(int command)
         {
