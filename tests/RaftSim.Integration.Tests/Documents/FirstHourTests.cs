@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using FsCheck;
 using FsCheck.Fluent;
@@ -49,6 +50,26 @@ public sealed partial class FirstHourTests : IAsyncLifetime, IDisposable
 
         Assert.Equal("red", await SendAsync(first, "values/sky"));
         await SendAsync(first, "values/sea", expected: HttpStatusCode.NotFound);
+    }
+
+    [Fact]
+    public async Task The_store_tells_its_caller_the_reason_of_a_refusal()
+    {
+        new PageCode(Page).Write(0, Path.Combine(_directory.Path, "Page.dll"));
+        Start(0, Run + "--urls http://127.0.0.1:5001 --Raft:Name s1 --Raft:Ephemeral true");
+        await _servers[0]!.Out.WaitForAsync("Now listening");
+        await SendAsync(0, "values/sky", put: "blue");
+        using HttpClient client = new(new SocketsHttpHandler { UseProxy = false });
+        using HttpRequestMessage request = new(HttpMethod.Put, WithPorts("http://127.0.0.1:5001/values/sky"))
+        {
+            Headers = { { "Idempotency-Key", new string('k', Limits.IdempotencyKeyBytesMax) } },
+        };
+
+        using HttpResponseMessage response = await client.SendAsync(request).DefaultTimeout();
+
+        Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
+        JsonNode problem = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
+        Assert.Contains("idempotency key", $"{problem["detail"]}", StringComparison.Ordinal);
     }
 
     [Fact]
