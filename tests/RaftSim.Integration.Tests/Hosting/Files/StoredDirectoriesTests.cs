@@ -238,6 +238,26 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
         Assert.Equal([70, 70, 70], sums.Select(SumMachine.SumOf));
     }
 
+    // Add(13) was skipped, and Add(1) applied. The log of s1 ends with another Add(13), which is not committed, and the record of
+    // a graceful stop before it. Only s1 can lead the first two servers, so it commits that command.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task A_stored_graceful_stop_lets_its_server_agree_to_a_skip(string engine)
+    {
+        _stateMachine = static () => new SumMachine(failsAt: 13);
+        _cluster.Engine = engine;
+        await Archives.ExtractStoredAsync($"graceful-stop-{engine}.tar.gz", _directory.Path);
+        await InProcess.EndAsync(0, _directory.Path, null, "storage", "verify", "--data-dir", "s1");
+        ServerHost[] first = await Task.WhenAll(StartServerAsync(0), StartServerAsync(1));
+        LogIndex failing = new(engine is Engines.Builtin ? 7ul : 8);
+        await Wait.UntilAsync(() => first[0].Status.Commit >= failing);
+
+        _servers = [.. first, await StartServerAsync(2)];
+
+        long[] sums = await Task.WhenAll(_servers.Select(static server => TestBed.SumAsync(server)));
+        Assert.Equal([1, 1, 1], sums);
+    }
+
     // The log has an acquisition that keeps the items, and a holder's write with lock-cas, which need version 2.
     [Theory]
     [ClassData(typeof(Engines))]
@@ -429,17 +449,17 @@ public sealed class StoredDirectoriesTests : IAsyncLifetime, IDisposable
     private async Task<AutopilotConfigReply> StartAsync(string engine, int servers)
     {
         _cluster.Engine = engine;
-        _servers = await Task.WhenAll(
-            _addresses.Take(servers).Select((at, i) => _cluster.StartAsync($"s{i + 1}", at, ListPeers)));
+        _servers = await Task.WhenAll(Enumerable.Range(0, servers).Select(StartServerAsync));
         await _servers.StabilizeAsync();
         return await TestBed.ReplyAsync<AutopilotConfigReply>(_servers[0], new GetAutopilotConfigRequest(Stale: false));
+    }
 
-        static void ListPeers(RaftServerOptions options)
+    private Task<ServerHost> StartServerAsync(int number) =>
+        _cluster.StartAsync($"s{number + 1}", _addresses[number], static options =>
         {
             for (int i = 0; i < _addresses.Length; i++)
             {
                 options.Peers.Add(new($"s{i + 1}", new(_addresses[i])));
             }
-        }
-    }
+        });
 }

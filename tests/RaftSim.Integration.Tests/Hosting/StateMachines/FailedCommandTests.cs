@@ -56,6 +56,39 @@ public sealed partial class FailedCommandTests
         }
     }
 
+    // The leader and one follower are no majority of four, so that follower stops with a command that it has not reached.
+    [Theory]
+    [ClassData(typeof(Engines))]
+    public async Task After_a_graceful_stop_a_server_agrees_to_skip_a_command_in_its_log(string engine)
+    {
+        using TempDirectory directory = new();
+        await using LocalCluster cluster = await TestBed.StartAsync(
+            servers: 4, directory: directory.Path, stateMachine: static _ => new SumMachine(failsAt: 13),
+            configure: TestBed.KeepLeader, engine: engine);
+        (LocalServer leader, LocalServer[] others) = await cluster.StabilizeAsync();
+        RequireSkip(await leader.RequestAsync(SumMachine.Add(13)).DefaultTimeout());
+        await TestBed.ReplyAsync<CommandReply>(leader, SumMachine.Add(1));
+        await cluster.StabilizeAsync();
+        (LocalServer stopped, LocalServer[] paused) = (others[0], others[1..]);
+        await Task.WhenAll(paused.Select(static server => server.PauseAsync())).DefaultTimeout();
+        LogIndex before = leader.Status.LastIndex;
+        Task<ServerReply> failing = leader.RequestAsync(SumMachine.Add(13));
+        await Wait.UntilAsync(() => stopped.Status.LastIndex > before);
+
+        await stopped.StopAsync().DefaultTimeout();
+        await stopped.StartAsync().DefaultTimeout();
+        Assert.Equal(before.Next, stopped.Status.LastIndex);
+        Array.ForEach(paused, static server => server.Resume());
+
+        await Task.WhenAny(failing, cluster.Completion).Unwrap().DefaultTimeout();
+        RequireSkip(await failing);
+        long[] sums = await Task.WhenAll(cluster.Servers.Select(static server => TestBed.SumAsync(server)));
+        Assert.Equal([1, 1, 1, 1], sums);
+
+        static void RequireSkip(ServerReply reply) =>
+            Assert.Equal(ReasonCode.CommandSkipped, Assert.IsType<ErrorReply>(reply).Reason);
+    }
+
     // Each command waits in memory. The limit on their number is far away.
     [Fact]
     public async Task DotNext_accepts_only_a_window_of_commands_while_the_cluster_waits()
