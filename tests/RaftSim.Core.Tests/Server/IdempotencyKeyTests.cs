@@ -243,14 +243,17 @@ public sealed class IdempotencyKeyTests
     [Fact]
     public void A_key_is_forwarded_in_a_request_of_its_own_kind()
     {
-        ProposeRequest request = new(default) { Key = new("a") { Lifetime = Duration.Seconds(2 * Hour) }, RequiredVersion = 3 };
+        ProposeRequest request = new(default)
+        {
+            Key = new("a") { Lifetime = Duration.Seconds(2 * Hour) }, RequiredVersion = 3, Refusal = "invalid",
+        };
 
         RaftSim.Wire.Proto.ForwardedRequest sent =
             RequestMap.To(new ForwardedRequest(new(new("s1"), 1, 2), request) { Term = new(1) });
 
         Assert.Equal(40, (int)sent.RequestCase);
         ProposeRequest read = Assert.IsType<ProposeRequest>(RequestMap.From(sent).Request);
-        Assert.Equal((request.Key, 3), (read.Key, read.RequiredVersion));
+        Assert.Equal((request.Key, 3, "invalid"), (read.Key, read.RequiredVersion, read.Refusal));
     }
 
     [Fact]

@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
+using RaftSim.Raft;
 using RaftSim.Server;
+using RaftSim.Wire;
 using static RaftSim.Simulation.Tests.Scripts.ScriptedCluster;
 using static RaftSim.Simulation.Tests.Scripts.TimedCluster;
 
@@ -103,6 +105,44 @@ public sealed partial class KeyedCommandScriptTests
         }
     }
 
+    // The new leader has restarted since a member failed, so only the entries of earlier terms tell that member's version.
+    [Theory]
+    [Seeds]
+    public void A_command_waits_until_a_new_leader_knows_the_versions(ulong seed)
+    {
+        TimedCluster cluster = new(seed);
+        cluster.Form(machine: static () => new Shop { Version = 1 });
+        int next = cluster.Follower;
+        cluster.Ask<CommandReply>(Leader, Order(1, "a"));
+        cluster.Rest();
+        cluster.World.Kill(cluster.Other);
+        cluster.World.RunFor(Soon);
+        cluster.Restart(next);
+        cluster.World.RunFor(Soon);
+        cluster.Candidate = next;
+        cluster.Send(Leader, new TransferLeadershipRequest(cluster.World.Status(next).Self.Value, null));
+        cluster.Await(() => cluster.World.Status(next).Role == RaftRole.Leader, Soon, "the follower does not lead");
+
+        CommandReply reply = cluster.Ask<CommandReply>(next, Order(5, "b"));
+
+        Assert.Equal(Note("6").Payload.ToArray(), reply.Result.ToArray());
+    }
+
+    [Theory]
+    [Seeds]
+    public void A_lookup_keeps_its_command_out_of_the_log(ulong seed)
+    {
+        TimedCluster cluster = Form(seed);
+        cluster.Ask<CommandReply>(Leader, Order(1, "a"));
+        cluster.Ask<ErrorReply>(Leader, Order(-1, "b"));
+
+        LogIndex last = cluster.World.Status(Leader).LastIndex;
+        LogEntry entry = cluster.World.Node(Leader).Raft!.ReadCommitted(last, last).Span[0];
+
+        UserCommand lookup = Assert.IsType<UserCommand>(WireCodec.DecodeCommand(entry.Payload));
+        Assert.Equal((KeyUse.IdOf(new("b")), 0), (lookup.Key?.Id, lookup.Payload.Length));
+    }
+
     // A server of release 0.13.0 would stop at a lookup.
     [Theory]
     [Seeds]
@@ -166,7 +206,7 @@ public sealed partial class KeyedCommandScriptTests
 
         public override int CodeVersion => Version;
 
-        protected override int RequiredVersion(int command) => Version;
+        protected override int RequiredVersion(int command) => command >= 5 ? Version : 0;
 
         protected override void ValidateCommand(int command)
         {
