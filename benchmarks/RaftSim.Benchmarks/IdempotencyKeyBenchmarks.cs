@@ -65,7 +65,8 @@ public class KeyedCommandBenchmarks : IAsyncDisposable
 }
 
 /// <summary>
-/// Measures the thread that applies commands, with a full table of idempotency keys: the default limit, and the highest.
+/// Measures the thread that applies commands, with a full table of idempotency keys: the default limit, the highest, and a
+/// tenth of that.
 /// </summary>
 public class KeyTableBenchmarks : IDisposable
 {
@@ -79,7 +80,7 @@ public class KeyTableBenchmarks : IDisposable
     private SessionMachine _machine = null!;
     private ulong _index;
 
-    [Params(400_000, KeyTable.CountMax)]
+    [Params(KeyTable.CountMax / 10, 400_000, KeyTable.CountMax)]
     public int Keys { get; set; }
 
     [GlobalSetup]
