@@ -94,8 +94,8 @@ internal sealed class WorkloadDriver(SimWorld world)
         {
             _clientFactory = world.Commands.ClientFactory;
             world.Commands.RunClientCode(() => _customClient = _clientFactory?.Invoke());
-            HasFinish |= isForStory && _customClient?.GetType().GetInterfaceMap(typeof(ISimCaller)).TargetMethods
-                .All(static method => method.DeclaringType != typeof(ISimCaller)) == true;
+            HasFinish |= isForStory && _customClient is not null
+                && new Action<SimWorld>(_customClient.Finish).Method.DeclaringType != typeof(ISimCaller);
         }
 
         if (_workload.Gap > Duration.Zero)

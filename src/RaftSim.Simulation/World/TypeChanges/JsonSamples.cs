@@ -18,7 +18,8 @@ internal static class JsonSamples
 
     /// <summary>Returns the values of a type without members. For an enum, these are all that it defines.</summary>
     public static IEnumerable<JsonElement> ValuesOf(TypeShape shape) => shape.Info.Type.IsEnum
-        ? Enum.GetValues(shape.Info.Type).Cast<object>().Select(value => JsonSerializer.SerializeToElement(value, shape.Info))
+        ? Enum.GetValuesAsUnderlyingType(shape.Info.Type).Cast<object>()
+            .Select(number => JsonSerializer.SerializeToElement(Enum.ToObject(shape.Info.Type, number), shape.Info))
         : JsonElement.Parse(Candidates).EnumerateArray().Where(candidate => JsonValues.TryRead(candidate, shape, out _));
 
     /// <summary>Returns a value with empty collections, and without the members that may be null.</summary>
