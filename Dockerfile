@@ -15,13 +15,13 @@
 #   docker exec s1 raftsim storage init --data-dir /data
 #   docker exec s1 raftsim acl bootstrap
 FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
+# Native AOT needs a linker.
+RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev
 WORKDIR /source
 COPY . .
 # The commit that `raftsim --version` names: --build-arg SourceRevisionId=$(git rev-parse HEAD)
 ARG SourceRevisionId
-# Only a composite image, which includes the runtime, has precompiled code for most generic collections and async methods.
-RUN dotnet publish src/RaftSim.Cli --configuration Release --output /app \
-    --self-contained -p:PublishReadyToRun=true -p:PublishReadyToRunComposite=true
+RUN dotnet publish src/RaftSim.Cli -p:PublishAot=true --output /app
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:11.0
 COPY --from=build /app /opt/raftsim
