@@ -5,7 +5,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # The verdict does not depend on the caller's language, terminal or cluster.
 export LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive
 export DOTNET_CLI_UI_LANGUAGE=en DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDTERMINALLOGGER=off
-unset Lint FAULT_SEED LONG_TESTS RECORDINGS "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
+unset Lint FAULT_SEED LONG_TESTS RECORDINGS TESTED_PROGRAM "${!RAFTSIM_@}" "${!NOMAD_@}" "${!OTEL_@}"
 exec < /dev/null
 
 # Debian installs nginx, nft and mkfs there, and only root has it in PATH.

@@ -19,6 +19,8 @@ internal sealed class ChildServer : IAsyncDisposable
         "--autopilot-state-interval", "100ms", "--autopilot-reconcile-interval", "200ms",
     ];
 
+    private static readonly string? _testedProgram = Environment.GetEnvironmentVariable("TESTED_PROGRAM");
+
     private static int _portsGiven = Environment.ProcessId % 100 * 100;
 
     private readonly Descendants _descendants;
@@ -35,6 +37,13 @@ internal sealed class ChildServer : IAsyncDisposable
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
+
+    /// <summary>Starts <c>raftsim</c>: the executable in TESTED_PROGRAM, or the build beside the tests.</summary>
+    public static string[] Command { get; } =
+        _testedProgram is null ? ["dotnet", Path.Combine(AppContext.BaseDirectory, "raftsim.dll")] : [_testedProgram];
+
+    /// <summary>The same command for a shell that <see cref="Run(string, string[])"/> has started.</summary>
+    public static string CommandInShell { get; } = _testedProgram is null ? "dotnet \"$PROGRAM\"" : "\"$PROGRAM\"";
 
     public OutputLines Out { get; } = new();
 
@@ -57,7 +66,11 @@ internal sealed class ChildServer : IAsyncDisposable
     }
 
     /// <summary>Starts <c>raftsim</c> as a child process.</summary>
-    public static ChildServer Start(string directory, params string[] args) => Start("raftsim.dll", directory, null, args);
+    public static ChildServer Start(string directory, params string[] args) => Run(directory, null, [.. Command, .. args]);
+
+    /// <summary>Starts <c>raftsim</c> as a child process, with additional environment variables.</summary>
+    public static ChildServer Start(string directory, IReadOnlyDictionary<string, string> environment, params string[] args) =>
+        Run(directory, environment, [.. Command, .. args]);
 
     /// <summary>Starts a program from the test's directory as a child process, with additional environment variables.</summary>
     public static ChildServer Start(
@@ -84,7 +97,7 @@ internal sealed class ChildServer : IAsyncDisposable
         start.Environment.Remove("RAFTSIM_UPDATE_GOLDEN");
 
         // Shell scripts refer to this variable, because a path may contain any character.
-        start.Environment["PROGRAM"] = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
+        start.Environment["PROGRAM"] = Command[^1];
 
         // A process that lives for seconds would spend half of its time on optimizing methods that it seldom calls.
         start.Environment["DOTNET_TieredPGO"] = "0";

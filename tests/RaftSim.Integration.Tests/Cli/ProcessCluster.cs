@@ -80,7 +80,7 @@ internal sealed class ProcessCluster(string engine) : IAsyncDisposable
     private async Task StartOneAsync(int server, string[] options)
     {
         await (_servers[server]?.DisposeAsync() ?? ValueTask.CompletedTask);
-        _servers[server] = ChildServer.Start("raftsim.dll", _directory.Path, Variables,
+        _servers[server] = ChildServer.Start(_directory.Path, Variables,
         [
             "server", "--engine", engine, "--name", $"s{server + 1}", "--data-dir", DirectoryOf(server),
             "--http", $"127.0.0.1:{_ports[server]}", "--rpc", AddressOf(server), "--cleanup-dead-servers", "false",

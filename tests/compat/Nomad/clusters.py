@@ -146,14 +146,14 @@ class Cluster:
             link.close()
 
     def run(self, server, arguments, program=None):
-        """Runs a command against a server: with raftsim.dll if that is given, and otherwise with Nomad's command line."""
+        """Runs a command against a server: with raftsim if that is given, and otherwise with Nomad's command line."""
         variables = {"NOMAD_ADDR": f"http{'s' if self.certificates else ''}://127.0.0.1:{server.http}"}
         if self.certificates:
             variables |= {
                 "NOMAD_TOKEN": MANAGEMENT, "NOMAD_CACERT": self.pem("nomad-agent-ca"),
                 "NOMAD_CLIENT_CERT": self.pem("global-cli-nomad"), "NOMAD_CLIENT_KEY": self.pem("global-cli-nomad-key")}
         done = subprocess.run(
-            [*(["dotnet", program] if program else [self.nomad]), *arguments],
+            [program or self.nomad, *arguments],
             cwd=self.folder, env=ENVIRONMENT | variables, timeout=PATIENCE_SECONDS,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         return Answer(f"exit {done.returncode}", done.stdout)
@@ -258,7 +258,8 @@ class NomadCluster(Cluster):
 
 
 class RaftSimCluster(Cluster):
-    """Its name is that of its engine."""
+    """Its name is that of its engine, and its program is a raftsim.dll."""
+    runtime = ("dotnet",)
 
     def __init__(self, name, folder, nomad, certificates, program):
         super().__init__(name, folder, nomad, certificates)
@@ -273,7 +274,7 @@ class RaftSimCluster(Cluster):
 
     def command_of(self, server):
         command = [
-            "dotnet", self.program, "server", "--engine", self.name, "--name", server.name, "--data-dir", server.name,
+            *self.runtime, self.program, "server", "--engine", self.name, "--name", server.name, "--data-dir", server.name,
             "--http", f"127.0.0.1:{server.http}", "--rpc", f"127.0.0.1:{server.raft}",
             "--peers", ",".join(f"{peer.name}=127.0.0.1:{peer.raft}" for peer in self.servers),
             "--election-timeout", "3s", "--request-timeout", "60s", "--last-contact-threshold", "30s"]
@@ -282,3 +283,8 @@ class RaftSimCluster(Cluster):
                 "--acl", "--tls-verify-https-client", "--tls-ca-file", self.pem("nomad-agent-ca"),
                 "--tls-cert-file", self.pem("global-server-nomad"), "--tls-key-file", self.pem("global-server-nomad-key")]
         return command
+
+
+class ExecutableCluster(RaftSimCluster):
+    """Its program is an executable: the native file, or the launcher of a portable build."""
+    runtime = ()

@@ -1,10 +1,10 @@
 # What the scripts that run a real Nomad share. They source this file, and get the variables nomad (its program, installed if
-# NOMAD names none), program (raftsim.dll, built if it is missing) and work (a directory that is deleted at the exit).
+# NOMAD names none), program (raftsim, built if it is missing) and work (a directory that is deleted at the exit).
 set -euo pipefail
 
 version=1.11.3
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-program=$here/../../../src/RaftSim.Cli/bin/Debug/net11.0/raftsim.dll
+program=${TESTED_PROGRAM:-$here/../../../src/RaftSim.Cli/bin/Debug/net11.0/raftsim}
 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2> /dev/null || true; wait; rm -rf "$work"' EXIT
 export CHECKPOINT_DISABLE=1 PYTHONDONTWRITEBYTECODE=1

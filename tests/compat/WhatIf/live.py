@@ -44,7 +44,7 @@ class LiveCluster:
     def form(self):
         """Starts the first servers, and returns the time of the election, and the autopilot settings when they are in force."""
         if self.kind != "nomad":
-            request_cluster(["dotnet", self.program], self.folder / self.founders[0].name)
+            request_cluster([self.program], self.folder / self.founders[0].name)
         for server in self.founders:
             self.act("add", server.name)
         self.leader()
@@ -155,7 +155,7 @@ class LiveCluster:
 
     def _raftsim_command(self, server):
         command = [
-            "dotnet", self.program, "server", "--engine", self.kind, "--name", server.name, "--data-dir", server.name,
+            self.program, "server", "--engine", self.kind, "--name", server.name, "--data-dir", server.name,
             "--http", f"127.0.0.1:{server.http}", "--rpc", f"127.0.0.1:{server.raft}"]
         if server.name in self.zones:
             command += ["--redundancy-zone", self.zones[server.name]]

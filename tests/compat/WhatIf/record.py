@@ -174,7 +174,7 @@ def record(kind, program, name, phase, folder):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=["nomad", "builtin", "dotnext"], help="Nomad, or an engine of RaftSim")
-    parser.add_argument("program", type=os.path.abspath, help="the path of nomad, or of raftsim.dll")
+    parser.add_argument("program", type=os.path.abspath, help="the path of nomad, or of raftsim")
     parser.add_argument("scenarios", nargs="+", choices=SCENARIOS, metavar="scenario", help="a name in scenarios.py")
     parser.add_argument("--runs", type=int, default=1, help="how many runs to add to each recording")
     parser.add_argument("--into", type=Path, default=RECORDINGS, help="the directory of recordings")

@@ -10,8 +10,8 @@ import { checkAccess, checkWidth, folder, Looks, says, shot, withPage } from "./
 
 // Starts a cluster of three, hands the address of s1's page to `use`, and stops it.
 async function withLab(use, ...options) {
-  const args = [process.env.RAFTSIM_PROGRAM, "cluster", "--ephemeral", "--base-port", "0", ...options];
-  const cluster = spawn("dotnet", args, { cwd: folder, stdio: ["ignore", "pipe", "inherit"] });
+  const args = ["cluster", "--ephemeral", "--base-port", "0", ...options];
+  const cluster = spawn(process.env.TESTED_PROGRAM, args, { cwd: folder, stdio: ["ignore", "pipe", "inherit"] });
   try {
     let output = "";
     for await (const text of cluster.stdout.iterator({ destroyOnReturn: false })) {

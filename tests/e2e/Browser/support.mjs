@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 const packages = createRequire(process.env.BROWSER_PACKAGES);
 const { chromium } = packages("playwright-core");
 const axe = packages("axe-core").source;
-const program = process.env.RAFTSIM_PROGRAM;
+const program = process.env.TESTED_PROGRAM;
 
 // Each test of a page should hold in all of these.
 export const Looks = {
@@ -37,7 +37,7 @@ after(async () => {
 // Runs `raftsim ARGUMENTS` in the directory and returns its output and exit code.
 export async function raftsim(...args) {
   try {
-    const { stdout } = await promisify(execFile)("dotnet", [program, ...args], { cwd: folder, maxBuffer: 1 << 26 });
+    const { stdout } = await promisify(execFile)(program, args, { cwd: folder, maxBuffer: 1 << 26 });
     return { output: stdout, code: 0 };
   } catch (error) {
     if (typeof error.code !== "number") throw error;
@@ -146,11 +146,11 @@ export async function withCluster(count, use, ...options) {
 }
 
 function makeServer(name, http, rpc, home, options) {
-  const args = [program, "server", "--name", name, "--data-dir", name,
+  const args = ["server", "--name", name, "--data-dir", name,
     "--http", `127.0.0.1:${http}`, "--rpc", `127.0.0.1:${rpc}`, ...options];
   const server = { name, url: `http://127.0.0.1:${http}`, stop: () => Promise.resolve() };
   server.start = async () => {
-    const child = spawn("dotnet", args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] });
+    const child = spawn(program, args, { cwd: home, stdio: ["ignore", "pipe", "pipe"] });
     const end = new Promise(resolve => child.once("exit", resolve));
     let log = "", hasEnded = false;
     for (const stream of [child.stdout, child.stderr]) stream.on("data", text => log = (log + text).slice(-4000));

@@ -122,13 +122,13 @@ def start(line, *pods):
         own = own.replace("=raftsim:", f"={SERVICE}:").replace("/data", f"volume{pod}").replace("/secrets", "secrets")
         with open(f"pod{pod}.log", "ab") as log:
             running[pod] = subprocess.Popen(
-                ["dotnet", PROGRAM, *own.split()], env=manifest.variables(pod), stdout=log, stderr=log)
+                [PROGRAM, *own.split()], env=manifest.variables(pod), stdout=log, stderr=log)
 
 
 def execute(pod, line):
     """Runs raftsim in a pod, and returns its exit code and output."""
     done = subprocess.run(
-        ["dotnet", PROGRAM, *line.replace(" /data", f" volume{pod}").split()], env=manifest.variables(pod), text=True,
+        [PROGRAM, *line.replace(" /data", f" volume{pod}").split()], env=manifest.variables(pod), text=True,
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
     return done.returncode, done.stdout
 
@@ -154,7 +154,7 @@ def start_hook(pod):
         hosts.write(f"127.0.0.1 localhost\n{NETWORK}{min(running)} raftsim\n")
     *shell, line = manifest.container["lifecycle"]["preStop"]["exec"]["command"]
     variables = manifest.variables(pod) | {"PROGRAM": PROGRAM}
-    hooks.append(subprocess.Popen([*shell, line.replace("raftsim", 'exec dotnet "$PROGRAM"')], env=variables))
+    hooks.append(subprocess.Popen([*shell, line.replace("raftsim", 'exec "$PROGRAM"')], env=variables))
     return hooks[-1]
 
 
@@ -259,7 +259,7 @@ def play_containers():
     wait_until("the containers are ready", lambda: all(passes(pod, "readiness") for pod in running))
     require_refusal(1, None)
     variables = manifest.variables(1) | {"NOMAD_TOKEN": ""}
-    output = subprocess.check_output(["dotnet", PROGRAM, "acl", "bootstrap"], env=variables, text=True)
+    output = subprocess.check_output([PROGRAM, "acl", "bootstrap"], env=variables, text=True)
     return re.search(r"Secret ID\s*= (\S+)", output)[1]
 
 
@@ -268,7 +268,7 @@ def play_job():
     assert job["backoffLimitPerIndex"] > 0 and job["podFailurePolicy"]["rules"], "a lost shard would not run again"
     line = " ".join(pod_of("job.json")["containers"][0]["args"])
     line = line.replace("$(JOB_COMPLETION_INDEX)", "0").replace("/results/", "")
-    subprocess.run(["dotnet", PROGRAM, *re.sub(r"1\.\.\d+", "1..20", line).split()], check=True)
+    subprocess.run([PROGRAM, *re.sub(r"1\.\.\d+", "1..20", line).split()], check=True)
     assert Path("0.json").exists()
 
 

@@ -71,7 +71,7 @@ def launch(server, options):
         options += f" {recommended_options(server)}"
     line = f"server --engine {ENGINE} --data-dir s{server} --http {host_of(server)}:4646 --rpc {host_of(server)}:4647 {options}"
     with open(f"s{server}.log", "ab") as log:
-        running[server] = subprocess.Popen(["dotnet", PROGRAM, *line.split()], env=ENVIRONMENT, stdout=log, stderr=log)
+        running[server] = subprocess.Popen([PROGRAM, *line.split()], env=ENVIRONMENT, stdout=log, stderr=log)
 
 
 def start(*servers):
@@ -106,7 +106,7 @@ def attempt(line):
     words = shlex.split(with_scheme(line))
     asked = {"NOMAD_ADDR": with_scheme(f"http://{hosts[min(running)]}:4646")} if running else {}
     return subprocess.run(
-        ["dotnet", PROGRAM, *words[1:]] if words[0] == "raftsim" else words, env=ENVIRONMENT | asked, timeout=300,
+        [PROGRAM, *words[1:]] if words[0] == "raftsim" else words, env=ENVIRONMENT | asked, timeout=300,
         capture_output=True, text=True, check=False)
 
 

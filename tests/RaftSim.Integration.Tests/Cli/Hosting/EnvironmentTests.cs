@@ -44,5 +44,5 @@ public sealed class EnvironmentTests : IDisposable
     }
 
     private ChildServer Start(string variable, string value, params string[] args) => ChildServer.Start(
-        "raftsim.dll", _directory.Path, new Dictionary<string, string>(StringComparer.Ordinal) { [variable] = value }, args);
+        _directory.Path, new Dictionary<string, string>(StringComparer.Ordinal) { [variable] = value }, args);
 }

@@ -39,7 +39,7 @@ public sealed class HeapLimitTests : IDisposable
         };
         ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await using ChildServer server = ChildServer.Start(
-            "raftsim.dll", _directory.Path, runtime,
+            _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--engine", engine, "--data-dir", "s1", "--http", address,
                 "--rpc", $"127.0.0.1:{ports[1]}", "--request-timeout", "10m", "--formation-delay", "0s",
@@ -104,7 +104,7 @@ public sealed class HeapLimitTests : IDisposable
         Dictionary<string, string> runtime = new() { ["DOTNET_GCHeapHardLimit"] = $"{128 << 20:x}" };
         ServerHost.InitCluster(Path.Combine(_directory.Path, "s1"));
         await using ChildServer server = ChildServer.Start(
-            "raftsim.dll", _directory.Path, runtime,
+            _directory.Path, runtime,
             [
                 "server", "--name", "s1", "--data-dir", "s1", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}",
                 "--request-timeout", "10m", "--formation-delay", "0s", "--acl",

@@ -77,7 +77,7 @@ public sealed class MetricsProxyTests : IDisposable
             [variable] = proxy,
         };
         return ChildServer.Start(
-            "raftsim.dll", _directory.Path, environment,
+            _directory.Path, environment,
             "cluster", "--ephemeral", "--servers", "1", "--base-port", "0", "--otlp", collector);
     }
 }

@@ -23,7 +23,7 @@ public sealed class PipeliningTests
         string address = $"127.0.0.1:{ports[0]}";
         Dictionary<string, string> runtime = new() { ["DOTNET_ThreadPool_ForceMaxWorkerThreads"] = "2" };
         await using ChildServer server = ChildServer.Start(
-            "raftsim.dll", directory.Path, runtime,
+            directory.Path, runtime,
             ["server", "--name", "s1", "--engine", engine, "--ephemeral", "--http", address, "--rpc", $"127.0.0.1:{ports[1]}"]);
         await server.Out.WaitForAsync("Engine");
         using ClusterClient client = new(new ClusterClientOptions { Address = address, RetryTime = Wait.Timeout });

@@ -12,8 +12,6 @@ public sealed class HangUpTests : IDisposable
     private const string OldToken = "the-old-token-of-the-file";
     private const string NewToken = "the-new-token-of-the-file";
 
-    private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "raftsim.dll");
-
     private readonly TestAuthority _authority = new();
 
     public void Dispose() => _authority.Dispose();
@@ -63,7 +61,7 @@ public sealed class HangUpTests : IDisposable
     public async Task SIGHUP_arrives_after_nohup()
     {
         await using ChildServer server =
-            ChildServer.Run(_authority.PathOf(""), ["nohup", "dotnet", _program, .. Server.Split(' ')]);
+            ChildServer.Run(_authority.PathOf(""), ["nohup", .. ChildServer.Command, .. Server.Split(' ')]);
         await server.Out.WaitForAsync("s1");
 
         await server.SignalAsync("HUP");
@@ -77,7 +75,7 @@ public sealed class HangUpTests : IDisposable
         // script makes the terminal. The shell in it acts like an interactive one, and reports the end through a named pipe.
         await File.WriteAllTextAsync(_authority.PathOf("session"), $"""
             stty rows 24 columns 100
-            dotnet "$PROGRAM" {Cluster} < /dev/tty &
+            {ChildServer.CommandInShell} {Cluster} < /dev/tty &
             cluster=$!
             trap 'kill -HUP $cluster; wait $cluster; echo "exit code $?" > ended' HUP
             echo "process $cluster"
@@ -107,7 +105,7 @@ public sealed class HangUpTests : IDisposable
             stty rows 24 columns 100
             trap '' HUP
             echo "process $$"
-            exec dotnet "$PROGRAM" {Cluster}
+            exec {ChildServer.CommandInShell} {Cluster}
             """);
         await using ChildServer terminal =
             ChildServer.Run(_authority.PathOf(""), "script", "-qc", "exec sh session", "/dev/null");

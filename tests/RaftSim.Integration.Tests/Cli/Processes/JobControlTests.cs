@@ -61,7 +61,8 @@ public sealed class JobControlTests : IDisposable
     public async Task A_cluster_ignores_arrow_keys_and_restores_the_mode_of_the_terminal()
     {
         await using ChildServer shell = await StartShellAsync();
-        await TypeAsync(shell, $"old=$(stty -g); dotnet \"$PROGRAM\" {Cluster}; test $old = $(stty -g); echo differs=$?\n");
+        await TypeAsync(
+            shell, $"old=$(stty -g); {ChildServer.CommandInShell} {Cluster}; test $old = $(stty -g); echo differs=$?\n");
         string address = await shell.Out.WaitForUrlAsync();
         await shell.Out.WaitForAsync($"{new Uri(address).Authority}  ");
 
@@ -78,7 +79,7 @@ public sealed class JobControlTests : IDisposable
     }
 
     // Like "dotnet run", the parent stops if its child provokes a signal for the job.
-    private static string WithParent(string arguments) => $"sh -c 'dotnet \"$PROGRAM\" {arguments}; exit'";
+    private static string WithParent(string arguments) => $"sh -c '{ChildServer.CommandInShell} {arguments}; exit'";
 
     private static async Task TypeAsync(ChildServer shell, string keys)
     {

@@ -54,6 +54,6 @@ public sealed class NoTempDirectoryTests : IDisposable
         string missing = Path.Combine(_directory.Path, "missing");
         File.WriteAllText(missing, "");
         Dictionary<string, string> environment = new(StringComparer.Ordinal) { [_variable] = missing };
-        return ChildServer.Start("raftsim.dll", _directory.Path, environment, args);
+        return ChildServer.Start(_directory.Path, environment, args);
     }
 }

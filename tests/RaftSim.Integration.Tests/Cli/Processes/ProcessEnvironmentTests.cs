@@ -76,7 +76,7 @@ public sealed class ProcessEnvironmentTests : IDisposable
         StringComparison.Ordinal);
 
     private ChildServer WithoutDirectory(string command) => ChildServer.Run(
-        _directory.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec dotnet \"$PROGRAM\" {command}");
+        _directory.Path, "sh", "-c", $"mkdir gone; cd gone; rmdir ../gone; exec {ChildServer.CommandInShell} {command}");
 
     private sealed class FailingWriter(Func<bool> works) : DelegatingWriter(new OutputLines())
     {

@@ -42,7 +42,7 @@ public sealed class InputLimitTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_directory.Path, "big"), text);
         Dictionary<string, string> runtime = new() { ["DOTNET_GCHeapHardLimit"] = "8000000" };
 
-        await using ChildServer run = ChildServer.Start("raftsim.dll", _directory.Path, runtime, command.Split(' '));
+        await using ChildServer run = ChildServer.Start(_directory.Path, runtime, command.Split(' '));
 
         Assert.Equal(1, await run.EndAsync());
         Assert.Contains(cause, Assert.Single(run.Error.Text.TrimEnd().Split('\n')), StringComparison.Ordinal);

@@ -154,7 +154,7 @@ public sealed class EvaluateLeniencyTests
     {
         const string Line = """{"raft_servers":[{"ID":"é","Suffrage":"voter"},{"ID":"日本","Suffrage":"ü"}]}""";
         await using ChildServer process = ChildServer.Start(
-            "raftsim.dll", ".", new Dictionary<string, string> { ["LC_ALL"] = locale },
+            ".", new Dictionary<string, string> { ["LC_ALL"] = locale },
             "autopilot", "evaluate", "--table", "prune-dead-servers");
         await process.In.WriteAsync($"{Line}\n{Line.Replace("ü", "voter", StringComparison.Ordinal)}\n");
         process.In.Close();

@@ -85,7 +85,7 @@ public sealed partial class AdviceTests : IDisposable
         string line = await run.Error.WaitForAsync("the cluster has stored True");
         string arguments = line[line.IndexOf("operator autopilot", StringComparison.Ordinal)..];
 
-        await using ChildServer pasted = ChildServer.Run("/", "sh", "-c", $"dotnet \"$PROGRAM\" {arguments}");
+        await using ChildServer pasted = ChildServer.Run("/", "sh", "-c", $"{ChildServer.CommandInShell} {arguments}");
 
         Assert.Equal(0, await pasted.EndAsync());
         Assert.Contains("--cleanup-dead-servers=false ", arguments, StringComparison.Ordinal);

@@ -29,7 +29,7 @@ public sealed class VarLockSignalTests : IAsyncLifetime, IDisposable
     private readonly TempDirectory _directory = new();
     private ScriptedServer _server = null!;
 
-    private string Lock => $"dotnet \"$PROGRAM\" var lock {_server.Option} -ttl=1h a";
+    private string Lock => $"{ChildServer.CommandInShell} var lock {_server.Option} -ttl=1h a";
 
     public async Task InitializeAsync()
     {
