@@ -1,3 +1,4 @@
+using System.CodeDom.Compiler;
 using System.Collections;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
@@ -35,7 +36,8 @@ internal static class SignatureRules
 
     /// <summary>Returns the hand-written types, without those that a compiler or generator has created.</summary>
     public static IEnumerable<Type> HandWritten(Assembly assembly) =>
-        WithClosures(assembly).Where(type => !IsGenerated(type) && !IsGenerated(type.DeclaringType));
+        WithClosures(assembly).Where(type =>
+            !IsGenerated(type) && !IsGenerated(type.DeclaringType) && !type.IsDefined(typeof(GeneratedCodeAttribute)));
 
     /// <summary>Returns the hand-written types and the closure classes of their lambdas.</summary>
     public static IEnumerable<Type> WithClosures(Assembly assembly) => assembly.GetTypes().Where(type =>
