@@ -47,6 +47,11 @@ def reserve_port():
                 continue
 
 
+def command_for(program):
+    """Returns the words that run a build of raftsim: raftsim.dll or an executable."""
+    return ["dotnet", program] if Path(program).suffix == ".dll" else [program]
+
+
 def request_cluster(raftsim, directory):
     """Runs storage init with the command line `raftsim`. Release 0.13.0 and earlier lack it, and form a cluster without it."""
     def storage(*arguments):
@@ -70,6 +75,7 @@ class Answer:
 class Server:
     def __init__(self, name):
         self.name, self.http, self.raft, self.gossip = name, reserve_port(), reserve_port(), reserve_port()
+        self.host = "127.0.0.1"
         self.id = self.process = None
 
 
@@ -109,9 +115,13 @@ class Cluster:
 
     def start_servers(self):
         for server in self.servers:
-            with open(self.folder / f"{server.name}.log", "wb") as log:
-                server.process = subprocess.Popen(
-                    self.command_of(server), cwd=self.folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.start_server(server)
+
+    def start_server(self, server, launcher=()):
+        with open(self.folder / f"{server.name}.log", "wb") as log:
+            server.process = subprocess.Popen(
+                [*launcher, *self.command_of(server)],
+                cwd=self.folder, env=ENVIRONMENT, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def kill(self, servers):
         for server in servers:
@@ -129,9 +139,9 @@ class Cluster:
         """A header with the value None is left out. The connection is "usual", "without TLS" or "without a certificate"."""
         if self.certificates and connection != "without TLS":
             link = http.client.HTTPSConnection(
-                "127.0.0.1", server.http, timeout=seconds, context=self.contexts[connection == "usual"])
+                server.host, server.http, timeout=seconds, context=self.contexts[connection == "usual"])
         else:
-            link = http.client.HTTPConnection("127.0.0.1", server.http, timeout=seconds)
+            link = http.client.HTTPConnection(server.host, server.http, timeout=seconds)
         headers = ({"X-Nomad-Token": MANAGEMENT} if self.certificates else {}) | (headers or {})
         try:
             link.request(method, path, body, {name: value for name, value in headers.items() if value is not None})
@@ -145,15 +155,15 @@ class Cluster:
         finally:
             link.close()
 
-    def run(self, server, arguments, program=None):
-        """Runs a command against a server: with raftsim if that is given, and otherwise with Nomad's command line."""
-        variables = {"NOMAD_ADDR": f"http{'s' if self.certificates else ''}://127.0.0.1:{server.http}"}
+    def run(self, server, arguments, program=None, token=MANAGEMENT):
+        """Runs a command against a server: with a build of raftsim if that is given, and otherwise with Nomad's command line."""
+        variables = {"NOMAD_ADDR": f"http{'s' if self.certificates else ''}://{server.host}:{server.http}"}
         if self.certificates:
             variables |= {
-                "NOMAD_TOKEN": MANAGEMENT, "NOMAD_CACERT": self.pem("nomad-agent-ca"),
+                "NOMAD_TOKEN": token, "NOMAD_CACERT": self.pem("nomad-agent-ca"),
                 "NOMAD_CLIENT_CERT": self.pem("global-cli-nomad"), "NOMAD_CLIENT_KEY": self.pem("global-cli-nomad-key")}
         done = subprocess.run(
-            [program or self.nomad, *arguments],
+            [*(command_for(program) if program else [self.nomad]), *arguments],
             cwd=self.folder, env=ENVIRONMENT | variables, timeout=PATIENCE_SECONDS,
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         return Answer(f"exit {done.returncode}", done.stdout)
@@ -192,7 +202,7 @@ class Cluster:
         lists = [self.read(server, "/v1/agent/members") for server in self.servers]
         are_known = all(lists) and all(member["Status"] == "alive" for one in lists for member in one["Members"])
         return are_known and all(agents) and agents[0]["stats"]["raft"]["state"] == "Leader" and all(
-            agent["stats"]["nomad"]["leader_addr"] == f"127.0.0.1:{self.roles['leader'].raft}"
+            agent["stats"]["nomad"]["leader_addr"] == f"{self.roles['leader'].host}:{self.roles['leader'].raft}"
             and int(agent["stats"]["raft"]["applied_index"]) >= int(agents[0]["stats"]["raft"]["last_log_index"])
             and agent["stats"]["raft"]["fsm_pending"] == "0" for agent in agents)
 
@@ -206,15 +216,15 @@ class Cluster:
         names = dict(self.values)
         for role, server in self.roles.items():
             names |= {
-                role: server.name, f"{role}-id": server.id, f"{role}-address": f"127.0.0.1:{server.raft}",
-                f"{role}-http": f"127.0.0.1:{server.http}", f"{role}-port": str(server.raft),
+                role: server.name, f"{role}-id": server.id, f"{role}-address": f"{server.host}:{server.raft}",
+                f"{role}-http": f"{server.host}:{server.http}", f"{role}-port": str(server.raft),
                 f"{role}-gossip": str(server.gossip)}
         return names
 
 
 class NomadCluster(Cluster):
     def join_address(self, server):
-        return f"127.0.0.1:{server.gossip}"
+        return f"{server.host}:{server.gossip}"
 
     def send(self, *arguments, **named):
         # When Nomad refuses an archive, its error races with that of the stream which it has closed.
@@ -225,7 +235,7 @@ class NomadCluster(Cluster):
         return answer
 
     def command_of(self, server):
-        others = [f"127.0.0.1:{other.gossip}" for other in self.servers if other is not server]
+        others = [f"{other.host}:{other.gossip}" for other in self.servers if other is not server]
         settings = f"""
             name = "{server.name}"
             data_dir = "{self.folder / server.name}"
@@ -258,15 +268,14 @@ class NomadCluster(Cluster):
 
 
 class RaftSimCluster(Cluster):
-    """Its name is that of its engine, and its program is a raftsim.dll."""
-    runtime = ("dotnet",)
+    """Its name is that of its engine."""
 
     def __init__(self, name, folder, nomad, certificates, program):
         super().__init__(name, folder, nomad, certificates)
         self.program = program
 
     def join_address(self, server):
-        return f"127.0.0.1:{server.raft}"
+        return f"{server.host}:{server.raft}"
 
     def initialize(self):
         command = self.command_of(self.servers[0])
@@ -274,17 +283,12 @@ class RaftSimCluster(Cluster):
 
     def command_of(self, server):
         command = [
-            *self.runtime, self.program, "server", "--engine", self.name, "--name", server.name, "--data-dir", server.name,
-            "--http", f"127.0.0.1:{server.http}", "--rpc", f"127.0.0.1:{server.raft}",
-            "--peers", ",".join(f"{peer.name}=127.0.0.1:{peer.raft}" for peer in self.servers),
+            *command_for(self.program), "server", "--engine", self.name, "--name", server.name, "--data-dir", server.name,
+            "--http", f"{server.host}:{server.http}", "--rpc", f"{server.host}:{server.raft}",
+            "--peers", ",".join(f"{peer.name}={peer.host}:{peer.raft}" for peer in self.servers),
             "--election-timeout", "3s", "--request-timeout", "60s", "--last-contact-threshold", "30s"]
         if self.certificates:
             command += [
                 "--acl", "--tls-verify-https-client", "--tls-ca-file", self.pem("nomad-agent-ca"),
                 "--tls-cert-file", self.pem("global-server-nomad"), "--tls-key-file", self.pem("global-server-nomad-key")]
         return command
-
-
-class ExecutableCluster(RaftSimCluster):
-    """Its program is an executable: the native file, or the launcher of a portable build."""
-    runtime = ()

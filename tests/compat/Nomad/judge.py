@@ -18,7 +18,7 @@ from pathlib import Path
 
 import cases
 import variables
-from clusters import ENVIRONMENT, MANAGEMENT, POLL_SECONDS, ExecutableCluster, NomadCluster
+from clusters import ENVIRONMENT, MANAGEMENT, POLL_SECONDS, NomadCluster, RaftSimCluster
 from compare import differences
 from deliberate import PAGE, Table
 from tracing import rewrite_output
@@ -59,7 +59,7 @@ class Trial:
     def __init__(self, folder, nomad, program, certificates, verdict):
         self.verdict, self.program = verdict, program
         self.clusters = [NomadCluster("Nomad", folder / "nomad", nomad, certificates)]
-        self.clusters += [ExecutableCluster(engine, folder / engine, nomad, certificates, program) for engine in ENGINES]
+        self.clusters += [RaftSimCluster(engine, folder / engine, nomad, certificates, program) for engine in ENGINES]
 
     def run(self, steps):
         """Returns whether it came to the end."""

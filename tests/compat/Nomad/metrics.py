@@ -5,7 +5,7 @@ import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from clusters import ExecutableCluster, NomadCluster
+from clusters import NomadCluster, RaftSimCluster
 
 NOMAD, PROGRAM, FOLDER = sys.argv[1:]
 WRITES = 40
@@ -71,7 +71,7 @@ def observe(cluster):
 
 signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
 clusters = [NomadCluster("nomad", f"{FOLDER}/metrics-nomad", NOMAD, None)] + [
-    ExecutableCluster(engine, f"{FOLDER}/metrics-{engine}", NOMAD, None, PROGRAM) for engine in ("builtin", "dotnext")]
+    RaftSimCluster(engine, f"{FOLDER}/metrics-{engine}", NOMAD, None, PROGRAM) for engine in ("builtin", "dotnext")]
 try:
     with ThreadPoolExecutor() as pool:
         expected, *others = pool.map(observe, clusters)
