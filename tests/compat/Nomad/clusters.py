@@ -200,7 +200,9 @@ class Cluster:
         self.roles = dict(zip(ROLES, sorted(self.servers, key=lambda server: server.id != health["Leader"])))
         agents = [self.read(server, "/v1/agent/self") for server in self.roles.values()]
         lists = [self.read(server, "/v1/agent/members") for server in self.servers]
-        are_known = all(lists) and all(member["Status"] == "alive" for one in lists for member in one["Members"])
+        are_known = all(lists) and all(
+            member["Status"] == "alive" for one in lists for member in one["Members"]
+            if member["Name"].removesuffix(".global") in (server.name for server in self.servers))
         return are_known and all(agents) and agents[0]["stats"]["raft"]["state"] == "Leader" and all(
             agent["stats"]["nomad"]["leader_addr"] == f"{self.roles['leader'].host}:{self.roles['leader'].raft}"
             and int(agent["stats"]["raft"]["applied_index"]) >= int(agents[0]["stats"]["raft"]["last_log_index"])
