@@ -1,0 +1,175 @@
+"""The clusters that race: those of the compatibility tests, with settings that hold neither product back."""
+from __future__ import annotations
+
+import json
+import shutil
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from clusters import MANAGEMENT, POLL_SECONDS, Cluster, NomadCluster, RaftSimCluster, Server
+from network import Network
+
+ENGINES = ("builtin", "dotnext")
+NAMES = ("ada", "bob", "cyd", "dan", "eve")
+
+# Under load, a follower trails by more than the default of 250 entries, and the health would then have the status 429.
+TRAILING_LOGS_MAX = 1_000_000
+
+RULES = """
+namespace "default" {
+  variables {
+    path "app/*" { capabilities = ["read", "write", "list"] }
+  }
+}
+operator { policy = "read" }
+"""
+
+
+@dataclass(frozen=True)
+class Setup:
+    """What all clusters of a race share."""
+    nomad: str
+    builds: list[Path]
+    work: Path
+    certificates: Path | None
+    servers: int
+
+    # Long election timeouts, so that load causes no election. Otherwise they are the defaults, which are 1 s everywhere.
+    is_patient: bool = True
+
+    # The seconds in which a new server of RaftSim listens for a former cluster only make a race longer.
+    has_formation_delay: bool = False
+
+
+class Contestant(Cluster):
+    """A cluster with a title for the tables. With certificates, its callers send a token that has a policy."""
+    has_jit = False
+
+    def __init__(self, title: str, setup: Setup, folder: Path) -> None:
+        Cluster.__init__(self, title, folder / title, setup.nomad, setup.certificates)
+        self.title, self.setup = title, setup
+        self.servers += [Server(name) for name in NAMES[len(self.servers):setup.servers]]
+        self.token: str | None = None
+        self.network: Network | None = None
+
+    @property
+    def leader(self) -> Server:
+        return self.roles["leader"]
+
+    def start_server(self, server: Server, launcher: tuple[str, ...] = ()) -> None:
+        super().start_server(server, self.network.launcher_of(server) if self.network else launcher)
+
+    def write_of(self, value: str) -> tuple[str, str, str]:
+        """Returns the method, the path and the body of a write."""
+        return "PUT", "/v1/var/probe", json.dumps({"Items": {"value": value}})
+
+    def await_first_write(self) -> None:
+        if self.certificates:
+            self.wait_until("the first token", self._bootstrap)
+        self.settle()
+        self.wait_until("the first write", lambda: self.send(self.leader, *self.write_of("first")).status == "200")
+        if self.certificates:
+            self.token = self._create_token()
+
+    def discard(self) -> None:
+        """Kills the servers and deletes their data."""
+        self.kill(self.servers)
+        if self.network:
+            self.network.close()
+        shutil.rmtree(self.folder)
+
+    def _bootstrap(self) -> bool:
+        # A reply can be lost while the cluster forms, so success shows in the token itself.
+        first = self.servers[0]
+        self.send(first, "POST", "/v1/acl/bootstrap", json.dumps({"BootstrapSecret": MANAGEMENT}), seconds=POLL_SECONDS)
+        return bool(self.read(first, "/v1/acl/tokens"))
+
+    def _create_token(self) -> str:
+        policy = self.send(self.leader, "PUT", "/v1/acl/policy/race", json.dumps({"Name": "race", "Rules": RULES}))
+        token = self.send(self.leader, "PUT", "/v1/acl/token", json.dumps({"Type": "client", "Policies": ["race"]}))
+        assert policy.status == token.status == "200", (policy, token)
+        return token.json()["SecretID"]
+
+
+def replaced(text: str, replacements: dict[str, str]) -> str:
+    for old, new in replacements.items():
+        assert old in text, f"the settings of the tests no longer have {old}"
+        text = text.replace(old, new)
+    return text
+
+
+class Nomad(Contestant, NomadCluster):
+    def command_of(self, server: Server) -> list[str | Path]:
+        *start, shared, flag, own = super().command_of(server)
+        common = self.folder / f"{server.name}-common.hcl"
+        common.write_text(replaced(shared.read_text(), {
+            # The tests turn these metrics on, and they cost Nomad time.
+            "prometheus_metrics = true": "",
+            "raft_multiplier = 5": f"raft_multiplier = {5 if self.setup.is_patient else 1}",
+            "bootstrap_expect = 3": f"bootstrap_expect = {len(self.servers)}",
+            "autopilot {": f"autopilot {{\n  max_trailing_logs = {TRAILING_LOGS_MAX}",
+            "127.0.0.1": server.host,
+        }) + "limits { http_max_conns_per_client = 0 }\n")
+        if self.certificates:
+            # wrk has no client certificate.
+            own.write_text(replaced(own.read_text(), {"verify_https_client = true": ""}))
+        return [*start, common, flag, own]
+
+
+class RaftSim(Contestant, RaftSimCluster):
+    def __init__(self, title: str, setup: Setup, folder: Path, engine: str, program: Path) -> None:
+        super().__init__(title, setup, folder)
+        self.name, self.program = engine, program
+
+        # An executable that is not native starts the runtime through the library hostfxr.
+        self.has_jit = program.suffix == ".dll" or b"hostfxr" in program.read_bytes()
+
+    def command_of(self, server: Server) -> list[str | Path]:
+        command = [word for word in super().command_of(server) if word != "--tls-verify-https-client"]
+        if not self.setup.is_patient:
+            for flag in ("--election-timeout", "--request-timeout"):
+                del command[command.index(flag):command.index(flag) + 2]
+        command += ["--http-connections-max", "1000000", "--max-trailing-logs", str(TRAILING_LOGS_MAX)]
+        if server not in self.servers:
+            command += ["--join", ",".join(map(self.join_address, self.servers))]
+        elif not self.setup.has_formation_delay:
+            command += ["--formation-delay", "0s"]
+        if self.network:
+            command += ["--acl", "false", "--tls-rpc", "false"]
+        return command
+
+
+def create(setup: Setup) -> list[Contestant]:
+    """Returns new clusters that do not run yet: Nomad's, and then one for each build and engine."""
+    folder = Path(tempfile.mkdtemp(dir=setup.work))
+    return [Nomad("Nomad", setup, folder), *(
+        RaftSim(f"{engine}-other{number}" if number else engine, setup, folder, engine, program)
+        for number, program in enumerate(setup.builds) for engine in ENGINES)]
+
+
+@contextmanager
+def discarding(clusters: list[Contestant]) -> Iterator[list[Contestant]]:
+    try:
+        yield clusters
+    except Exception:
+        for cluster in clusters:
+            print(cluster.logs(), file=sys.stderr)
+        raise
+    finally:
+        for cluster in clusters:
+            cluster.discard()
+
+
+@contextmanager
+def running(clusters: list[Contestant]) -> Iterator[list[Contestant]]:
+    """Starts clusters, and waits until each has committed a write."""
+    with discarding(clusters):
+        for cluster in clusters:
+            cluster.start()
+        for cluster in clusters:
+            cluster.await_first_write()
+        yield clusters
