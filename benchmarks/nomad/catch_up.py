@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import itertools
 import shutil
+import sys
 import time
 
 from clusters import PATIENCE_SECONDS, Server
@@ -49,6 +50,7 @@ def time_catch_up(cluster: Contestant, workload: Workload) -> float:
         cluster.wait_until("the last variable", lambda: cluster.read(follower, f"{VARIABLE % workload.variables}?stale"))
     finally:
         cluster.kill([follower])
+    print(f"{cluster.title} has caught up in {elapsed:.2f} s", file=sys.stderr)
     remove(cluster, follower)
     return elapsed
 
@@ -56,6 +58,7 @@ def time_catch_up(cluster: Contestant, workload: Workload) -> float:
 def race_catch_up(setup: Setup, workload: Workload, turns: int) -> None:
     with running(create(setup)) as clusters:
         for cluster in clusters:
+            print(f"filling {cluster.title}", file=sys.stderr)
             workload.fill(cluster)
         results = [take_turn(turn, clusters, lambda cluster: time_catch_up(cluster, workload)) for turn in range(turns)]
     print_header(["seconds (range), ratio to Nomad", *titles_of(clusters)])
